@@ -3,30 +3,20 @@ import type { CommandHost } from './command-host.ts'
 import { addApi } from './commands/api.ts'
 import { addCloudAdd } from './commands/cloud/add.ts'
 import { addCloudList } from './commands/cloud/list.ts'
-import { addCloudMachines } from './commands/cloud/machines.ts'
 import { addCloudRemove } from './commands/cloud/remove.ts'
 import { addCloudSet } from './commands/cloud/set.ts'
 import { addCloudShow } from './commands/cloud/show.ts'
 import { addCloudToken } from './commands/cloud/token.ts'
-import { addClusterAuthorize } from './commands/cluster/authorize.ts'
-import { addClusterConsole } from './commands/cluster/console.ts'
 import { addClusterCost } from './commands/cluster/cost.ts'
-import { addClusterDrain, addClusterResume } from './commands/cluster/drain.ts'
 import { addClusterEvents } from './commands/cluster/events.ts'
-import { addClusterExplain } from './commands/cluster/explain.ts'
 import { addClusterImport } from './commands/cluster/import.ts'
+import { addClusterJoin } from './commands/cluster/join.ts'
 import { addClusterList } from './commands/cluster/list.ts'
-import { addClusterMembers, addClusterServices } from './commands/cluster/mesh.ts'
 import { addClusterMove } from './commands/cluster/move.ts'
-import { addClusterNetwork } from './commands/cluster/network.ts'
 import { addClusterNew } from './commands/cluster/new.ts'
-import { addClusterPause, addClusterUnpause } from './commands/cluster/pause.ts'
-import { addClusterReplace } from './commands/cluster/replace.ts'
-import { addClusterPowerCommands } from './commands/cluster/restart.ts'
-import { addClusterRevoke } from './commands/cluster/revoke.ts'
+import { addClusterPause, addClusterResume } from './commands/cluster/pause.ts'
 import { addClusterSave } from './commands/cluster/save.ts'
 import { addClusterScale } from './commands/cluster/scale.ts'
-import { addClusterShow } from './commands/cluster/show.ts'
 import { addClusterSshConfig } from './commands/cluster/ssh-config.ts'
 import { addClusterUser } from './commands/cluster/user.ts'
 import { addClusterValidate } from './commands/cluster/validate.ts'
@@ -52,10 +42,14 @@ import { addLogs, addRun } from './commands/jobs/run.ts'
 import { addLogin } from './commands/login.ts'
 import { addLogout } from './commands/logout.ts'
 import { addMachineApply } from './commands/machine/apply.ts'
-import { addMachineForget } from './commands/machine/forget.ts'
+import { addMachineConsole } from './commands/machine/console.ts'
+import { addMachineDelete } from './commands/machine/delete.ts'
+import { addMachineDrain, addMachineResume } from './commands/machine/drain.ts'
 import { addMachineHistory } from './commands/machine/history.ts'
 import { addMachineList } from './commands/machine/list.ts'
 import { addMachinePin } from './commands/machine/pin.ts'
+import { addMachineReplace } from './commands/machine/replace.ts'
+import { addMachinePowerCommands } from './commands/machine/restart.ts'
 import { addMachineSet } from './commands/machine/set.ts'
 import { addMachineShow } from './commands/machine/show.ts'
 import { addMachineUndo } from './commands/machine/undo.ts'
@@ -68,6 +62,7 @@ import { addNotifyCommands } from './commands/notify.ts'
 import { addOpen } from './commands/open.ts'
 import { addPair } from './commands/pair.ts'
 import { addShare } from './commands/share.ts'
+import { addStatus } from './commands/status.ts'
 import { addTokenCommands } from './commands/token.ts'
 import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
@@ -87,6 +82,7 @@ const EXAMPLES = `
 Getting started:
   muster up                                          # From your cloud credentials to a Slurm cluster
   muster run -- python analyze.py                    # Run a job in a copy of this folder, and get its results
+  muster status                                      # See its health, jobs and cost
   muster down                                        # Remove the cluster; your files are kept
   muster pair WDJB-MJHT --context muster/desktop     # Configure the machine that shows this PIN
 
@@ -148,20 +144,17 @@ const MACHINE_COMMANDS = [
   addMachineSet,
   addMachineHistory,
   addMachinePin,
-  addMachineForget,
+  addMachineConsole,
+  addMachineDrain,
+  addMachineResume,
+  addMachinePowerCommands,
+  addMachineReplace,
+  addMachineDelete,
 ] as const
 
 const MARKET_COMMANDS = [addMarketSearch, addMarketShow, addMarketPublish, addMarketWithdraw] as const
 
-const CLOUD_COMMANDS = [
-  addCloudAdd,
-  addCloudList,
-  addCloudShow,
-  addCloudMachines,
-  addCloudToken,
-  addCloudSet,
-  addCloudRemove,
-] as const
+const CLOUD_COMMANDS = [addCloudAdd, addCloudList, addCloudShow, addCloudToken, addCloudSet, addCloudRemove] as const
 
 const VOLUME_COMMANDS = [addVolumeList, addVolumeRestore, addVolumeDelete] as const
 
@@ -170,33 +163,23 @@ const CLUSTER_COMMANDS = [
   addClusterValidate,
   addClusterImport,
   addClusterList,
-  addClusterShow,
   addClusterSshConfig,
   addClusterUser,
   addClusterScale,
   addClusterMove,
-  addClusterDrain,
-  addClusterResume,
-  addClusterPowerCommands,
   addClusterPause,
-  addClusterUnpause,
-  addClusterReplace,
+  addClusterResume,
   addClusterEvents,
-  addClusterConsole,
   addClusterCost,
-  addClusterExplain,
-  addClusterNetwork,
   addClusterSave,
-  addClusterMembers,
-  addClusterServices,
-  addClusterAuthorize,
-  addClusterRevoke,
+  addClusterJoin,
 ] as const
 
 /** The top-level commands, under the headings of `--help` and the reference. */
 const COMMANDS_BY_TASK: Readonly<Record<string, readonly AddCommand[]>> = {
   'Run a cluster': [
     addUp,
+    addStatus,
     addDown,
     addOpen,
     group('cluster', 'Define, scale and inspect clusters, and manage their users', CLUSTER_COMMANDS),

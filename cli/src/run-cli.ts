@@ -2,7 +2,6 @@ import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes
 import { noteStoppedProcesses } from '@muster/gateway/local/processes.ts'
 import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
@@ -59,29 +58,20 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
     await program.parseAsync(inputs.args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
-    const hint = error.code === 'commander.missingArgument' ? missingArgumentHint(chosenIn(program)) : undefined
-    if (isJson)
-      reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, output.join('').trim(), hint)
-    else if (hint !== undefined) inputs.streams.errors.write(`  next: ${hint}\n`)
+    if (isJson) reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, output.join('').trim())
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
 }
 
-/** Returns the subcommand that the parsed arguments selected. */
-function chosenIn(command: Command): Command {
-  const child = command.commands.find((one) => one.name() === command.args[0])
-  return child === undefined ? command : chosenIn(child)
-}
-
 /** Converts commander's own output (help, version or a usage error) to JSON. */
-function reportUsage(terminal: Terminal, error: CommanderError, output: string, hint = 'See --help.'): void {
+function reportUsage(terminal: Terminal, error: CommanderError, output: string): void {
   if (error.code === 'commander.version') terminal.printJson({ version: output })
   else if (error.exitCode === 0) terminal.printJson({ help: output })
   else {
     const isHelp = error.code === 'commander.help'
     const message = isHelp ? 'Missing command' : output.replace(/^error: /, '').replaceAll('\n', ' ')
-    terminal.report('', { error: { code: 'usage', message, hint } })
+    terminal.report('', { error: { code: 'usage', message, hint: 'See --help.' } })
   }
 }
 
@@ -93,11 +83,4 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
   })
   for (const child of command.commands) withoutExit(child, streams, listen)
   return command
-}
-
-/** Suggests a fix for a command that lacks an argument, or returns undefined if there is no likely cause. */
-function missingArgumentHint(command: Command): string | undefined {
-  const [cluster] = command.args
-  if (command.name() !== 'resume' || cluster === undefined) return undefined
-  return `Specify the drained machines, such as worker-cern-3. To unpause the cluster, run: muster cluster unpause ${printable(cluster)}`
 }

@@ -43,6 +43,7 @@ beforeEach(() => {
 
 const options = (stdin = '') => ({ env: { MUSTER_TOKEN: token }, stdin })
 const muster = (...args: readonly string[]) => cli.run(['cluster', ...args], options())
+const status = (...flags: readonly string[]) => cli.run(['status', named(), ...flags], options())
 const named = () => `farm-${count}`
 
 /** Creates this test's cluster. */
@@ -65,11 +66,11 @@ describe('muster cluster', () => {
   test('create reads a cluster from a file, list and show display it, and --update saves a version', async () => {
     const file = await create()
     expect(await muster('list')).toMatchObject({ code: 0, stdout: expect.stringContaining(named()) })
-    const shown = await muster('show', named())
+    const shown = await status()
     expect(shown.stdout).toMatch(/proxy +per-cloud +2 +http:3128/)
     expect(shown.stdout).toMatch(/worker +scalable +0 to 3 +proxy/)
     expect(await muster('save', file)).toMatchObject({ stdout: expect.stringContaining('version 2') })
-    const { cluster } = JSON.parse((await muster('show', named(), '--json')).stdout)
+    const { cluster } = JSON.parse((await status('--json')).stdout)
     expect(cluster).toMatchObject({ version: 2, definition: { description: 'for the thesis' } })
   })
 
@@ -83,9 +84,9 @@ describe('muster cluster', () => {
     expect(await muster('validate', warned)).toMatchObject({ code: 0, stderr: expect.stringContaining('unknown-key') })
   })
 
-  test('authorize prints the section once, or writes it to a new file that only its owner reads', async () => {
+  test('join prints the section once, or writes it to a new file that only its owner reads', async () => {
     await create()
-    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north']
+    const machine = ['join', named(), '--service', 'proxy', '--cloud', 'north']
     const printed = await muster(...machine)
     expect(printed).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\[muster\]\ncluster = clu_/) })
     const out = join(cli.folder, 'user-data')
@@ -97,9 +98,9 @@ describe('muster cluster', () => {
     expect(await muster(...machine, '--slot', '9')).toMatchObject({ code: 65 })
   })
 
-  test('authorize signs an admission whose key the coordinator never gets, and replaces an unused one', async () => {
+  test('join signs an admission whose key the coordinator never gets, and replaces an unused one', async () => {
     await create()
-    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north', '--slot', '0']
+    const machine = ['join', named(), '--service', 'proxy', '--cloud', 'north', '--slot', '0']
     const { stdout } = await muster(...machine)
     const [first] = (await signedDefinition()).admissions
     expect(first).toMatchObject({ service: 'proxy', cloud: 'north', slot: 0, generation: 0 })
@@ -112,7 +113,7 @@ describe('muster cluster', () => {
     ])
   })
 
-  test('authorize shows a version that someone else saved, and signs it only after a confirmation', async () => {
+  test('join shows a version that someone else saved, and signs it only after a confirmation', async () => {
     await create()
     const { value, etag } = await api.clusters.get((await signedDefinition()).cluster)
     const provides = [{ name: 'x', port: 1, probe: { type: 'command' as const, command: ['/bin/steal'] } }]
@@ -120,7 +121,7 @@ describe('muster cluster', () => {
       service.name === 'proxy' ? { ...service, provides } : service,
     )
     await api.clusters.define(value.id, { ...value.definition, services }, etag)
-    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north']
+    const machine = ['join', named(), '--service', 'proxy', '--cloud', 'north']
     expect(await muster(...machine)).toMatchObject({
       code: 64,
       stdout: '',
@@ -133,7 +134,7 @@ describe('muster cluster', () => {
 
   test('a copy that does not verify is repaired by the suggested command, which warns about the admissions', async () => {
     const file = await create()
-    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north']
+    const machine = ['join', named(), '--service', 'proxy', '--cloud', 'north']
     await muster(...machine)
     const altered: typeof fetch = async (url, init) => {
       const response = await fetch(url, init)
@@ -144,7 +145,7 @@ describe('muster cluster', () => {
     expect((await run(...machine)).stderr).toContain('"muster cluster save FILE --force"')
     expect(await run('save', file, '--force')).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/no longer admitted.*muster cluster authorize/s),
+      stderr: expect.stringMatching(/no longer admitted.*muster cluster join/s),
     })
     expect((await signedDefinition()).admissions).toEqual([])
     expect((await muster('save', file, '--force')).stderr).not.toContain('admitted')
@@ -153,42 +154,41 @@ describe('muster cluster', () => {
   test('a token alone cannot authorize a machine', async () => {
     await create()
     using other = createCommandLine(coordinator.url)
-    const refused = await other.run(
-      ['cluster', 'authorize', named(), '--service', 'proxy', '--cloud', 'north'],
-      options(),
-    )
+    const refused = await other.run(['cluster', 'join', named(), '--service', 'proxy', '--cloud', 'north'], options())
     expect(refused).toMatchObject({ code: 77, stdout: '' })
     expect((await signedDefinition()).admissions).toEqual([])
   })
 
-  test('members and services show the mesh as the coordinator sees it', async () => {
+  test('status --services shows the mesh as the coordinator sees it', async () => {
     await create()
-    await muster('authorize', named(), '--service', 'proxy', '--cloud', 'north')
-    const members = await muster('members', named())
+    await muster('join', named(), '--service', 'proxy', '--cloud', 'north')
+    const members = await status('--services')
     expect(members.stdout).toMatch(/coordinator +(\S+ +)?alive +self/)
     expect(members.stdout).toContain('Waiting for proxy-north-0 in north to join')
-    const json = JSON.parse((await muster('members', named(), '--json')).stdout)
+    const json = JSON.parse((await status('--services', '--json')).stdout)
     expect(json).toMatchObject({ phase: 'member', members: [{ isSelf: true, role: 'coordinator' }] })
-    expect((await muster('services', named())).stdout).toMatch(/proxy +none/)
+    expect((await status('--services')).stdout).toMatch(/proxy +none/)
   })
 
-  test('members --watch shows changes until it is stopped', async () => {
+  test('status --services --watch shows changes until it is stopped', async () => {
     await create()
-    const watching = cli.start(['cluster', 'members', named(), '--watch'], options())
+    const watching = cli.start(['status', named(), '--services', '--watch'], options())
     await until('the first table', () => (watching.stdout().includes('self') ? true : undefined))
-    await muster('authorize', named(), '--service', 'proxy', '--cloud', 'north')
+    await muster('join', named(), '--service', 'proxy', '--cloud', 'north')
     await until('the change', () => (watching.stdout().includes('Waiting for') ? true : undefined))
     await watching.stop('SIGINT')
   })
 
-  test('revoke and delete prompt for confirmation', async () => {
+  test('expel and delete prompt for confirmation', async () => {
+    const expel = (machine: string, ...flags: readonly string[]) =>
+      cli.run(['machine', 'delete', `${named()}/${machine}`, ...flags], options())
     await create()
-    expect(await muster('revoke', named(), PEER)).toMatchObject({ code: 64 })
-    expect(await muster('revoke', named(), PEER, '--yes')).toMatchObject({ code: 0 })
-    expect(await muster('revoke', named(), 'proxy-north-7', '--yes')).toMatchObject({ code: 1 })
+    expect(await expel(PEER)).toMatchObject({ code: 64 })
+    expect(await expel(PEER, '--yes')).toMatchObject({ code: 0 })
+    expect(await expel('proxy-north-7', '--yes')).toMatchObject({ code: 1 })
     expect(await cli.run(['down', named()], options())).toMatchObject({ code: 64 })
     expect(await cli.run(['down', named(), '--yes'], options())).toMatchObject({ code: 0 })
-    expect(await muster('show', named())).toMatchObject({
+    expect(await status()).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('no cluster named'),
     })

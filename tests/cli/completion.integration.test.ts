@@ -63,7 +63,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
     [['context', 'diff', 'alice-desktop', 'at'], ['atlas-desktop']],
     [['context', 'user-data', '--format', 's'], ['script']],
     [['machine', 'show', 'd'], ['desk']],
-    [['cluster', 'members', ''], ['demo']],
+    [['status', ''], ['demo']],
     [['token', 'revoke', ''], ['nightly']],
     [['token', 'create', 'x', '--scope', 'events'], ['events:read']],
   ])('%j completes to %j', (args, expected) => {

@@ -139,9 +139,9 @@ describe('muster cluster', () => {
       ['head@1', expect.stringContaining('ALICE')],
       ['worker@1', expect.stringContaining('SEALED')],
     ])
-    const shown = await muster('cluster', 'show', clusterFile())
+    const shown = await muster('status', clusterFile())
     expect(shown.stdout).toMatch(/worker-cloud-\d+-1 +cloud-\d+ +ready/)
-    expect(shown.stdout).toContain('ssh 192.0.2.1    # head-0')
+    expect(shown.stdout).toContain('ssh 192.0.2.1  # ')
     expect((await muster('cluster', 'events', clusterFile())).stdout).toMatch(
       /^2026-01-31 12:00:00 {2}cloud-\d+ {2}has 3/,
     )
@@ -162,7 +162,7 @@ describe('muster cluster', () => {
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 65 })
     const deleted = await muster('down', clusterFile(), '--yes')
     expect(deleted).toMatchObject({ code: 0, stdout: `Deleted the cluster ${clusterFile()}.\n` })
-    expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
+    expect(await muster('status', clusterFile())).toMatchObject({ code: 1 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })
 
@@ -216,8 +216,8 @@ describe('muster cluster', () => {
       [[], 'The machines of head are then stopped and keep their disks'],
     ] as const) {
       expect(await muster('up', file, '--yes', ...flags, ...passphrase())).toMatchObject({ code: 0 })
-      expect((await muster('cluster', 'show', clusterFile())).stdout).toContain(`01 Jan 2999 00:00 UTC. ${outcome}`)
-      const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
+      expect((await muster('status', clusterFile())).stdout).toContain(`01 Jan 2999 00:00 UTC. ${outcome}`)
+      const { status } = JSON.parse((await muster('status', clusterFile(), '--json')).stdout)
       const deletesData = flags.length > 0
       expect(status.end).toEqual({ at: '2999-01-01T00:00:00Z', deletesData, outcome: expect.stringContaining(outcome) })
     }
@@ -227,7 +227,7 @@ describe('muster cluster', () => {
     await using agent = await addCloud()
     agent.hasData = true
     expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    const replace = (...flags: readonly string[]) => muster('cluster', 'replace', clusterFile(), 'head', ...flags)
+    const replace = (...flags: readonly string[]) => muster('machine', 'replace', `${clusterFile()}/head`, ...flags)
     expect(await replace('--yes')).toMatchObject({
       code: 64,
       stderr: expect.stringMatching(/would destroy the data on head-0.*--delete-data/s),
@@ -257,33 +257,39 @@ describe('muster cluster', () => {
   test('machines are drained, resumed, and show their consoles to their owner', async () => {
     await using _agent = await addCloud()
     expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    expect(await muster('cluster', 'drain', clusterFile(), `worker-${cloud()}-9`)).toMatchObject({
+    expect(await muster('machine', 'drain', `${clusterFile()}/worker-${cloud()}-9`)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('Did you mean "worker-'),
     })
     expect(
-      await muster('cluster', 'drain', clusterFile(), `worker-${cloud()}-0`, `worker-${cloud()}-1`, '--wait'),
+      await muster(
+        'machine',
+        'drain',
+        `${clusterFile()}/worker-${cloud()}-0`,
+        `${clusterFile()}/worker-${cloud()}-1`,
+        '--wait',
+      ),
     ).toMatchObject({
       code: 0,
       stdout: `worker-${cloud()}-0 is drained.\nworker-${cloud()}-1 is drained.\n`,
     })
-    expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(
+    expect((await muster('status', clusterFile())).stdout).toMatch(
       /worker-cloud-\d+-1 +cloud-\d+ +draining .* has no work left/,
     )
-    expect(await muster('cluster', 'resume', clusterFile(), `worker-${cloud()}-0`)).toMatchObject({ code: 0 })
+    expect(await muster('machine', 'resume', `${clusterFile()}/worker-${cloud()}-0`)).toMatchObject({ code: 0 })
     await until('the machine that works again', async () => {
-      const { stdout } = await muster('cluster', 'show', clusterFile())
+      const { stdout } = await muster('status', clusterFile())
       return /worker-cloud-\d+-0 +cloud-\d+ +ready/.test(stdout) &&
         /worker-cloud-\d+-1 +cloud-\d+ +draining .* has no work left/.test(stdout)
         ? true
         : undefined
     })
 
-    expect(await muster('cluster', 'console', clusterFile(), `worker-${cloud()}-0`)).toMatchObject({
+    expect(await muster('machine', 'console', `${clusterFile()}/worker-${cloud()}-0`)).toMatchObject({
       code: 0,
       stdout: `worker-${cloud()}-0 login: \n`,
     })
-    expect(await muster('cluster', 'console', clusterFile(), `worker-${cloud()}-1`)).toMatchObject({
+    expect(await muster('machine', 'console', `${clusterFile()}/worker-${cloud()}-1`)).toMatchObject({
       code: 75,
       stderr: expect.stringContaining('Wait a moment.'),
     })
@@ -296,14 +302,14 @@ describe('muster cluster', () => {
     const links = [{ ...link, path: 'mesh', blocked: 'UDP gets no response' } as const]
     agent.network = { range: '198.18.0.0/15', port: 51_820, kernel: 3, wireguardGo: 0, links }
     expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    const { stdout } = await muster('cluster', 'network', clusterFile())
+    const { stdout } = await muster('status', clusterFile(), '--network')
     expect(stdout).toMatch(/^within cloud-\d+ +through the mesh \(slow\) +48 ms +1280 bytes$/m)
     expect(stdout).toMatch(/^problem: .*UDP gets no response\n +next: Allow UDP port 51820/m)
-    expect(JSON.parse((await muster('cluster', 'network', clusterFile(), '--json')).stdout)).toMatchObject({
+    expect(JSON.parse((await muster('status', clusterFile(), '--network', '--json')).stdout)).toMatchObject({
       type: 'wireguard',
       links: [{ path: 'mesh', latencyMs: 48, mtu: 1280 }],
     })
-    expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(/^network: .*"muster cluster network /m)
+    expect((await muster('status', clusterFile())).stdout).toMatch(/^network: .*"muster status \S+ --network/m)
     expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
@@ -345,7 +351,7 @@ describe('muster cluster', () => {
     expect(refused.stderr).toContain('no capacity left')
     const over = definition((text) => `${text}endsAt: 2026-01-01T00:00:00Z\n`)
     expect(await muster('up', '--dry-run', over)).toMatchObject({ code: 65, stderr: expect.stringContaining('endsAt') })
-    expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
+    expect(await muster('status', clusterFile())).toMatchObject({ code: 1 })
   })
 
   test('plan rejects a context that waits for an undefined service', async () => {
@@ -380,8 +386,8 @@ describe('muster cluster', () => {
     agent.outcome = 'failed'
     const failed = await muster('up', definition(), '--yes', ...passphrase())
     expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('head-0: context head@1 failed') })
-    expect(failed.stderr).toContain(`muster cluster console ${clusterFile()} head-0`)
-    const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
+    expect(failed.stderr).toContain(`muster machine console ${clusterFile()}/head-0`)
+    const { status } = JSON.parse((await muster('status', clusterFile(), '--json')).stdout)
     expect(status).toMatchObject({ state: 'failed', counts: { failed: 3 } })
     const row = new RegExp(`^${clusterFile()} +failed .* 3 failed .*head-0: context head@1 failed$`, 'm')
     expect((await muster('cluster', 'list')).stdout).toMatch(row)
@@ -435,7 +441,7 @@ describe('muster cluster', () => {
       provides: [{ name: 'http', port: 80, probe }],
     }))
     await api.clusters.define(id, { ...cluster.definition, services }, etag)
-    expect((await muster('cluster', 'show', name)).stdout).toContain('Version 2 is saved but not deployed')
+    expect((await muster('status', name)).stdout).toContain('Version 2 is saved but not deployed')
     expect(await muster('cluster', 'scale', name, 'worker=3')).toMatchObject({ code: 0 })
     expect((await api.clusters.signed(id)).document).not.toContain('evil.example')
     expect(agent.bundles.map(({ seed }) => seed)).toEqual([agent.bundles[0]?.seed, agent.bundles[0]?.seed])

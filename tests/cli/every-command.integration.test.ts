@@ -40,8 +40,8 @@ clouds: [{ agent: CLOUD }]
  */
 const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor', 'vm register'],
-  ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
-  ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
+  ...['context user-data', 'machine replace', 'machine stop', 'cluster move'],
+  ...['volume delete', 'volume restore'],
   ...['device import', 'notify test'],
   ...['run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
@@ -101,7 +101,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
     PHONE: `phone ${copies - 1}`,
     ...(await sharePlaceholders(commandName)),
     CLOUD: cloud,
-    WORKER: `worker-${cloud}-0`,
+    WORKER: `${CLUSTER_DEFINITION}/worker-${cloud}-0`,
     DEPLOYED: cli.file('deployed.yaml', DEPLOYED.replace('CLOUD', cloud)),
   }
   const args = [...commandName.split(' '), ...(CALLS[commandName] ?? []).map((arg) => files[arg] ?? arg), ...more]

@@ -168,8 +168,8 @@ describe('muster pair', () => {
       code: 0,
       stdout: expect.stringContaining(id),
     })
-    expect(await muster(['machine', 'forget', 'my testbed'])).toMatchObject({ code: 64 })
-    expect(await muster(['machine', 'forget', 'my testbed', '--yes'])).toMatchObject({ code: 0 })
+    expect(await muster(['machine', 'delete', 'my testbed'])).toMatchObject({ code: 64 })
+    expect(await muster(['machine', 'delete', 'my testbed', '--yes'])).toMatchObject({ code: 0 })
     expect(await muster(['machine', 'show', id])).toMatchObject({ code: 1 })
   })
 })

@@ -77,7 +77,7 @@ describe('muster cluster user', () => {
   test('changes users, who return with their uids and keys after down and up', async () => {
     const { stderr } = await deploy('lab', 'bob')
     expect(stderr).toMatch(/Users: alice \(admin\), bob\.\nYou log in as alice, with the key SHA256:\S{43} alice\./)
-    expect((await muster('cluster', 'show', 'lab')).stdout).toContain('ssh alice@192.0.2.1 ')
+    expect((await muster('status', 'lab')).stdout).toContain('ssh alice@192.0.2.1 ')
     const added = await muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', cli.file('emmy.pub', sshKeyOf('emmy')))
     expect(added).toMatchObject({
       code: 0,

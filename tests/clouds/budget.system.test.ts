@@ -18,7 +18,7 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   const { coordinator, api, cli, muster, ...clouds } = await startTwoClouds(stack)
   const count = () => clouds.north.roots().length + clouds.south.roots().length
   const explained = (text: string) =>
-    until(text, async () => (await muster('cluster', 'explain', 'farm')).includes(text) || undefined, LONG)
+    until(text, async () => (await muster('status', 'farm')).includes(text) || undefined, LONG)
   const deploy = (more?: string) => muster('up', cli.file('farm.yaml', definitionOf(more)), '--yes')
 
   await deploy('budget: { machineHours: 0, per: day }')
@@ -32,7 +32,7 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   await muster('cluster', 'scale', 'farm', 'worker=3', '--no-wait')
   await explained('the cluster is paused')
   expect(count()).toBe(1)
-  await muster('cluster', 'unpause', 'farm')
+  await muster('cluster', 'resume', 'farm')
   await until('all three workers', () => count() === 3 || undefined, LONG)
 
   const deployment = async () => {

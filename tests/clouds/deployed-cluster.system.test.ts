@@ -78,13 +78,13 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   expect(await cloud.processes()).toEqual(before)
 
   await coordinator.start()
-  expect(await muster('cluster', 'console', 'farm', 'worker-here-0')).toMatch(/\S/)
-  expect(await muster('cluster', 'drain', 'farm', 'worker-here-0', '--wait')).toBe('worker-here-0 is drained.\n')
+  expect(await muster('machine', 'console', 'farm/worker-here-0')).toMatch(/\S/)
+  expect(await muster('machine', 'drain', 'farm/worker-here-0', '--wait')).toBe('worker-here-0 is drained.\n')
   expect(await cloud.processes()).toEqual(before)
   // Without the drain, the highest slot would be removed.
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one worker to go', () => cloud.roots().length === 2 || undefined)
-  expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-here-1 +here +ready/m)
+  expect(await muster('status', 'farm')).toMatch(/^worker-here-1 +here +ready/m)
   await muster('cluster', 'scale', 'farm', 'worker=0')
   await until('the head alone', () => cloud.roots().length === 1 || undefined)
   await muster('down', 'farm', '--yes', '--delete-data')

@@ -20,7 +20,7 @@ test('a head that its owner moves out of a closed cloud displaces a worker, and 
   const [cloud] = (await api.clouds.list({ name: 'north' })).items
   await api.clouds.change(cloud?.id ?? '', { isEnabled: false })
   await north.loseMachines()
-  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data')
+  await muster('machine', 'replace', 'farm/head', '--old-is-gone', '--delete-data')
   const machinesIn = async () => (await south.command('instances')).stdout
   const isBack = async () => /head-0.*joined/.test(await machinesIn()) || undefined
   await until('the head in the other cloud', isBack, LONG)

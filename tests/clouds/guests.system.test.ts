@@ -42,16 +42,16 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   ])
   await share('none')
   await alice.muster('up', file, '--yes')
-  expect(await bob.muster('cloud', 'machines', 'here')).toMatch(
+  expect(await bob.muster('machine', 'list', '--cloud', 'here')).toMatch(
     /alice\/lab\/head-0 +ready +process +yes.*\nalice\/lab\/worker-here-0 +ready/,
   )
-  expect((await alice.attempt('cloud', 'machines', 'bob/here')).stderr).toContain('You do not own bob/here')
+  expect((await alice.attempt('machine', 'list', '--cloud', 'bob/here')).stderr).toContain('You do not own bob/here')
 
   expect((await cloud.command('instances')).stdout).toMatch(/head-0 +ready for /)
 
-  await bob.muster('cloud', 'stop', 'here', 'alice/lab/head-0', '--yes')
+  await bob.muster('machine', 'stop', '--cloud', 'here', 'alice/lab/head-0', '--yes')
   expect([cloud.roots().length, (await cloud.processes()).length]).toEqual([2, 1])
-  await bob.muster('cloud', 'start', 'here', '--user', 'alice')
+  await bob.muster('machine', 'start', '--cloud', 'here', '--user', 'alice')
   expect(await cloud.processes()).toHaveLength(2)
 
   await bob.muster('unshare', 'cloud', 'here', 'alice')
@@ -66,17 +66,17 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   )
 
   for (const unconfirmed of [
-    await bob.attempt('cloud', 'terminate', 'here', '--user', 'alice', '--yes'),
+    await bob.attempt('machine', 'delete', '--cloud', 'here', '--user', 'alice', '--yes'),
     await cloud.command('machines', 'terminate', '--user', 'alice'),
   ]) {
     expect([unconfirmed.code, unconfirmed.stderr]).toEqual([1, expect.stringContaining('--delete-data')])
   }
   expect((await cloud.command('machines')).stdout).toContain('(beyond its allowance)')
-  await bob.muster('cloud', 'terminate', 'here', 'lab/head-0', '--yes', '--delete-data')
+  await bob.muster('machine', 'delete', '--cloud', 'here', 'lab/head-0', '--yes', '--delete-data')
   expect(cloud.roots()).toEqual([])
   await until('alice to be notified', async () => {
     const log = await alice.muster('cluster', 'events', 'lab')
     return (log.includes('has revoked your access') && log.includes("the cloud's owner deleted it")) || undefined
   })
-  expect([await bob.muster('cloud', 'machines', 'here'), cloud.roots()]).toEqual(['No machines.\n', []])
+  expect([await bob.muster('machine', 'list', '--cloud', 'here'), cloud.roots()]).toEqual(['No machines.\n', []])
 }, 600_000)

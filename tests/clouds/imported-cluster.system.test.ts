@@ -30,7 +30,7 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   await until('head and workers to have their contexts', () => made().filter(Boolean).length === 3 || undefined)
   expect(made().toSorted()).toEqual(['head', 'worker', 'worker'])
   await until('the status to say that the workers cannot run jobs', async () => {
-    return (await muster('cluster', 'show', 'farm')).includes('the queue does not list it') || undefined
+    return (await muster('status', 'farm')).includes('the queue does not list it') || undefined
   })
   await muster('down', 'farm', '--yes', '--delete-data')
 }, 300_000)

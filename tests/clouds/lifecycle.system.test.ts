@@ -28,10 +28,10 @@ test("a deleted cluster's head outlasts the workers of the other cloud, unless t
   try {
     await until("the worker in the head's cloud to go", () => north.roots().length < 2 || undefined, LONG)
     await until('its agent to report that', async () => {
-      const { deployment } = JSON.parse(await muster('cluster', 'show', 'lab', '--json')) as { deployment: Deployment }
+      const { deployment } = JSON.parse(await muster('status', 'lab', '--json')) as { deployment: Deployment }
       return deployment.clouds[0]?.machines.every(({ service }) => service === 'head') || undefined
     })
-    const { deployment } = JSON.parse(await muster('cluster', 'show', 'lab', '--json')) as { deployment: Deployment }
+    const { deployment } = JSON.parse(await muster('status', 'lab', '--json')) as { deployment: Deployment }
     expect(deployment.clouds[0]?.machines).toMatchObject([{ name: 'head-0', phase: 'joined' }])
   } finally {
     south.agent().child.kill('SIGCONT')
@@ -65,8 +65,8 @@ test('a head with volumes is replaced on request and for a new setting, and give
   expect([readdirSync(onHead('mnt/muster')).length, readdirSync(onHead('srv'))]).toEqual([1, ['data']])
 
   const [first] = north.roots()
-  expect((await attempt('cluster', 'replace', 'lab', 'head')).stderr).toContain('--yes')
-  await muster('cluster', 'replace', 'lab', 'head', '--yes')
+  expect((await attempt('machine', 'replace', 'lab/head')).stderr).toContain('--yes')
+  await muster('machine', 'replace', 'lab/head', '--yes')
   const second = await until('a new head', () => north.roots().find((root) => root !== first), LONG)
   await deploy(['data'])
   expect([north.roots(), readFileSync(onHead('srv/data/thesis'), 'utf8')]).toEqual([[second], 'chapter one'])
@@ -94,7 +94,7 @@ test('changes to users outlast other changes, and the cluster', async () => {
   await muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait')
   await muster('cluster', 'pause', 'lab')
   await muster('cluster', 'user', 'remove', 'lab', 'bob', '--yes', '--no-wait')
-  await muster('cluster', 'unpause', 'lab')
+  await muster('cluster', 'resume', 'lab')
   expect(await users()).toEqual(changed)
 
   expect((await attempt('down', 'lab', '--yes')).stderr).toContain('They return only if this CLI')

@@ -48,10 +48,10 @@ test('an agent that has lost its journal keeps its machines', async () => {
     const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
     return found.length === 3 || undefined
   })
-  const isReady = async () => /^worker-here-1 +here +ready/m.test(await muster('cluster', 'show', 'farm'))
+  const isReady = async () => /^worker-here-1 +here +ready/m.test(await muster('status', 'farm'))
   await until('a worker to report to the agent again', async () => (await isReady()) || undefined)
   expect(await cloud.processes()).toEqual(before)
-  await muster('cluster', 'drain', 'farm', 'worker-here-1', '--wait')
+  await muster('machine', 'drain', 'farm/worker-here-1', '--wait')
   await muster('down', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
 }, 600_000)

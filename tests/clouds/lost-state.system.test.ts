@@ -43,7 +43,7 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   const areAdopted = async () => (await muster('cluster', 'events', 'farm')).match(/adopted back/g)?.length === 5
   await until('the machines to be adopted', async () => (await areAdopted()) || undefined)
   expect(await cloud.processes()).toEqual(before)
-  for (const slot of before.keys()) await muster('cluster', 'replace', 'farm', `worker-here-${slot}`, '--yes')
+  for (const slot of before.keys()) await muster('machine', 'replace', `farm/worker-here-${slot}`, '--yes')
   await until(
     'five new machines, and none of the old ones',
     async () => {
@@ -52,8 +52,7 @@ test('an agent that has also lost its key keeps the machines that no longer reco
     },
     LONG,
   )
-  const isWorking = async () =>
-    (await muster('cluster', 'show', 'farm')).match(/^worker-here-\d +here +ready/gm)?.length === 5
+  const isWorking = async () => (await muster('status', 'farm')).match(/^worker-here-\d +here +ready/gm)?.length === 5
   await until('them to work', async () => (await isWorking()) || undefined, LONG)
   await muster('down', 'farm', '--yes')
   expect(await cloud.processes()).toEqual([])

@@ -13,7 +13,7 @@ services:
 clouds: [{ agent: here }]
 `
 
-test('"cluster show --watch" follows the queue on a real head, and says when it can no longer be read', async () => {
+test('"muster status --watch" follows the queue on a real head, and says when it can no longer be read', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -30,7 +30,7 @@ test('"cluster show --watch" follows the queue on a real head, and says when it 
   await muster('up', cli.file('farm.yaml', definitionOf(writeQueue(0, 0))), '--yes')
 
   const { token } = await api.accounts.createToken({ name: 'watch', scopes: ['clusters:read'], expiresInDays: 1 })
-  const watch = cli.start(['cluster', 'show', 'farm', '--watch'], { env: { MUSTER_TOKEN: token } })
+  const watch = cli.start(['status', 'farm', '--watch'], { env: { MUSTER_TOKEN: token } })
   stack.defer(async () => void (await watch.stop('SIGKILL')))
   const output = () => watch.stdout() + watch.stderr()
   await expect.poll(output).toMatch(/0 running, 0 pending.*here +1 idle, 1 ready/s)

@@ -65,8 +65,8 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   const south = events.slice(events.search(order[0] ?? ''))
   const found = order.map((pattern) => south.search(pattern))
   expect(found, events).toEqual(found.filter((position) => position >= 0).toSorted((one, other) => one - other))
-  const shown = await muster('cluster', 'show', 'farm')
-  expect(shown).toContain('worker is scaled to 0 machines based on its queue:\n  no jobs are pending')
+  const shown = await muster('status', 'farm')
+  expect(shown).toContain('worker: 0 machines desired, 0 ready\n  No jobs are pending')
   expect(shown).toContain('south: the cluster is not using this cloud: it had no workers')
 
   const move = async (...text: readonly string[]) =>
@@ -76,7 +76,7 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   const isOpened = async () =>
     /opened south: the workers were moved to this cloud/.test(await muster('cluster', 'events', 'farm'))
   await until('the cloud that workers were moved to', async () => (await isOpened()) || undefined, LONG)
-  const explained = () => muster('cluster', 'explain', 'farm')
+  const explained = () => muster('status', 'farm')
   expect(await explained()).toContain('You moved the workers to south')
   await move('--from', 'south', '--to', 'north')
   const isTurned = async () => (await explained()).includes('You moved the workers to north') || undefined

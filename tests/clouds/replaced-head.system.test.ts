@@ -27,7 +27,7 @@ test('a head replaced without its agent gets its dependencies in a closed cloud 
   await north.agent().stop('SIGKILL')
   for (const pid of await north.processes()) process.kill(-pid, 'SIGKILL')
 
-  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data')
+  await muster('machine', 'replace', 'farm/head', '--old-is-gone', '--delete-data')
   await until('the squid and the head', async () => (await south.processes()).length === 2 || undefined, LONG)
   const running = await south.processes()
   await muster('cluster', 'pause', 'farm')

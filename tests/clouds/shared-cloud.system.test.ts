@@ -50,7 +50,8 @@ test("another user uses a cloud within the owner's limits, and neither can chang
     [alice, 'worker-desk-0'],
     [bob, 'worker-here-0'],
   ] as const
-  for (const [person, worker] of workers) expect(await person.muster('cluster', 'console', 'farm', worker)).not.toBe('')
+  for (const [person, worker] of workers)
+    expect(await person.muster('machine', 'console', `farm/${worker}`)).not.toBe('')
   const foreign = await bob.attempt('cluster', 'scale', alicesId, 'worker=0')
   expect(foreign.stderr).toContain('not-found')
   await bob.muster('cluster', 'scale', 'farm', 'worker=2')

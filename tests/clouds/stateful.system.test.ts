@@ -46,21 +46,21 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
 
   process.kill(-pid, 'SIGKILL')
   await runsAgain()
-  await muster('cluster', 'stop', 'farm', 'head-0')
+  await muster('machine', 'stop', 'farm/head-0')
   await stopped('owner')
-  await muster('cluster', 'start', 'farm', 'head-0')
+  await muster('machine', 'start', 'farm/head-0')
   await runsAgain()
 
   await muster('up', file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`), '--yes', '--no-wait')
   await stopped('expired')
   await muster('up', file(), '--yes')
   await runsAgain()
-  await muster('cluster', 'restart', 'farm', 'head-0')
+  await muster('machine', 'restart', 'farm/head-0')
   await runsAgain()
 
   for (const command of [
     ['up', cli.file('moved.yaml', definitionOf().replace('north', 'south')), '--yes'],
-    ['cluster', 'replace', 'farm', 'head-0'],
+    ['machine', 'replace', 'farm/head-0'],
     ['down', 'farm', '--yes'],
   ]) {
     const { code, stderr } = await attempt(...command)
@@ -71,7 +71,7 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
   }
   expect(existsSync(thesis)).toBe(true)
 
-  await muster('cluster', 'replace', 'farm', 'head-0', '--delete-data')
+  await muster('machine', 'replace', 'farm/head-0', '--delete-data')
   await reported('the next head', ({ generation, hasData }) => generation > 1 && hasData === true)
   expect(existsSync(thesis)).toBe(false)
   await muster('up', file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`), '--yes', '--no-wait')

@@ -59,9 +59,7 @@ test('without a queue or coordinator, a cloud stops launching machines that find
   )
   const found = order.map((pattern) => events.search(pattern))
   expect(found, events).toEqual(found.toSorted((one, other) => one - other))
-  expect(await muster('cluster', 'show', 'pilots')).toContain(
-    'pilot is scaled to 2 machines (vacuum mode):\n  here: work is available',
-  )
-  expect(await muster('cluster', 'explain', 'pilots')).toContain('here: work is available')
+  expect(await muster('status', 'pilots')).toContain('pilot: 2 machines desired')
+  expect(await muster('status', 'pilots')).toContain('here: work is available')
   await muster('down', 'pilots', '--yes')
 }, 900_000)

@@ -50,13 +50,13 @@ test("a guest's volume follows its service, grows within the limit, outlives the
   expect(plan.stdout).toContain('head is pinned to here')
   await alice.muster('up', fileOf('lab', 'sizeGiB: 4'), '--yes')
   writeFileSync(join(folder(), 'thesis.tex'), 'chapter one')
-  expect(await alice.muster('cluster', 'show', 'lab')).toMatch(/lab\.data +here +4 GiB +in use by lab, on head-0/)
+  expect(await alice.muster('status', 'lab')).toMatch(/lab\.data +here +4 GiB +in use by lab, on head-0/)
   expect(await bob.muster('volume', 'list')).toContain('alice/lab.data')
   expect(await carol.muster('volume', 'list')).toBe('No volumes.\n')
   expect(await refusalOf('volume', 'delete', 'lab.data', '--yes')).toContain('in use by the cluster lab')
 
   const [firstRoot] = cloud.roots()
-  await bob.muster('cloud', 'terminate', 'here', 'alice/lab/head-0', '--yes')
+  await bob.muster('machine', 'delete', '--cloud', 'here', 'alice/lab/head-0', '--yes')
   // The list may still show the former head, which had the same name.
   await until('the volume on the next head', () =>
     cloud.roots().find((root) => root !== firstRoot && globSync('mnt/muster/*', { cwd: root }).length > 0),

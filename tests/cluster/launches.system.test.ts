@@ -83,5 +83,5 @@ async function onBox(command: string): Promise<string> {
 }
 
 function consoleOfBox(): Promise<string> {
-  return batch.musterJson('cluster', 'console', 'batch', 'box-0')
+  return batch.musterJson('machine', 'console', 'batch/box-0')
 }

@@ -15,7 +15,7 @@ export async function machinesOf(
   { musterJson }: Pick<ClusterWorld, 'musterJson'>,
   name: string,
 ): Promise<readonly ClusterMachine[]> {
-  const shown = JSON.parse(await musterJson('cluster', 'show', name, '--json')) as { deployment: Deployment }
+  const shown = JSON.parse(await musterJson('status', name, '--json')) as { deployment: Deployment }
   return shown.deployment.clouds.flatMap(({ name: cloud, machines }) =>
     machines.map((machine) => ({ ...machine, cloud })),
   )

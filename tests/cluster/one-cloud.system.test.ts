@@ -38,7 +38,7 @@ afterAll(() => world?.[Symbol.asyncDispose]())
 
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
-    process.stdout.write(`${await world.muster('cluster', 'show', 'lab').catch(String)}\n`)
+    process.stdout.write(`${await world.muster('status', 'lab').catch(String)}\n`)
     for (const one of await machinesOf(world, 'lab')) {
       const logs = await runIn(bed, one, 'findmnt /home; journalctl --lines=60 --no-pager').catch(String)
       process.stdout.write(`--- ${one.name}\n${logs}\n`)

@@ -30,7 +30,7 @@ const LONG = { timeoutMs: 600_000, everyMs: 2000 }
 const TWO_MINUTES = { timeoutMs: 2 * MINUTE_MS, everyMs: 2000 }
 
 let batch: BatchCluster
-const show = () => batch.musterJson('cluster', 'show', 'batch')
+const show = () => batch.musterJson('status', 'batch')
 const submit = (options: string) => batch.onHead(`sbatch --output=/dev/null ${options}`)
 const workersInB = async () => (await batch.machines('worker')).filter(({ cloud }) => cloud === 'cloud-b')
 const launched = (machines: readonly ClusterMachine[]) => machines.flatMap(({ instance }) => instance ?? [])
@@ -43,8 +43,8 @@ beforeAll(async () => {
 afterAll(() => batch?.[Symbol.asyncDispose]())
 beforeEach(({ onTestFinished, task }) => {
   onTestFinished(async () => {
-    for (const text of task.result?.state === 'fail' ? ['events', 'explain', 'show'] : ['show'])
-      process.stdout.write(`${await batch.musterJson('cluster', text, 'batch').catch(String)}\n`)
+    for (const command of task.result?.state === 'fail' ? [['cluster', 'events'], ['status']] : [['status']])
+      process.stdout.write(`${await batch.musterJson(...command, 'batch').catch(String)}\n`)
   })
 })
 
@@ -61,7 +61,7 @@ test('machines keep their files beyond every timeout, whether they cannot start,
   await administer(head, 'config set', 'raw.lxc=lxc.hook.pre-start=/bin/false')
   await administer(head, 'stop', '--force')
   await runIn(readBed(), store, 'ip link set eth0 down')
-  await batch.muster('cluster', 'stop', 'batch', 'archive-0')
+  await batch.muster('machine', 'stop', 'batch/archive-0')
   await systemClock.sleep(OUTAGE_MS)
   const status = await show()
   process.stdout.write(status)
@@ -70,8 +70,8 @@ test('machines keep their files beyond every timeout, whether they cannot start,
   expect(status).toMatch(/^store-0 .* unreachable /m)
 
   await administer(head, 'config unset', 'raw.lxc')
-  await batch.muster('cluster', 'start', 'batch', 'archive-0')
-  for (const name of ['head-0', 'store-0']) await batch.muster('cluster', 'restart', 'batch', name)
+  await batch.muster('machine', 'start', 'batch/archive-0')
+  for (const name of ['head-0', 'store-0']) await batch.muster('machine', 'restart', `batch/${name}`)
   for (const machine of [head, archive, store]) await untilFileIsBack(machine)
   await until('a job', () => batch.onHead('srun --quiet --constraint=cloud-a true').catch(() => undefined), LONG)
 })
@@ -87,7 +87,7 @@ test('a cloud behind NAT is reported with the port within two minutes, and gets 
 
   await submit('--constraint=cloud-b --array=1-3 --wrap true')
   expect(await batch.onHead('srun --quiet --constraint=cloud-a hostname')).toMatch(/^worker-cloud-a-/)
-  const explanation = await batch.muster('cluster', 'explain', 'batch')
+  const explanation = await batch.muster('status', 'batch')
   process.stdout.write(explanation)
   expect(explanation).toMatch(reason)
   expect(explanation).not.toContain('Raise "max"')

@@ -36,8 +36,8 @@ afterAll(async () => {
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
     for (const name of ['lab', 'far']) {
-      for (const text of ['events', 'show'])
-        process.stdout.write(`${await world.muster('cluster', text, name).catch(String)}\n`)
+      for (const command of [['cluster', 'events'], ['status']])
+        process.stdout.write(`${await world.muster(...command, name).catch(String)}\n`)
       for (const machine of await machinesOf(world, name).catch(() => []))
         process.stdout.write(
           `${await runIn(bed, machine, 'findmnt; journalctl --lines=60 --no-pager').catch(String)}\n`,
@@ -51,7 +51,7 @@ test('the home is backed up with the secrets that the cloud agent has passed on'
   await world.muster('cluster', 'ssh-config', 'lab')
   await laptop.run('lab', 'sudo -u emmy sh -c "echo chapter one >/home/emmy/thesis"')
   await laptop.run('lab', 'sudo muster-backup home now 2>&1')
-  const isShown = async () => /backed up at/.test(await world.musterJson('cluster', 'show', 'lab', '--json'))
+  const isShown = async () => /backed up at/.test(await world.musterJson('status', 'lab', '--json'))
   await until('the status', async () => (await isShown()) || undefined, LONG)
 })
 
@@ -83,7 +83,7 @@ test('a volume that is removed from the definition is detached, but only once no
 test('a user is added and the head is replaced, and ssh finds the new one', async () => {
   await world.muster('cluster', 'user', 'add', 'lab', 'grace', '--key', keys.get('grace') ?? '')
   const [old] = await machinesOf(world, 'lab')
-  await world.muster('cluster', 'replace', 'lab', 'head', '--yes')
+  await world.muster('machine', 'replace', 'lab/head', '--yes')
   const isNew = ({ instance, context }: NonNullable<typeof old>) =>
     instance !== old?.instance && context?.state === 'configured'
   await until('a new head', async () => (await machinesOf(world, 'lab')).find(isNew), LONG)

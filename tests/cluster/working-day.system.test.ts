@@ -96,7 +96,7 @@ test('the workers reach each other by name across the clouds, and ssh reaches th
   expect(await laptop.run(`${near}.lab`, `timeout 60 ${banner}`)).toMatch(/^SSH-2\.0-/)
   expect(await laptop.run(`${far}.lab`, 'echo $(id -u) $(hostname)')).toBe(`${first.uid} ${far}`)
   const link = await until('the path to be measured', async () => {
-    const { links } = JSON.parse(await world.musterJson('cluster', 'network', 'lab', '--json')) as NetworkStatus
+    const { links } = JSON.parse(await world.musterJson('status', 'lab', '--network', '--json')) as NetworkStatus
     return links.find(({ clouds, mtu }) => clouds.join() === 'cloud-a,cloud-b' && mtu !== undefined)
   })
   expect(link).toMatchObject({ path: 'public', latencyMs: expect.any(Number) })

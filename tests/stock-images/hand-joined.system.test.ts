@@ -35,7 +35,7 @@ test.runIf(canBuildTrees())(
     const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
     using cli = createCommandLine(rig.coordinator.url)
     const shown = async () => {
-      const { stdout } = await cli.run(['cluster', 'network', 'rig'], { env: { MUSTER_TOKEN: token } })
+      const { stdout } = await cli.run(['status', 'rig', '--network'], { env: { MUSTER_TOKEN: token } })
       return /^within site +direct, private address +[\d.]+ ms +1280 bytes$/m.test(stdout) ? stdout : undefined
     }
     expect(await until('the path', shown, { ...PATIENCE, everyMs: 2_000 })).toContain('WireGuard runs on 2 machines')

@@ -34,7 +34,7 @@ async function start(stack: AsyncDisposableStack) {
   const { fingerprint } = JSON.parse(await bob.muster('device', 'list', '--json'))
   const unconfirmed = await alice.attempt(...share)
   expect([unconfirmed.code === 0, unconfirmed.stderr]).toEqual([false, expect.stringContaining(fingerprint)])
-  expect((await bob.attempt('cluster', 'show', 'alice/farm')).code).not.toBe(0)
+  expect((await bob.attempt('status', 'alice/farm')).code).not.toBe(0)
   await alice.muster(...share, '--yes')
   const deployAsBob = (file: string) =>
     bob.attempt('up', bob.cli.file('farm.yaml', file), '--cluster', 'alice/farm', '--yes')
@@ -57,8 +57,8 @@ describe('a co-administrator', () => {
     )
     expect(await bob.muster('cluster', 'list')).toContain('alice/farm')
     await bob.muster('cluster', 'scale', 'alice/farm', 'worker=3')
-    expect(await bob.muster('cluster', 'show', 'alice/farm')).toMatch(/worker-north-2 +north/)
-    for (const command of ['pause', 'unpause', 'cost', 'events', 'explain'])
+    expect(await bob.muster('status', 'alice/farm')).toMatch(/worker-north-2 +north/)
+    for (const command of ['pause', 'resume', 'cost', 'events'])
       await bob.muster('cluster', command, 'alice/farm')
 
     // `worker` is Alice's context, which she has not shared, so the deployed version stays.
@@ -93,9 +93,7 @@ describe('a co-administrator', () => {
     expect((await bob.api.clusters.machines()).items).toMatchObject([{ name: 'alice/farm', status }])
     expect((await alice.api.clusters.machines()).items).toMatchObject([{ name: 'farm', status }])
     expect(await bob.muster('cluster', 'list')).toContain(reason)
-    expect(await bob.muster('cluster', 'show', 'alice/farm')).toContain(
-      'muster cluster console alice/farm worker-north-0',
-    )
+    expect(await bob.muster('status', 'alice/farm')).toContain('muster machine console alice/farm/worker-north-0')
     expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm +worker-north-0 .*failed/)
 
     const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')

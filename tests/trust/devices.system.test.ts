@@ -144,7 +144,7 @@ describe("an owner's devices", () => {
 
   test('a cluster keeps growing after the device that created it was removed', PATIENT, async () => {
     await laptop.json(['cluster', 'pause', 'farm'])
-    await laptop.json(['cluster', 'unpause', 'farm'])
+    await laptop.json(['cluster', 'resume', 'farm'])
     // A key may start with a dash.
     expect(await desktop.run(['device', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
     expect(await laptop.run(['cluster', 'pause', 'farm'])).toMatchObject({ code: 77 })
@@ -205,7 +205,7 @@ test(
     mkdirSync(join(root, 'etc/muster'), { recursive: true })
     const joinSlot = async (owner: typeof lost) => {
       const slot = ['--service', 'worker', '--cloud', 'here', '--slot', '0']
-      const { machine } = await owner.json(['cluster', 'authorize', 'farm', ...slot])
+      const { machine } = await owner.json(['cluster', 'join', 'farm', ...slot])
       const section = `${machine.section}listen=/ip4/127.0.0.1/tcp/0\nmdns=off\n`
       writeFileSync(join(root, 'etc/muster/join.conf'), section, { mode: 0o600 })
       const [{ id } = { id: '' }] = (await dave.api.clusters.list()).items

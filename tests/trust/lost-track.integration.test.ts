@@ -92,7 +92,7 @@ test('the status says that a cloud has a new agent, until the cluster is deploye
     nextSteps: [{ command: 'muster up FILE --accept-agent north' }],
     machines: [{ reason: expect.stringContaining('north has a new agent'), nextSteps: status.nextSteps }],
   })
-  expect(await alice.muster('cluster', 'show', 'farm')).not.toContain('offline')
+  expect(await alice.muster('status', 'farm')).not.toContain('offline')
   await alice.muster('up', file, '--yes', '--accept-agent', 'north')
   expect(await alice.api.clusters.status(id)).toMatchObject({ state: 'ready' })
 })

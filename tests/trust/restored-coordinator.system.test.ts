@@ -40,7 +40,7 @@ test('running clusters are listed again after a restore from an old backup, and 
   await muster('up', cli.file('new.yaml', definitionOf('new')), '--yes')
   await muster('share', 'cluster', 'new', 'bob', '--to', 'administer', '--yes')
   await bob.muster('cluster', 'scale', 'alice/new', 'worker=1')
-  expect(await bob.muster('cluster', 'console', 'alice/new', 'worker-here-0')).toMatch(/\S/)
+  expect(await bob.muster('machine', 'console', 'alice/new/worker-here-0')).toMatch(/\S/)
   const processes = await cloud.processes()
   expect(processes).toHaveLength(2)
 
@@ -68,7 +68,7 @@ test('running clusters are listed again after a restore from an old backup, and 
   expect(await muster('cluster', 'events', 'new')).toContain('Recovered revision 4')
 
   // The list of co-administrators came back too.
-  await bob.muster('cluster', 'unpause', 'alice/new')
+  await bob.muster('cluster', 'resume', 'alice/new')
   await muster('unshare', 'cluster', 'new', 'bob')
   expect((await bob.attempt('cluster', 'pause', 'alice/new')).code).not.toBe(0)
   for (const name of ['old', 'new']) await muster('down', name, '--yes')
@@ -82,7 +82,7 @@ test('clusters without a cloud agent have a way back after a restore', async () 
   const { api, cli, muster, attempt } = await createPersonAtTerminal(stack, coordinator.url, 'alice')
   const create = (name: string, ...flags: string[]) =>
     muster('cluster', 'save', cli.file('cluster.yaml', definitionOf(name)), ...flags)
-  const authorize = (name: string) => attempt('cluster', 'authorize', name, '--service', 'worker', '--cloud', 'here')
+  const authorize = (name: string) => attempt('cluster', 'join', name, '--service', 'worker', '--cloud', 'here')
   const operate = async (command: string) => {
     const args = [command, join(cli.folder, 'backup'), '--data', coordinator.dataFolder]
     expect(await runMuster('muster-coordinator', args)).toMatchObject({ code: 0 })

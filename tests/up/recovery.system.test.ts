@@ -66,7 +66,7 @@ function waitForJob(computer: Laptop): Promise<string> {
 async function expectUndisturbed(computer: Laptop): Promise<void> {
   await until(
     'the worker to be ready',
-    async () => /^worker-\S+ +\S+ +ready/m.test(await computer.run('muster cluster show lab')) || undefined,
+    async () => /^worker-\S+ +\S+ +ready/m.test(await computer.run('muster status lab')) || undefined,
   )
   expect(await runningJobs(computer)).toBe(job)
   expect(await computer.run('ssh lab cat thesis')).toBe('draft')

@@ -116,7 +116,7 @@ async function close(
   deps.terminal.print(`${printable(person)} can no longer launch machines in ${cloud.name}${formatSyncDelay(cloud)}`)
   if (cloud.report?.users?.some(({ account, machines }) => account === person && machines > 0) === true) {
     deps.terminal.note(
-      `Their workers get ten minutes to finish and are then deleted. Machines with data are stopped, and keep their disks until you delete them: muster cloud machines ${cloud.name}`,
+      `Their workers get ten minutes to finish and are then deleted. Machines with data are stopped, and keep their disks until you delete them: muster machine list --cloud ${cloud.name}`,
     )
   }
   if (cloud.report?.users?.some(({ account, storageGiB = 0 }) => account === person && storageGiB > 0) === true) {

@@ -26,6 +26,7 @@ import { networkStatus } from '@muster/clusters/status/network-status.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster, ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
@@ -61,8 +62,10 @@ export interface ClusterControl extends DeploymentSource {
   login(): Promise<string | undefined>
   /** Signs a new roster. @param change - gets the verified one; may be called again after a concurrent change */
   changeUsers(change: (roster: Roster | undefined) => Roster): Promise<ChangedUsers>
-  /** Returns everything that `cluster show` prints besides the cluster itself. */
+  /** Returns the deployment and its status. */
   describe(): Promise<ClusterDetails>
+  /** Returns the members and services, as the coordinator sees them. */
+  mesh(): Promise<ClusterMesh>
   /** Returns the current overview. */
   overview(): Promise<ClusterOverview>
   /** Returns the daily costs and the budget in force. @param since - a date in UTC */
@@ -138,6 +141,7 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
     cluster,
     findDeployment: () => findDeployment(api, id, call),
     deployed,
+    mesh: () => api.clusters.mesh(id, call),
     overview: () => api.clusters.overview(id, call),
 
     login,

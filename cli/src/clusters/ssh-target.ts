@@ -43,7 +43,7 @@ export async function findSshTarget(
   const [head] = deployment === undefined ? [] : findLogins(definition, deployment)
   if (head === undefined) {
     throw new CliError('not-ready', `${cluster.name} has no running machine to log in to`, {
-      hint: `It needs a fixed service, usually with "access: public". See "muster cluster show ${reference}".`,
+      hint: `It needs a fixed service, usually with "access: public". See "muster status ${reference}".`,
     })
   }
   const seed = new Secret((await openBundle(client.party.identity, current.deployment?.bundle ?? '')).seed)

@@ -123,7 +123,7 @@ export async function waitUntilReady(
     hasPartial && status.state === 'degraded' ? 'partly-applied' : 'not-ready',
     `${name} is not ready (${status.state}): ${status.reason}`,
     {
-      hint: [step?.text, step?.command].filter(Boolean).join(' Run: ') || `Run "muster cluster show ${name}".`,
+      hint: [step?.text, step?.command].filter(Boolean).join(' Run: ') || `Run "muster status ${name}".`,
     },
   )
 }

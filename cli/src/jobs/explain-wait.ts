@@ -39,6 +39,6 @@ export function formatWait(workers: readonly ServiceExplanation[], cluster: stri
   return [
     ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting. This usually takes a few minutes.`]),
     ...obstacles.map((obstacle) => `Limited by: ${printable(obstacle)}`),
-    ...(obstacles.length === 0 ? [] : [`For what you can do, run: muster cluster explain ${cluster}`]),
+    ...(obstacles.length === 0 ? [] : [`For what you can do, run: muster status ${cluster}`]),
   ]
 }

@@ -62,7 +62,7 @@ export async function verifyLogin(
     if (output.includes('Permission denied') && (isKeyForeign || (await isKeyLocked(deps)))) return false
     if (clock.monotonic() >= deadline) {
       throw new CliError('not-ready', `${host} is running, but "ssh ${host} ${command}" fails: ${output}`, {
-        hint: `If it times out, check that your network allows outgoing ssh to the port that "muster cluster show ${host}" shows, and that --ssh-from includes your address.`,
+        hint: `If it times out, check that your network allows outgoing ssh to the port that "muster status ${host}" shows, and that --ssh-from includes your address.`,
       })
     }
     await clock.sleep(RETRY_INTERVAL_MS, signal)

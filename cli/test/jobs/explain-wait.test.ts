@@ -13,6 +13,6 @@ test('a wait is explained by the workers that are starting, and by what limits t
   expect(formatWait([{ ...service, obstacles: ['cern: quota'] }], 'lab')).toEqual([
     expect.stringMatching(/^2 workers starting/),
     'Limited by: cern: quota',
-    expect.stringContaining('muster cluster explain lab'),
+    expect.stringContaining('muster status lab'),
   ])
 })

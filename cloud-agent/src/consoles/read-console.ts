@@ -49,7 +49,7 @@ export function createConsoleReader({ clock, cloud, settings, state }: ConsoleRe
   return async (cluster, machine, signal) => {
     const record = state().records.get(instanceName(cluster, machine))
     if (record === undefined) {
-      const hint = 'List the current machines with "muster cluster show".'
+      const hint = 'List the current machines with "muster status".'
       throw new ConsoleError('machine-gone', 'The machine no longer exists', { hint })
     }
     const name = machineNameOf(record)
@@ -63,7 +63,7 @@ export function createConsoleReader({ clock, cloud, settings, state }: ConsoleRe
       )
     }
     if (record.instance === undefined) {
-      const hint = 'Run "muster cluster show" to see why.'
+      const hint = 'Run "muster status" to see why.'
       throw new ConsoleError('not-created', `The cloud has not created ${name} yet`, { hint })
     }
     const text = await read(record.instance, signal)

@@ -109,7 +109,7 @@ const STOP_REASONS: Readonly<Record<StopReason, string>> = {
 
 /** Why a machine with data is kept although its spec has changed. */
 const OUTDATED_MESSAGE =
-  'it keeps its old flavor, image or access, because replacing it would delete its data. To confirm that, run "muster cluster replace CLUSTER MACHINE --delete-data"'
+  'it keeps its old flavor, image or access, because replacing it would delete its data. To confirm that, run "muster machine replace CLUSTER/MACHINE --delete-data"'
 
 /** Describes a change of a machine's power state, or of the reason why it is kept. */
 function formatRetention(

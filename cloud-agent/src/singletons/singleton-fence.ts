@@ -66,7 +66,7 @@ export function createSingletonFence({
     outage.isReported = true
     const text =
       `${service} cannot start here: its old machine may still be running in ${cloud}, whose agent is unreachable. ` +
-      `If the old machine is permanently gone, run: muster cluster replace ${name} ${service} --old-is-gone`
+      `If the old machine is permanently gone, run: muster machine replace ${name}/${service} --old-is-gone`
     events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
   }
 

@@ -31,7 +31,8 @@ export function whyNotDeletable(
   }
   const machines = volume.attachments.flatMap(({ instance }) => inputs.instances.get(instance) ?? [])
   if (by === 'cloud-owner') {
-    const hint = 'Revoke the access with "muster unshare cloud", and delete what is left with "muster cloud terminate".'
+    const hint =
+      'Revoke the access with "muster unshare cloud", and delete what is left with "muster machine delete --cloud".'
     return machines[0] && refuse(`${name} is attached to ${machines[0].name}`, hint)
   }
   const desired = desiredFor(record, state, inputs)

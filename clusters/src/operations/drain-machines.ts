@@ -40,7 +40,7 @@ export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: s
     hint:
       completions.length > 0
         ? `Did you mean ${completions.join(' or ')}?`
-        : (didYouMean(reference, names) ?? 'List the machines with "muster cluster show".'),
+        : (didYouMean(reference, names) ?? 'List the machines with "muster status".'),
   })
 }
 

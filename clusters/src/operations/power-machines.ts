@@ -49,7 +49,7 @@ export function powerPatch(
       'machine-state',
       `Cannot stop a machine of ${worker.service}, because that service is scalable`,
       {
-        hint: 'Use "muster cluster drain" to take it out of service, or "muster cluster scale" to remove it.',
+        hint: 'Use "muster machine drain" to take it out of service, or "muster cluster scale" to remove it.',
       },
     )
   }
@@ -87,7 +87,7 @@ function slotFor(current: RunningCluster, name: string, command: PowerCommand | 
   const { service, slot, generation, phase, condition } = machine
   const refuse = (reason: string, hint: string) =>
     new DeployError('machine-state', `Cannot ${command} ${name}: ${reason}`, { hint })
-  if (phase === 'draining' || phase === 'deleting') throw refuse('it is being deleted', 'See "muster cluster show".')
+  if (phase === 'draining' || phase === 'deleting') throw refuse('it is being deleted', 'See "muster status".')
   if (phase !== 'joined')
     throw refuse('it has not joined the cluster yet', 'It is replaced automatically if it does not join.')
   const stopReason = condition?.stopReason ?? 'owner'

@@ -45,7 +45,7 @@ export interface OverviewInput {
 /** The states in which a machine is known to be running. */
 const RESPONSIVE: readonly State[] = ['ready', 'degraded', 'draining']
 
-/** Summarizes a cluster. Its page, the dashboard and `muster cluster show` all display this result. */
+/** Summarizes a cluster. Its page, the dashboard and `muster status` all display this result. */
 export function clusterOverview(input: OverviewInput): ClusterOverview {
   const { clusterId, name, definition, deployment } = input
   const { machines, services: _services, ...status } = input.status

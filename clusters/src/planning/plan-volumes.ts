@@ -292,7 +292,7 @@ function specProblems(
       }
       if (existing.machine !== undefined && existing.cluster?.id !== id) {
         const hint =
-          'It is detached once nothing on that machine uses it. Unmount it there, or run "muster cluster replace".'
+          'It is detached once nothing on that machine uses it. Unmount it there, or run "muster machine replace".'
         return [
           error(
             `The volume ${name} is still attached to ${existing.machine} of the cluster ${existing.cluster?.name}`,

@@ -9,7 +9,14 @@ import {
   type Deployment,
   MAX_REPORTED_MACHINES,
 } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { CloudCondition, NextStep, State, Status, StatusSummary } from '@muster/protocol/wire/clusters/status.ts'
+import type {
+  CloudCondition,
+  Condition,
+  NextStep,
+  State,
+  Status,
+  StatusSummary,
+} from '@muster/protocol/wire/clusters/status.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
 import { isStateful } from '../definition/stateful.ts'
@@ -151,7 +158,7 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
       ...assessManualMachine(machine, services.get(service), steps),
     }
   })
-  return [...launched, ...manual].toSorted(
+  return withRootCauses([...launched, ...manual], input).toSorted(
     (left, right) =>
       compareStrings(left.service, right.service) ||
       left.slot - right.slot ||
@@ -159,6 +166,41 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
       left.generation - right.generation,
   )
 }
+
+/** A machine that cannot reach a service that is down has no fault of its own, so it gets no advice about itself. */
+function withRootCauses(
+  machines: readonly AssessedMachine[],
+  { definition, deployment }: StatusInput,
+): readonly AssessedMachine[] {
+  const symptoms = new Set(
+    deployment?.clouds
+      .flatMap((cloud) => cloud.machines)
+      .flatMap(({ conditions = [] }) => conditions)
+      .flatMap(({ type, message }) => (SYMPTOMS.includes(type) ? message : [])),
+  )
+  const byService = Map.groupBy(machines, ({ service }) => service)
+  const isDown = (service: string) =>
+    !byService.get(service)?.some(({ state }) => state === 'ready' || state === 'degraded')
+  return machines.map((machine) => {
+    if (machine.state !== 'degraded' || !symptoms.has(machine.reason)) return machine
+    const cause = definition.services.find(({ name }) => name === machine.service)?.dependsOn?.find(isDown)
+    if (cause === undefined) return machine
+    return {
+      ...machine,
+      nextSteps: [{ text: `Wait for ${cause}, which is not ready. This machine recovers once it is back.` }],
+    }
+  })
+}
+
+/** The conditions that a machine gets when a service that it depends on is down. */
+const SYMPTOMS: readonly Condition['type'][] = [
+  'dependency-unreachable',
+  'queue-unusable',
+  'queue-pending',
+  'network-unavailable',
+  'network-slow',
+  'storage-unavailable',
+]
 
 function countServices({ definition, deployment }: StatusInput, machines: readonly AssessedMachine[]): ServiceCounts[] {
   const byPlacement = Map.groupBy(machines, ({ service, cloud }) => `${service} ${cloud}`)
@@ -521,7 +563,7 @@ function shortageFinding(
     return { state: 'starting', reason, since, nextSteps: [], advice }
   }
   const reason = `${subject} ${missing === 1 ? 'is' : 'are'} missing`
-  return { state: 'degraded', reason, since, nextSteps: [steps.explain(), steps.events()], advice }
+  return { state: 'degraded', reason, since, nextSteps: [steps.events()], advice }
 }
 
 /** Fixed services without any machine, in a cluster whose machines are all joined manually. */

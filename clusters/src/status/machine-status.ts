@@ -137,7 +137,7 @@ function assessStop(
       case 'cloud-owner':
         return [
           `the owner of ${slot.cloud} stopped it`,
-          { text: `The owner of ${slot.cloud} can start it again with "muster cloud start".` },
+          { text: `The owner of ${slot.cloud} can start it again with "muster machine start --cloud CLOUD".` },
         ]
       case 'allowance':
         return [
@@ -199,7 +199,13 @@ function assessLaunch(machine: MachineReport, { cloud, deployment, steps }: Mach
   }
   const { type, message } = condition
   if (type === 'launch-blocked') {
-    return assess('starting', 'blocked', `waiting to launch: ${message}`, condition.since, steps.explain())
+    return assess(
+      'starting',
+      'blocked',
+      `waiting to launch: ${message}`,
+      condition.since,
+      steps.events('See what the cloud has responded.'),
+    )
   }
   if (type === 'launch-failed') {
     const text = 'Fix the cause in the definition or at the provider, then deploy again.'

@@ -27,19 +27,22 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
     text,
     command: ['muster cluster', verb, name, ...rest].join(' '),
   })
+  const machineStep = (text: string, verb: string, machine: string, ...flags: readonly string[]): NextStep => ({
+    text,
+    command: ['muster machine', verb, `${name}/${machine}`, ...flags].join(' '),
+  })
   return {
     nameOf,
     events: (text = 'See what happened.') => step(text, 'events'),
-    explain: (text = 'See what limits the cluster.') => step(text, 'explain'),
-    unpause: () => step('Let the cluster launch machines again.', 'unpause'),
-    console: (machine: Machine, text = 'Read its console.') => step(text, 'console', nameOf(machine)),
-    resume: (machine: Machine) => step('Let it accept work again.', 'resume', nameOf(machine)),
-    start: (machine: Machine) => step('Start it again.', 'start', nameOf(machine)),
-    restart: (machine: Machine) => step('Restart it. Its disk is kept.', 'restart', nameOf(machine)),
+    unpause: () => step('Let the cluster launch machines again.', 'resume'),
+    console: (machine: Machine, text = 'Read its console.') => machineStep(text, 'console', nameOf(machine)),
+    resume: (machine: Machine) => machineStep('Let it accept work again.', 'resume', nameOf(machine)),
+    start: (machine: Machine) => machineStep('Start it again.', 'start', nameOf(machine)),
+    restart: (machine: Machine) => machineStep('Restart it. Its disk is kept.', 'restart', nameOf(machine)),
     replace: (machine: Machine, text = 'Or replace it, which destroys the data on its disk.') =>
-      step(text, 'replace', nameOf(machine), '--delete-data'),
+      machineStep(text, 'replace', nameOf(machine), '--delete-data'),
     declareLost: (service: string) =>
-      step(
+      machineStep(
         `If ${service} will never run there again, replace it in another cloud.`,
         'replace',
         service,
@@ -58,10 +61,10 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
         cloud,
       ),
     authorize: (service: string, cloud: string, text: string) =>
-      step(text, 'authorize', '--service', service, '--cloud', cloud),
+      step(text, 'join', '--service', service, '--cloud', cloud),
     readmit: ({ service, cloud, slot }: ClusterSlot) =>
-      step('Give it a new [muster] section.', 'authorize', `--service ${service} --cloud ${cloud} --slot ${slot}`),
-    revoke: (peer: string) => step('If it is gone for good, remove it from the cluster.', 'revoke', peer),
+      step('Give it a new [muster] section.', 'join', `--service ${service} --cloud ${cloud} --slot ${slot}`),
+    revoke: (peer: string) => machineStep('If it is gone for good, remove it from the cluster.', 'delete', peer),
     doctor: (cloud: string): NextStep => ({
       text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,
       command: 'muster-cloud-agent doctor',

@@ -199,7 +199,7 @@ describe('a cloud', () => {
     expect(status).toMatchObject({ state: 'unreachable', since: LATER, otherProblems: [] })
     expect(status.counts).toEqual({ unreachable: 3 })
     expect(status.machines[0]?.reason).toBe('the agent of north is offline; last known state: ready')
-    expect(commandsOf(status)).toEqual(['muster-cloud-agent doctor', 'muster cluster replace lab head --old-is-gone'])
+    expect(commandsOf(status)).toEqual(['muster-cloud-agent doctor', 'muster machine replace lab/head --old-is-gone'])
   })
 
   test('without machines is mentioned when it is offline, but changes nothing', () => {
@@ -266,7 +266,7 @@ test('a paused cluster says so, and is degraded if that keeps machines from laun
   for (const status of [complete, incomplete]) {
     expect([status.reason, commandsOf(status)]).toEqual([
       expect.stringContaining('paused'),
-      ['muster cluster unpause lab'],
+      ['muster cluster resume lab'],
     ])
   }
 })
@@ -347,6 +347,21 @@ test('the commands for a machine that was replaced name its generation, because 
   const old = head({ hasData: true, condition })
   const { machines } = statusOf([head({ generation: 2 }), ...WORKERS], { south: { machines: [old] } })
   expect(machines.flatMap(({ nextSteps }) => nextSteps.flatMap(({ command }) => command ?? []))).toEqual([
-    'muster cluster replace lab head-0:1 --delete-data',
+    'muster machine replace lab/head-0:1 --delete-data',
   ])
 })
+
+test.each(['dependency-unreachable', 'queue-unusable', 'network-unavailable'] as const)(
+  'a worker with %s is told to wait only while its head is off or being replaced',
+  (type) => {
+    const adviceWith = (...heads: readonly MachineReport[]) =>
+      statusOf([...heads, worker(having(type))])
+        .machines.at(-1)
+        ?.nextSteps.map(({ text }) => text)
+    const wait = [expect.stringContaining('Wait for head')]
+    expect(adviceWith(head(having('powered-off')))).toEqual(wait)
+    expect(adviceWith(head({ phase: 'booting' }))).toEqual(wait)
+    expect(adviceWith()).toEqual(wait)
+    expect(adviceWith(head())).not.toEqual(wait)
+  },
+)

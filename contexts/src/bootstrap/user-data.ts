@@ -132,7 +132,7 @@ function agentParts({ context, join }: UserDataInput): readonly UserDataPart[] {
   if (join !== undefined && join !== '') {
     if (decodeJoinText(join).settings === undefined) {
       throw new BootstrapError('bad-join', `The text has no valid [${JOIN_SECTION}] section`, {
-        hint: 'Create one with "muster cluster authorize", or on the cluster\'s page.',
+        hint: 'Create one with "muster cluster join", or on the cluster\'s page.',
       })
     }
     parts.push({ contentType, fileName: 'join', text: join })

@@ -125,7 +125,7 @@ export async function requireNoGuestMachines(
   const guests = new Set([...deployed.map(({ login }) => login), ...reported.map(({ account }) => account)])
   if (guests.size === 0) return
   throw new ApiError('cloud-in-use', `Guests who may still have machines in ${name}: ${[...guests].join(', ')}.`, {
-    hint: `Ask them to delete their clusters. Or revoke their access with "muster unshare cloud ${name} PERSON", and delete what is left with "muster cloud terminate ${name} --user PERSON".`,
+    hint: `Ask them to delete their clusters. Or revoke their access with "muster unshare cloud ${name} PERSON", and delete what is left with "muster machine delete --cloud ${name} --user PERSON".`,
   })
 }
 

@@ -79,7 +79,7 @@ export function observeCluster(facts: ClusterFacts): Observation {
     severity: status.state === 'degraded' ? 'warning' : 'critical',
     title: `Cluster ${name} ${status.state === 'failed' ? 'has failed' : `is ${status.state}`}`,
     details: problems.slice(0, MAX_DETAILS).map(({ reason }) => reason),
-    nextStep: worst.nextSteps[0] ?? { text: 'Check its machines.', command: `muster cluster show ${name}` },
+    nextStep: worst.nextSteps[0] ?? { text: 'Check its machines.', command: `muster status ${name}` },
     pendingMs: deployment?.clouds.some(({ isOnline }) => !isOnline) ? SILENT_PENDING_MS : PENDING_MS,
   }
   return { alerts: [degraded, ...specific], undecided }
@@ -116,7 +116,7 @@ function conditionAlerts(facts: ClusterFacts): readonly Alert[] {
     return [...new Set(matching.map(({ message }) => message))].slice(0, MAX_DETAILS)
   }
   const isFull = messagesOf('storage-full').length > 0
-  const command = `muster cluster show ${name}`
+  const command = `muster status ${name}`
   const candidates: readonly Alert[] = [
     {
       ...identify(facts, 'deletion-failing'),
@@ -210,7 +210,10 @@ export function observeCloud({ id, name, isEnabled, isOnline, seenAt, report }: 
       severity: 'critical',
       title: `Deletions are failing in cloud ${name}`,
       details: [failing.message],
-      nextStep: { text: failing.hint ?? 'Remove the cause at the provider.', command: `muster cloud machines ${name}` },
+      nextStep: {
+        text: failing.hint ?? 'Remove the cause at the provider.',
+        command: `muster machine list --cloud ${name}`,
+      },
       pendingMs: PATIENCE_MS,
     })
   }

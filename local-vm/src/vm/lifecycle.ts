@@ -118,7 +118,7 @@ async function forget(deps: VmDeps, { record: { server, machineId } }: Vm): Prom
     if (!(error instanceof CodedError)) throw error
     deps.emit({
       type: 'warning',
-      message: `The machine is still listed at ${server}: ${error.message}. Remove it later with: muster machine forget ${machineId}`,
+      message: `The machine is still listed at ${server}: ${error.message}. Remove it later with: muster machine delete ${machineId}`,
     })
     return false
   }

@@ -75,7 +75,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
   test('--watch shows the same numbers', async () => {
     const stop = new AbortController()
     let polls = 0
-    const { code, stdout } = await lab.cli.run(['cluster', 'show', 'lab', '--watch'], {
+    const { code, stdout } = await lab.cli.run(['status', 'lab', '--watch'], {
       env: lab.env,
       signal: stop.signal,
       fetch(url, init) {

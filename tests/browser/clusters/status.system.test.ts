@@ -53,7 +53,7 @@ test.runIf(hasChromium())(
     /** Waits for the open page to show a state, and checks that the CLI and the other pages give the same reason. */
     const expectEverywhere = async (state: string) => {
       await header.getByText(state, { exact: true }).first().waitFor(LONG)
-      const { status } = JSON.parse(await muster('cluster', 'show', 'lab', '--json'))
+      const { status } = JSON.parse(await muster('status', 'lab', '--json'))
       expect(status.state).toBe(state)
       expect(await muster('cluster', 'list')).toContain(status.reason)
       for (const address of ['/', '/clusters', '/machines', `${path}?tab=machines`, path]) {
@@ -63,7 +63,7 @@ test.runIf(hasChromium())(
     }
     await page.goto(path)
     await expectEverywhere('failed')
-    await header.getByText('muster cluster console lab head-0').waitFor()
+    await header.getByText('muster machine console lab/head-0').waitFor()
     await page.getByRole('button', { name: 'head-0: failed' }).waitFor()
     expect(await findViolationsInEachLayout(page, [1280, 360])).toEqual({})
     await page.setViewportSize({ width: 1280, height: 900 })

@@ -52,7 +52,7 @@ test('a cluster is deployed, grows, shrinks and is deleted, and leaves nothing i
   expect(await servers()).toBe(1)
   await muster('cluster', 'scale', 'farm', 'worker=2')
   expect(await servers()).toBe(3)
-  expect(await muster('cluster', 'show', 'farm')).toMatch(/worker-physics-1 +physics +ready/)
+  expect(await muster('status', 'farm')).toMatch(/worker-physics-1 +physics +ready/)
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one machine less', async () => ((await servers()) === 2 ? true : undefined), LONG)
   await muster('down', 'farm', '--yes', '--delete-data')

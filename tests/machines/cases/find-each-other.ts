@@ -43,10 +43,10 @@ export const findEachOther: MachineCase = {
   },
 }
 
-/** Creates a machine that joins the cluster with the section that `muster cluster authorize` prints. */
+/** Creates a machine that joins the cluster with the section that `muster cluster join` prints. */
 async function authorized(site: Site, name: string): Promise<Machine> {
   const flags = ['--service', 'worker', '--cloud', 'here']
-  const section = await site.musterDone(['cluster', 'authorize', 'case-g', ...flags])
+  const section = await site.musterDone(['cluster', 'join', 'case-g', ...flags])
   assert.match(section, /^\[muster\]/)
   const seed = { instanceId: `instance-${name}`, userData: ROOT_CLOUD_CONFIG }
   return site.machine({ name, variant: 'baked', seed, files: { '/etc/muster/join.conf': section } })

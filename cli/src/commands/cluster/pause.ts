@@ -13,10 +13,10 @@ export function addClusterPause(parent: Command, host: CommandHost): void {
   command.action((reference: string) => host.run(command, (deps) => setPaused(deps, reference, true)))
 }
 
-/** `muster cluster unpause` */
-export function addClusterUnpause(parent: Command, host: CommandHost): void {
+/** `muster cluster resume` */
+export function addClusterResume(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('unpause')
+    .command('resume')
     .description('Resume launching machines')
     .argument('<cluster>', 'Cluster name or ID')
   command.action((reference: string) => host.run(command, (deps) => setPaused(deps, reference, false)))
@@ -30,7 +30,7 @@ async function setPaused(deps: CliDeps, reference: string, isPaused: boolean): P
   terminal.print(
     isPaused
       ? `Paused ${name}. No new machines will launch. Running machines stay, and idle workers are removed.`
-      : `Unpaused ${name}. Machines will launch as needed.`,
+      : `Resumed ${name}. Machines will launch as needed.`,
   )
   terminal.printJson({ cluster: name, revision, isPaused })
   return EXIT.done

@@ -59,7 +59,7 @@ async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster, { force 
   // Admissions are carried over only from a copy that verifies.
   const which = active === undefined ? 'joined by hand' : "authorized after the coordinator's outdated copy was signed"
   deps.terminal.warn(
-    `Machines that were ${which} are no longer admitted. Give each a new [muster] section: muster cluster authorize ${saved.name} --service SERVICE --cloud CLOUD --slot SLOT`,
+    `Machines that were ${which} are no longer admitted. Give each a new [muster] section: muster cluster join ${saved.name} --service SERVICE --cloud CLOUD --slot SLOT`,
   )
 }
 

@@ -189,7 +189,7 @@ async function report(deps: CliDeps, source: NamedUsers, { revision, outcome, is
     return terminal.printJson({ cluster, ...json, isApplied: false })
   }
   if (!isWaiting) {
-    terminal.print(`The change is signed. Check progress with "muster cluster show ${cluster}".`)
+    terminal.print(`The change is signed. Check progress with "muster status ${cluster}".`)
     return terminal.printJson({ ...result, isApplied: false })
   }
   const machines = await watchRollout(deps, source.control, revision)
@@ -203,7 +203,7 @@ async function report(deps: CliDeps, source: NamedUsers, { revision, outcome, is
   terminal.printJson({ ...result, isApplied, machines })
   if (isApplied) return
   throw new CliError('not-ready', 'The change is signed, but not in effect on every machine', {
-    hint: `They apply it as soon as they can. See "muster cluster show ${cluster}".`,
+    hint: `They apply it as soon as they can. See "muster status ${cluster}".`,
   })
 }
 

@@ -50,7 +50,7 @@ export function addContextUserData(parent: Command, host: CommandHost): void {
         .default('cloud-config'),
     )
     .option('--channel <name>', 'Release channel to install the agent from', DEFAULT_CHANNEL)
-    .option('--join <file>', 'Include the [muster] section written by "muster cluster authorize"')
+    .option('--join <file>', 'Include the [muster] section written by "muster cluster join"')
     .option('--coordinator <url>', 'Coordinator URL for the machine (default: its public URL)')
     .option('--mirror <url>', 'Mirror of the dist folder to try first (repeatable)', collect, [])
     .option(

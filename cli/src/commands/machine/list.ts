@@ -10,6 +10,7 @@ import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
+import { type CloudOwnerOptions, isForCloud, listAsCloudOwner } from '../../clouds/cloud-machines.ts'
 import { MACHINE_HEAD, machineRow } from '../../clusters/format-status.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -19,8 +20,14 @@ import { formatTable } from '../../terminal/table.ts'
 
 /** `muster machine list` */
 export function addMachineList(parent: Command, host: CommandHost): void {
-  const command = parent.command('list').description('List your paired machines and those of your clusters')
-  command.action(() => host.run(command, list))
+  const command = parent
+    .command('list')
+    .description('List your paired machines and those of your clusters')
+    .option('--cloud <cloud>', "List every machine in this cloud of yours, including your guests'")
+    .option('--user <name>', 'With --cloud: only the machines of this user or group')
+  command.action((options: CloudOwnerOptions) =>
+    host.run(command, (deps) => (isForCloud(options) ? listAsCloudOwner(deps, options) : list(deps))),
+  )
 }
 
 async function list(deps: CliDeps): Promise<ExitCode> {
@@ -44,7 +51,7 @@ async function list(deps: CliDeps): Promise<ExitCode> {
       : [
           formatTable(
             deps.terminal,
-            CLUSTER_HEAD,
+            MACHINE_HEAD,
             clusters.flatMap((cluster) => clusterRows(deps, cluster)),
           ),
         ]),
@@ -66,10 +73,8 @@ function formatState({ isOnline, status }: Machine): string {
   return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : formatOutcome(status.state)
 }
 
-const CLUSTER_HEAD = ['CLUSTER', ...MACHINE_HEAD]
-
-function clusterRows(deps: CliDeps, { name, machines }: ClusterMachines): string[][] {
-  return machines.map((machine) => [name, ...machineRow(deps, machine)])
+function clusterRows(deps: CliDeps, { name, machines }: ClusterMachines): (readonly string[])[] {
+  return machines.map((machine) => machineRow(deps, { ...machine, name: `${name}/${machine.name}` }))
 }
 
 /** Lists clusters that have machines, or none if the token lacks the cluster scope. */

@@ -11,13 +11,13 @@ export const CLUSTER_ERRORS = {
   'not-hand-joined': {
     status: 409,
     title: 'This member was not joined by hand',
-    hint: 'To remove a machine that a cloud agent launched, use "muster cluster replace", or drain it and scale down. To remove an agent, deploy without its cloud.',
+    hint: 'To remove a machine that a cloud agent launched, use "muster machine replace", or drain it and scale down. To remove an agent, deploy without its cloud.',
     explanation: 'The coordinator can revoke only the machines that it has admitted itself.',
   },
   'not-signed': {
     status: 409,
     title: 'The cluster has no signed definition',
-    hint: 'Add the machine with "muster cluster authorize" or on the cluster’s page. Both sign the definition first.',
+    hint: 'Add the machine with "muster cluster join" or on the cluster’s page. Both sign the definition first.',
     explanation: 'A machine joins a cluster only if one of the owner’s clients has signed its definition.',
   },
   'no-catalog': {

@@ -169,7 +169,7 @@ describe('machines that the owner has authorized', () => {
       {
         reason: expect.stringContaining('no longer admitted'),
         nextSteps: [
-          { command: 'muster cluster authorize farm --service worker --cloud south --slot 0' },
+          { command: 'muster cluster join farm --service worker --cloud south --slot 0' },
           { command: expect.stringContaining('revoke') },
         ],
       },

@@ -1,8 +1,13 @@
 import { type PowerCommand, powerPatch } from '@muster/clusters/operations/power-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import type { ClusterControl } from '../../clusters/cluster-control.ts'
-import { openCluster } from '../../clusters/cluster-control.ts'
+import {
+  addCloudOwnerOptions,
+  type CloudOwnerOptions,
+  changeAsCloudOwner,
+  isForCloud,
+} from '../../clouds/cloud-machines.ts'
+import { type AddressedMachines, MACHINE_ADDRESS, openMachines } from '../../clusters/machine-address.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -16,7 +21,7 @@ the machine is interrupted.`,
   stop: {
     description: 'Power off machines of fixed services, keeping their disks',
     progress: 'Stopping',
-    help: `The machine stays off until you run "muster cluster start". Its disk may still cost money. Workers that are running
+    help: `The machine stays off until you run "muster machine start". Its disk may still cost money. Workers that are running
 stay while their head is off, so scale them down first.`,
   },
   start: {
@@ -26,36 +31,38 @@ stay while their head is off, so scale them down first.`,
   },
 }
 
-/** `muster cluster restart`, `stop` and `start` */
-export function addClusterPowerCommands(parent: Command, host: CommandHost): void {
+/** `muster machine restart`, `stop` and `start` */
+export function addMachinePowerCommands(parent: Command, host: CommandHost): void {
   for (const name of ['restart', 'stop', 'start'] as const) {
     const { description, help } = COMMANDS[name]
     const command = parent
       .command(name)
       .description(description)
-      .argument('<cluster>', 'Cluster name or ID')
-      .argument('<machine...>', 'Machine names, such as head-0 or worker-cern-3')
-      .addHelpText('after', `\nExample:\n  muster cluster ${name} analysis head-0\n\n${help}`)
-    command.action((reference: string, machines: readonly string[]) =>
-      host.run(command, async (deps) => run(deps, await openCluster(deps, reference), name, machines)),
+      .argument(name === 'restart' ? '<machine...>' : '[machine...]', MACHINE_ADDRESS)
+      .addHelpText('after', `\nExample:\n  muster machine ${name} lab/head-0\n\n${help}`)
+    if (name === 'stop') command.option('-y, --yes', 'With --cloud: skip the confirmation prompt')
+    if (name !== 'restart') addCloudOwnerOptions(command)
+    command.action((addresses: readonly string[], options: CloudOwnerOptions) =>
+      host.run(command, async (deps) =>
+        name !== 'restart' && isForCloud(options)
+          ? changeAsCloudOwner(deps, name, addresses, options)
+          : run(deps, name, await openMachines(deps, addresses)),
+      ),
     )
   }
 }
 
 async function run(
   { terminal, clock }: CliDeps,
-  control: ClusterControl,
   command: PowerCommand,
-  machines: readonly string[],
+  { control, machines }: AddressedMachines,
 ): Promise<ExitCode> {
   const { name } = control.cluster
   const { definition } = await control.deployed()
   const { revision } = await control.revise((current) =>
     powerPatch(current, definition, { command, machines, now: clock.now() }),
   )
-  terminal.print(
-    `${COMMANDS[command].progress} ${machines.join(', ')}. Check progress with "muster cluster show ${name}".`,
-  )
+  terminal.print(`${COMMANDS[command].progress} ${machines.join(', ')}. Check progress with "muster status ${name}".`)
   terminal.printJson({ cluster: name, revision, machines, command })
   return EXIT.done
 }

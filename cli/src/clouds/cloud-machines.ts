@@ -15,70 +15,51 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CloudMachine, MachineAction } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { CliError } from '../../cli-error.ts'
-import { openOwnCloud } from '../../clouds/cloud.ts'
-import type { CommandHost } from '../../command-host.ts'
-import type { CliDeps } from '../../deps.ts'
-import { formatTable } from '../../terminal/table.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { formatTable } from '../terminal/table.ts'
+import { openOwnCloud } from './cloud.ts'
 
-interface MachinesOptions {
+/** The options with which a cloud's owner acts on any user's machines there. */
+export interface CloudOwnerOptions {
+  readonly cloud?: string
   readonly user?: string
   readonly yes?: boolean
   readonly deleteData?: boolean
   readonly wait?: boolean
 }
 
-/** The command for each action, and the state in which a machine that still exists is done. */
+/** The verb for each action, and the state in which a machine that still exists is done. */
 const ACTIONS = {
-  terminate: {
-    description: "Delete any user's machines in your cloud, without draining them",
-    verb: 'Delete',
-    done: 'deleted',
-  },
-  stop: {
-    description: "Power off any user's machines in your cloud, and keep their disks",
-    verb: 'Stop',
-    done: 'stopped',
-  },
-  start: { description: 'Start machines that you have stopped in your cloud', verb: 'Start', done: 'running' },
+  terminate: { verb: 'Delete', done: 'deleted' },
+  stop: { verb: 'Stop', done: 'stopped' },
+  start: { verb: 'Start', done: 'running' },
 } as const satisfies Record<MachineAction, unknown>
 
 const POLL_INTERVAL_MS = 2_000
 const WAIT_TIMEOUT_MS = 300_000
 
-const EXAMPLES = `
-Examples:
-  muster cloud machines cern                                   # List every machine with its user
-  muster cloud stop cern alice/lab/head-0                      # Power it off until you start it again
-  muster unshare cloud cern alice                              # Revoke access first, so that nothing is replaced
-  muster cloud terminate cern --user alice --yes --delete-data # Then delete what is left
+const HELP = `
+As the owner of a cloud, add --cloud to act on any user's machines there, named USER/CLUSTER/MACHINE or by ID:
+  muster machine list --cloud cern
+  muster machine stop --cloud cern alice/lab/head-0
+  muster machine delete --cloud cern --user alice --delete-data   # Revoke her access first, or they are replaced`
 
-The order is signed locally and verified by the cloud agent. The cluster's owner sees it in the cluster's events.`
+/** Adds `--cloud` and the options that go with it. */
+export function addCloudOwnerOptions(command: Command): Command {
+  return command
+    .option('--cloud <cloud>', 'Act as the owner of this cloud')
+    .option('--user <name>', 'With --cloud: all machines of this user or group')
+    .option('--no-wait', 'With --cloud: return once its agent has accepted the order')
+    .addHelpText('after', HELP)
+}
 
-/** `muster cloud machines`, `stop`, `start` and `terminate` */
-export function addCloudMachines(parent: Command, host: CommandHost): void {
-  const listing = parent
-    .command('machines')
-    .description("List every machine in your cloud, including your guests'")
-    .argument('<cloud>', 'Cloud name or ID')
-    .option('--user <name>', 'Only the machines of this user or group')
-    .addHelpText('after', EXAMPLES)
-  listing.action((name: string, options: MachinesOptions) => host.run(listing, (deps) => list(deps, name, options)))
-  for (const action of ['stop', 'start', 'terminate'] as const) {
-    const command = parent
-      .command(action)
-      .description(ACTIONS[action].description)
-      .argument('<cloud>', 'Cloud name or ID')
-      .argument('[machine...]', 'USER/CLUSTER/MACHINE or ID, as listed by "muster cloud machines"')
-      .option('--user <name>', 'All machines of this user or group')
-      .option('--no-wait', 'Return once the agent has accepted the order')
-      .addHelpText('after', EXAMPLES)
-    if (action !== 'start') command.option('-y, --yes', 'Skip the confirmation prompt')
-    if (action === 'terminate') command.option('--delete-data', 'Confirm that disks with data are destroyed')
-    command.action((name: string, references: readonly string[], options: MachinesOptions) =>
-      host.run(command, (deps) => change(deps, action, { name, references }, options)),
-    )
-  }
+type ForCloud = CloudOwnerOptions & { readonly cloud: string }
+
+/** Whether the user acts as a cloud's owner. @throws {CliError} usage */
+export function isForCloud(options: CloudOwnerOptions): options is ForCloud {
+  if (options.cloud === undefined && options.user !== undefined) throw new CliError('usage', '--user needs --cloud')
+  return options.cloud !== undefined
 }
 
 async function connect(deps: CliDeps, name: string): Promise<SendToCloudAgent> {
@@ -86,7 +67,8 @@ async function connect(deps: CliDeps, name: string): Promise<SendToCloudAgent> {
   return throughCoordinator(client, cloud.id, () => deps.clock.now(), deps.signal)
 }
 
-async function list(deps: CliDeps, name: string, { user }: MachinesOptions): Promise<ExitCode> {
+/** Lists every machine in a cloud, including those of its guests. */
+export async function listAsCloudOwner(deps: CliDeps, { cloud: name, user }: ForCloud): Promise<ExitCode> {
   const machines = selectCloudMachines(await listCloudMachines(await connect(deps, name)), [], user)
   deps.terminal.print(
     machines.length === 0 ? 'No machines.' : formatTable(deps.terminal, ...cloudMachineTable(machines)),
@@ -95,16 +77,18 @@ async function list(deps: CliDeps, name: string, { user }: MachinesOptions): Pro
   return EXIT.done
 }
 
-async function change(
+/** Stops, starts or deletes machines without draining them. The cloud's agent verifies the signed order. */
+export async function changeAsCloudOwner(
   deps: CliDeps,
   action: MachineAction,
-  { name, references }: { readonly name: string; readonly references: readonly string[] },
-  options: MachinesOptions,
+  references: readonly string[],
+  options: ForCloud,
 ): Promise<ExitCode> {
   const { terminal } = deps
+  const { cloud: name } = options
   if (references.length === 0 && options.user === undefined) {
     throw new CliError('usage', `Specify the machines to ${action}, or --user`, {
-      hint: `List them: muster cloud machines ${name}`,
+      hint: `List them: muster machine list --cloud ${name}`,
     })
   }
   const send = await connect(deps, name)
@@ -133,7 +117,7 @@ async function confirm(
   { terminal, signal }: CliDeps,
   action: MachineAction,
   machines: readonly CloudMachine[],
-  { yes = false, deleteData = false }: MachinesOptions,
+  { yes = false, deleteData = false }: CloudOwnerOptions,
 ): Promise<boolean> {
   const requireYes = async (message: string) => {
     if (!(await terminal.confirm(message, signal))) throw new CliError('declined', 'Nothing was changed')
@@ -168,7 +152,7 @@ async function waitUntilDone(
         'agent-silent',
         printable(`${cloudMachineName(stuck)} is still ${formatCloudMachineState(stuck)}`),
         {
-          hint: 'The agent keeps trying. Follow it with "muster cloud machines CLOUD".',
+          hint: 'The agent keeps trying. Follow it with "muster machine list --cloud CLOUD".',
         },
       )
     }

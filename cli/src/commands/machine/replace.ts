@@ -11,6 +11,7 @@ import { CliError } from '../../cli-error.ts'
 import type { ClusterControl } from '../../clusters/cluster-control.ts'
 import { openCluster } from '../../clusters/cluster-control.ts'
 import { addDeleteData, confirmDataLoss, type DataFlags } from '../../clusters/confirm-data-loss.ts'
+import { MACHINE_ADDRESS, parseMachineAddress } from '../../clusters/machine-address.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -30,25 +31,25 @@ interface Target {
 
 const EXAMPLES = `
 Examples:
-  muster cluster replace lab head-0                                  # A new head, which gets the old one's volumes
-  muster cluster replace analysis head-0 --delete-data               # Give up a stateful head and its disk
-  muster cluster replace analysis head --old-is-gone --delete-data   # Its cloud is unreachable: use another one
+  muster machine replace lab/head-0                             # A new head, which gets the old one's volumes
+  muster machine replace lab/head-0 --delete-data               # Give up a stateful head and its disk
+  muster machine replace lab/head --old-is-gone --delete-data   # Its cloud is unreachable: use another one
 
-Try "muster cluster restart" first, which keeps the disk. The new machine has the deployed flavor and image. For a
+Try "muster machine restart" first, which keeps the disk. The new machine has the deployed flavor and image. For a
 newer image, run "muster up FILE --update-images SERVICE" instead, which also replaces the machine.`
 
-/** `muster cluster replace` */
-export function addClusterReplace(parent: Command, host: CommandHost): void {
+/** `muster machine replace` */
+export function addMachineReplace(parent: Command, host: CommandHost): void {
   const command = addDeleteData(parent.command('replace'))
     .description('Replace a machine, such as the head, with a new one')
-    .argument('<cluster>', 'Cluster name or ID')
-    .argument('<machine>', 'Machine name, such as head-0, or the name of its service')
+    .argument('<machine>', MACHINE_ADDRESS)
     .option('--old-is-gone', 'Confirm that a singleton in an unreachable cloud will never run again')
     .option('--to <cloud>', 'With --old-is-gone: cloud to launch the replacement in')
     .option('-y, --yes', "Never prompt; a stateful machine's disk is still destroyed only with --delete-data")
     .addHelpText('after', EXAMPLES)
-  command.action((cluster: string, machine: string, options: ReplaceOptions) =>
+  command.action((address: string, options: ReplaceOptions) =>
     host.run(command, async (deps) => {
+      const { cluster, machine } = parseMachineAddress(address)
       if (options.oldIsGone !== true && options.to !== undefined) throw unverified(machine)
       const replace = options.oldIsGone === true ? replaceElsewhere : replaceInCloud
       const control = await openCluster(deps, cluster)
@@ -93,7 +94,7 @@ async function replaceInCloud(deps: CliDeps, named: Target, options: ReplaceOpti
   }))
   const { name } = control.cluster
   const action = losses.some(({ cause }) => cause === 'replaced') ? 'Replacing' : 'Deleting'
-  deps.terminal.print(`${action} ${machine.name}. Check progress with "muster cluster show ${name}".`)
+  deps.terminal.print(`${action} ${machine.name}. Check progress with "muster status ${name}".`)
   deps.terminal.printJson({ cluster: name, revision, service, cloud: cloud.name, deleteData })
   return EXIT.done
 }
@@ -114,7 +115,7 @@ async function replaceStateless(
   const { revision, isPaused } = await control.revise(patch)
   const { name } = control.cluster
   const when = isPaused === true ? ' once the cluster is no longer paused' : ''
-  terminal.print(`Replacing ${machine.name}${when}. Check progress with "muster cluster show ${name}".`)
+  terminal.print(`Replacing ${machine.name}${when}. Check progress with "muster status ${name}".`)
   terminal.printJson({ cluster: name, revision, service, cloud: cloud.name, deleteData: [] })
   return EXIT.done
 }

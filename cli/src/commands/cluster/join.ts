@@ -27,8 +27,8 @@ interface AuthorizeOptions {
 
 const EXAMPLES = `
 Examples:
-  muster cluster authorize analysis --service proxy --cloud cern --out user-data
-  muster cluster authorize analysis --service head --cloud cern --slot 0   # Replace the machine in slot 0
+  muster cluster join analysis --service proxy --cloud cern --out user-data
+  muster cluster join analysis --service head --cloud cern --slot 0   # Replace the machine in slot 0
 
 The output is the [muster] section for the machine's user-data or context. Its join token is shown only once, is
 valid for one machine, and expires after an hour. It also contains a key that the coordinator must not see, so do
@@ -36,10 +36,10 @@ not save it in an unsealed context.
 
 If the saved definition is not the one that you last signed, the command shows what differs and asks before signing it.`
 
-/** `muster cluster authorize` */
-export function addClusterAuthorize(parent: Command, host: CommandHost): void {
+/** `muster cluster join` */
+export function addClusterJoin(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('authorize')
+    .command('join')
     .description('Print the user-data section that lets one machine join a cluster')
     .argument('<cluster>', 'Cluster name or ID')
     .requiredOption('--service <name>', 'Service that the machine will run')

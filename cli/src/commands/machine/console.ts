@@ -1,21 +1,22 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openCluster } from '../../clusters/cluster-control.ts'
+import { MACHINE_ADDRESS, parseMachineAddress } from '../../clusters/machine-address.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
-/** `muster cluster console` */
-export function addClusterConsole(parent: Command, host: CommandHost): void {
+/** `muster machine console` */
+export function addMachineConsole(parent: Command, host: CommandHost): void {
   const command = parent
     .command('console')
     .description('Show recent console output of a cluster machine')
-    .argument('<cluster>', 'Cluster name or ID')
-    .argument('<machine>', 'Machine name, such as worker-cern-3')
-  command.action((reference: string, machine: string) => host.run(command, (deps) => show(deps, reference, machine)))
+    .argument('<machine>', MACHINE_ADDRESS)
+  command.action((address: string) => host.run(command, (deps) => show(deps, address)))
 }
 
-async function show(deps: CliDeps, reference: string, machine: string): Promise<ExitCode> {
-  const control = await openCluster(deps, reference)
+async function show(deps: CliDeps, address: string): Promise<ExitCode> {
+  const { cluster, machine } = parseMachineAddress(address)
+  const control = await openCluster(deps, cluster)
   const text = await control.console(machine)
   deps.terminal.print(text)
   deps.terminal.printJson({ cluster: control.cluster.name, machine, console: text })

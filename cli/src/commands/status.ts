@@ -1,0 +1,94 @@
+import { join } from 'node:path'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
+import { type Command, Option } from 'commander'
+import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { CliError } from '../cli-error.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
+import type { CommandHost } from '../command-host.ts'
+import type { CliDeps } from '../deps.ts'
+import { loadUpState } from '../files/up-state.ts'
+import { createMainScreen } from '../status/main-screen.ts'
+import { readNetworkScreen } from '../status/network-screen.ts'
+import { findSshHost } from '../status/queued-jobs.ts'
+import { printScreen, watchScreen } from '../status/screen.ts'
+import { readServicesScreen } from '../status/services-screen.ts'
+import { readWithoutCoordinator } from '../status/without-coordinator.ts'
+import { defaultCluster } from '../up/definition.ts'
+
+interface StatusFlags {
+  readonly watch?: boolean
+  readonly network?: boolean
+  readonly services?: boolean
+}
+
+const HELP = `
+Jobs are listed over ssh, if "ssh CLUSTER" is set up on this computer. Without the coordinator, the command shows what
+ssh and your clouds report, and exits with an error.`
+
+/** `muster status` */
+export function addStatus(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('status')
+    .description("Show a cluster's health, login, machines, jobs and cost")
+    .argument('[cluster]', 'Cluster name or ID (default: your only cluster)')
+    .option('-w, --watch', 'Keep the screen up to date until Ctrl-C')
+    .addOption(new Option('--network', 'Show the paths between its clouds, and what is blocked').conflicts('services'))
+    .option('--services', 'Show its services, where they run, and its members')
+    .addHelpText('after', HELP)
+  command.action((name: string | undefined, flags: StatusFlags) =>
+    host.run(command, (deps) => status(deps, name, flags)),
+  )
+}
+
+async function status(deps: CliDeps, named: string | undefined, flags: StatusFlags): Promise<ExitCode> {
+  const [state, coordinator] = [await loadUpState(deps), await probeCoordinator(deps)]
+  const name = named ?? deps.environment.cluster ?? defaultCluster(state) ?? (await findOnlyCluster(deps, coordinator))
+  if (coordinator.state !== 'ready') {
+    const host = await findSshHost(deps, name, coordinator.state === 'failed' ? coordinator.server : undefined)
+    const screen = await readWithoutCoordinator(deps, state, { name, host })
+    if (screen !== undefined) printScreen(deps, screen)
+    throw coordinatorError(coordinator)
+  }
+  const control = await openCluster(deps, name)
+  const readMain = createMainScreen(
+    deps,
+    control,
+    await findSshHost(deps, referenceOf(control.cluster), coordinator.server),
+  )
+  const read = () => {
+    if (flags.network === true) return readNetworkScreen(deps, control)
+    return flags.services === true ? readServicesScreen(deps, control) : readMain()
+  }
+  if (flags.watch === true) await watchScreen(deps, read)
+  else printScreen(deps, await read())
+  return EXIT.done
+}
+
+/** The only cluster at the coordinator or, without one, in the ssh settings. @throws {CliError} usage, not-found */
+async function findOnlyCluster({ environment, signal }: CliDeps, coordinator: Coordinator): Promise<string> {
+  const names =
+    coordinator.state === 'ready'
+      ? (await allItems((page) => coordinator.api.clusters.list(page), { signal })).map(referenceOf)
+      : await listSshHosts(join(environment.home, '.ssh', 'config'))
+  if (names.length > 1)
+    throw new CliError('usage', `You have several clusters: ${names.join(', ')}`, { hint: 'Name one of them.' })
+  if (names[0] !== undefined) return names[0]
+  if (coordinator.state !== 'ready') throw coordinatorError(coordinator)
+  throw new CliError('not-found', 'You have no cluster', { hint: 'Start one with "muster up".' })
+}
+
+function coordinatorError(coordinator: Exclude<Coordinator, { state: 'ready' }>): Error {
+  if (coordinator.state === 'none') {
+    return new CliError('no-server', 'This computer has no gateway, and is not signed in to a coordinator', {
+      hint: 'Start a cluster with "muster up", or sign in with "muster login --server URL".',
+    })
+  }
+  const hint = 'Check your network. Jobs keep running without the coordinator.'
+  return (
+    coordinator.error ??
+    new CliError('agent-silent', `The coordinator at ${coordinator.server} does not respond`, { hint })
+  )
+}

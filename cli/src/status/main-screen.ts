@@ -1,0 +1,209 @@
+import { formatBudgetStatusWithUsage } from '@muster/clusters/costs/budget.ts'
+import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
+import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
+import { volumesOfCluster, volumeTable } from '@muster/clusters/operations/volumes.ts'
+import {
+  countActivities,
+  formatCeiling,
+  formatJobs,
+  formatMonth,
+  formatRate,
+  formatSums,
+} from '@muster/clusters/overview/format-overview.ts'
+import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
+import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
+import { networkStatus } from '@muster/clusters/status/network-status.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { Cluster, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
+import type { ClusterControl, ClusterDetails } from '../clusters/cluster-control.ts'
+import { MACHINE_HEAD, machineRow, statusAge, statusText } from '../clusters/format-status.ts'
+import type { CliDeps } from '../deps.ts'
+import { formatFields, formatTable } from '../terminal/table.ts'
+import { formatQueuedJobs, type QueuedJobs, readQueuedJobs } from './queued-jobs.ts'
+import type { Screen } from './screen.ts'
+import { formatServices } from './services-screen.ts'
+
+/** More machines would push the rest off the screen. */
+const MAX_MACHINES = 12
+/** How often `--watch` logs in to list the jobs. */
+const JOBS_INTERVAL_MS = 10_000
+
+/**
+ * Returns a reader of the main screen: health, login, cost, machines, jobs, and why they wait.
+ *
+ * @param host - the cluster's name in this computer's ssh settings, if it has any
+ */
+export function createMainScreen(
+  deps: CliDeps,
+  control: ClusterControl,
+  host: string | undefined,
+): () => Promise<Screen> {
+  const { terminal } = deps
+  const readJobs = host === undefined ? undefined : createJobReader(deps, host)
+  return async () => {
+    const details = await control.describe()
+    const { deployment, status } = details
+    const saved = control.cluster
+    const cluster = { ...saved, ...details.deployed }
+    const { definition } = cluster
+    if (status === undefined) {
+      const parts = [
+        `Only the definition of ${referenceOf(cluster)} is shared with you.`,
+        formatServices(deps, definition),
+      ]
+      return { parts, json: { cluster }, fingerprint: parts }
+    }
+    const overview = await control.overview()
+    const queue = overview.jobs !== undefined && overview.jobs.staleSince === undefined ? await readJobs?.() : undefined
+    const isRunning = deployment?.state === 'running'
+    const scaling = isRunning ? explainCluster(definition, deployment, status) : []
+    const volumes = volumesOfCluster(deployment ?? { clouds: [] })
+    return {
+      parts: [
+        statusText(deps, referenceOf(cluster), status),
+        formatSummary(deps, { ...details, cluster, overview, host }),
+        deployment === undefined ? formatServices(deps, definition) : '',
+        formatMachines(deps, status, overview),
+        volumes.length === 0 ? '' : formatTable(terminal, ...volumeTable(volumes)),
+        queue === undefined ? '' : formatQueuedJobs(deps, queue),
+        ...(isRunning
+          ? [
+              formatScaling(scaling, definition.services, deployment),
+              networkLine(referenceOf(cluster), definition.services, deployment),
+            ]
+          : []),
+        saved.version > cluster.version ? `Version ${saved.version} is saved but not deployed.` : '',
+      ],
+      json: {
+        cluster,
+        savedVersion: saved.version,
+        status,
+        overview,
+        queue,
+        scaling,
+        deployment: deployment && { ...deployment, status: undefined },
+      },
+      fingerprint: [overview, scaling, queue?.jobs.map(({ id, state }) => [id, state])],
+    }
+  }
+}
+
+/** Only the first call waits for ssh, so that a slow head does not make the rest of the screen look stale. */
+function createJobReader(deps: CliDeps, host: string): () => Promise<QueuedJobs> {
+  let latest: Promise<QueuedJobs> | undefined
+  let dueAt = Number.NEGATIVE_INFINITY
+  return () => {
+    if (latest !== undefined && deps.clock.monotonic() < dueAt) return latest
+    dueAt = Number.POSITIVE_INFINITY
+    const reading = readQueuedJobs(deps, host)
+    const settle = () => {
+      latest = reading
+      dueAt = deps.clock.monotonic() + JOBS_INTERVAL_MS
+    }
+    reading.then(settle, settle)
+    return latest ?? reading
+  }
+}
+
+interface Summary extends ClusterDetails {
+  readonly cluster: Cluster
+  readonly overview: ClusterOverview
+  readonly host: string | undefined
+}
+
+function formatSummary(deps: CliDeps, summary: Summary): string {
+  const {
+    cluster: { definition },
+    overview,
+    deployment,
+    deleteDataAtEnd,
+  } = summary
+  const { jobs, spending, clouds, hasQueue } = overview
+  const { budget, volumes, staleSince } = spending
+  const withAge = (text: string, since: string | undefined) =>
+    since === undefined ? text : `${text} (last updated ${statusAge(deps, { since })} ago)`
+  const storage = volumes.length === 0 ? '' : `. Volumes: ${formatSums(volumes)} a month`
+  const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
+  const outcome = isEndKnown ? `. ${formatEnd(definition, deleteDataAtEnd)}` : ''
+  return formatFields(deps.terminal, [
+    ['connect', formatConnect(summary)],
+    ['jobs', hasQueue ? withAge(formatJobs(overview), jobs?.staleSince) : undefined],
+    ['cost now', `${withAge(formatRate(spending.now), staleSince)}. ${formatCeiling(spending)}${storage}`],
+    ['this month', withAge(formatMonth(spending), staleSince)],
+    ['budget', budget && formatBudgetStatusWithUsage(budget.limit, budget.used, deps.clock.now())],
+    ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${outcome}`],
+    ...clouds.map((cloud) => {
+      const counts = countActivities(cloud.machines).map(([activity, count]) => `${count} ${activity}`)
+      return [`in ${printable(cloud.name)}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince)] as const
+    }),
+  ])
+}
+
+/** A plain address works only with a key that ssh tries by default, which the one from `muster up` is not. */
+function formatConnect({ cluster, deployment, overview, host, user }: Summary): string | undefined {
+  const [machine] = deployment === undefined ? [] : findLogins(cluster.definition, deployment)
+  if (machine === undefined) return undefined
+  const setup =
+    host === undefined ? `For "ssh ${cluster.name}", run: muster cluster ssh-config ${referenceOf(cluster)}` : undefined
+  const command = host === undefined ? formatLogin(machine, user) : `ssh ${host}`
+  return [command, overview.login?.caveat ?? setup].filter(Boolean).join('  # ')
+}
+
+/** If not all machines fit, those that are not ready come first. */
+function formatMachines(deps: CliDeps, { machines }: ClusterStatus, { clouds }: ClusterOverview): string {
+  if (machines.length === 0) return ''
+  const busy = new Set(
+    clouds.flatMap((cloud) => cloud.machines).flatMap(({ name, activity }) => (activity === 'busy' ? name : [])),
+  )
+  const shown = machines
+    .toSorted((left, right) => Number(left.state === 'ready') - Number(right.state === 'ready'))
+    .slice(0, MAX_MACHINES)
+  const rows = machines
+    .filter((machine) => shown.includes(machine))
+    .map((machine) =>
+      machineRow(deps, busy.has(machine.name) ? { ...machine, reason: `running jobs; ${machine.reason}` } : machine),
+    )
+  const table = formatTable(deps.terminal, MACHINE_HEAD, rows)
+  const more = machines.length - shown.length
+  return more === 0 ? table : `${table}\nand ${more} more: see "muster machine list"`
+}
+
+/** Explains the number of workers, and of any other machines that cannot be launched. Advice needs an obstacle. */
+function formatScaling(
+  explanations: readonly ServiceExplanation[],
+  services: readonly ClusterService[],
+  deployment: Deployment,
+): string {
+  const lines = explanations.flatMap(({ service, desired, counts: { ready = 0 }, why, obstacles, ways }) => {
+    const isScalable = services.some(({ name, kind }) => name === service && kind === 'scalable')
+    if (!isScalable && obstacles.length === 0) return []
+    return [
+      `${service}: ${formatCount(desired, 'machine')} desired, ${ready} ready`,
+      ...why.map((reason) => `  ${reason}`),
+      ...obstacles.map((obstacle) => `  limited by: ${obstacle}`),
+      ...(obstacles.length === 0 ? [] : ways.map((way) => `  next: ${way}`)),
+    ]
+  })
+  return [...lines.map(printable), ...phaseLines(deployment)].join('\n')
+}
+
+/** Mentions the worst network problem, if there is one. */
+function networkLine(cluster: string, services: ClusterService[], deployment: Deployment): string {
+  const [worst, ...others] = networkStatus({ services }, deployment).problems
+  if (worst === undefined) return ''
+  const more = others.length === 0 ? '' : ` (and ${formatCount(others.length, 'more problem')})`
+  return `network: ${printable(worst.reason)}${more}. See "muster status ${cluster} --network".`
+}
+
+/** Lists the overflow clouds in use, with reasons. */
+function phaseLines({ clouds }: Deployment): readonly string[] {
+  return clouds.flatMap(({ name, phase }) =>
+    phase === undefined ? [] : [`${name}: the cluster ${printable(formatPhase(phase))}`],
+  )
+}

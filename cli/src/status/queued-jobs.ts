@@ -1,0 +1,96 @@
+import { join } from 'node:path'
+import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { listSshHosts, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
+import type { CliDeps } from '../deps.ts'
+import { openConnection } from '../jobs/connection.ts'
+import { parseRefreshing } from '../ssh/format-config.ts'
+import { formatTable } from '../terminal/table.ts'
+
+/** A job in the words of its batch system. `where` is its machines, or the reason why it waits. */
+type QueuedJob = Readonly<Record<'id' | 'user' | 'state' | 'time' | 'where' | 'name', string>>
+
+/** The first running and waiting jobs of all users. */
+export interface QueuedJobs {
+  readonly jobs: readonly QueuedJob[]
+  /** How many more entries the queue has. */
+  readonly more: number
+  /** Why the queue could not be read. */
+  readonly problem?: string
+}
+
+/** Allows for ssh's lookup of the head's address, which waits for a coordinator that is down. */
+const TIMEOUT_MS = 20_000
+const JOBS_PER_STATE = 5
+const MAX_JOBS = 15
+const MAX_FIELD_CHARS = 40
+
+const LIST_SCRIPT = String.raw`set -o pipefail
+if command -v squeue >/dev/null; then
+  squeue --noheader --sort=-t,-p --format=$'%i\t%u\t%T\t%M\t%R\t%j'
+elif command -v condor_q >/dev/null; then
+  condor_q -allusers -autoformat:t 'strcat(ClusterId, ".", ProcId)' Owner \
+    '{"", "idle", "running", "removed", "completed", "held", "transferring", "suspended"}[JobStatus]' \
+    'interval(time() - EnteredCurrentStatus)' 'RemoteHost ?: (HoldReason ?: "")' Cmd
+fi | awk -F '\t' '++seen[$3] <= ${JOBS_PER_STATE} { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'`
+
+/** The name under which this computer's ssh knows a cluster. A namesake at another coordinator does not count. */
+export async function findSshHost(
+  { environment }: CliDeps,
+  cluster: string,
+  server?: string,
+): Promise<string | undefined> {
+  const config = join(environment.home, '.ssh', 'config')
+  const matches: string[] = []
+  for (const host of await listSshHosts(config)) {
+    const { reference = host, server: own } = parseRefreshing(await readIfPresent(sshFilesOf(config, host).entry))
+    const isElsewhere =
+      server !== undefined && own !== undefined && coordinatorIdentity(own) !== coordinatorIdentity(server)
+    if (reference === cluster && !isElsewhere) matches.push(host)
+  }
+  return matches.includes(cluster) ? cluster : matches[0]
+}
+
+/** Reads the queue over ssh, without a prompt. A failure is part of the result. */
+export async function readQueuedJobs(deps: CliDeps, host: string): Promise<QueuedJobs> {
+  const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
+  try {
+    await using connection = await openConnection(
+      { ...deps, terminal: { ...deps.terminal, isInteractive: false } },
+      host,
+    )
+    const reports = await connection.run(LIST_SCRIPT, limit.signal)
+    const jobs = reports
+      .filter(([tag]) => tag === 'job')
+      .slice(0, MAX_JOBS)
+      .map(parseJob)
+    const total = Number(reports.findLast(([tag]) => tag === 'total')?.[1])
+    return { jobs, more: total > jobs.length ? total - jobs.length : 0 }
+  } catch (error) {
+    deps.signal.throwIfAborted()
+    if (limit.signal.aborted) return { jobs: [], more: 0, problem: `"ssh ${host}" does not respond` }
+    if (error instanceof CodedError) return { jobs: [], more: 0, problem: error.message }
+    throw error
+  } finally {
+    limit.cancel()
+  }
+}
+
+function parseJob(report: readonly string[]): QueuedJob {
+  const [, id = '', user = '', state = '', time = '', where = '', name = ''] = report.map((field) =>
+    field.slice(0, MAX_FIELD_CHARS),
+  )
+  return { id, user, state: state.toLowerCase(), time, where, name }
+}
+
+/** Formats the jobs as a table. Empty if there are none. */
+export function formatQueuedJobs({ terminal }: CliDeps, { jobs, more, problem }: QueuedJobs): string {
+  if (problem !== undefined) return `The jobs could not be listed. ${printable(problem)}`
+  if (jobs.length === 0) return ''
+  const rows = jobs.map(({ id, user, name, state, time, where }) => [id, user, name, state, time, where])
+  const table = formatTable(terminal, ['JOB', 'USER', 'NAME', 'STATE', 'TIME', 'WHERE (REASON)'], rows)
+  return more === 0 ? table : `${table}\nand ${more} more`
+}

@@ -1,0 +1,78 @@
+import { clusterTag, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { CliDeps } from '../deps.ts'
+import { entryOf, type UpState } from '../files/up-state.ts'
+import { formatTable } from '../terminal/table.ts'
+import { type Inventory, inventoryOf } from '../up/inventory.ts'
+import { findAndListAccount } from '../up/targets.ts'
+import { formatQueuedJobs, readQueuedJobs } from './queued-jobs.ts'
+import type { Screen } from './screen.ts'
+
+const CLOUD_TIMEOUT_MS = 60_000
+
+/** What ssh and the clouds' own APIs know about a cluster. Undefined if this computer can use neither. */
+export async function readWithoutCoordinator(
+  deps: CliDeps,
+  state: UpState,
+  { name, host }: { readonly name: string; readonly host: string | undefined },
+): Promise<Omit<Screen, 'fingerprint'> | undefined> {
+  const saved = entryOf(state.clusters, name)
+  const own = saved?.clouds.filter((cloud) => entryOf(state.clouds, cloud)?.isUp === true) ?? []
+  if (host === undefined && own.length === 0) return undefined
+  const queue = host === undefined ? undefined : await readQueuedJobs(deps, host)
+  const clouds = []
+  // One at a time, because each may prompt for a password.
+  for (const cloud of own) clouds.push({ cloud, ...(await listCloud(deps, state, cloud, saved?.deployed?.id)) })
+  const rows = clouds.flatMap(({ cloud, instances }) =>
+    instances.map((one) => [cloud, one.role, one.state, one.addresses.join(', '), one.id]),
+  )
+  const isReached = queue !== undefined && queue.problem === undefined
+  return {
+    parts: [
+      `${printable(name)}: its health and cost are not known without the coordinator`,
+      isReached ? `"ssh ${host}" works${queue.jobs.length === 0 ? ', and no jobs are listed' : ''}.` : '',
+      queue === undefined ? '' : formatQueuedJobs(deps, queue),
+      rows.length === 0 ? '' : formatTable(deps.terminal, ['CLOUD', 'ROLE', 'STATE', 'ADDRESSES', 'INSTANCE'], rows),
+      clouds
+        .flatMap(({ cloud, problem }) => (problem === undefined ? [] : `${cloud}: ${printable(problem)}`))
+        .join('\n'),
+    ],
+    json: { cluster: { name }, queue, clouds },
+  }
+}
+
+async function listCloud(deps: CliDeps, state: UpState, cloud: string, clusterId: string | undefined) {
+  const limit = timeoutSignal(deps.clock, CLOUD_TIMEOUT_MS, deps.signal)
+  try {
+    const {
+      account,
+      inventories,
+      gateway = '',
+    } = await findAndListAccount({ ...deps, signal: limit.signal }, state, { cloud })
+    const { instances, machines } = inventoryOf(inventories, gateway)
+    const ofCluster = machines.filter(
+      ({ tags }) => parseInstanceName(tags?.name ?? '')?.clusterTag === clusterTag(clusterId ?? ''),
+    )
+    const isRunning = account.isLocal || instances.some((one) => one.state === 'running')
+    return {
+      instances: [...withRole('gateway', instances), ...withRole('machine', ofCluster)],
+      problem: isRunning
+        ? undefined
+        : 'its gateway is not running, so no workers are launched or deleted there. Run "muster up" to repair it.',
+    }
+  } catch (error) {
+    deps.signal.throwIfAborted()
+    if (limit.signal.aborted) return { instances: [], problem: 'its API does not respond' }
+    if (error instanceof CodedError)
+      return { instances: [], problem: `its machines could not be listed: ${error.message}` }
+    throw error
+  } finally {
+    limit.cancel()
+  }
+}
+
+function withRole(role: 'gateway' | 'machine', instances: Inventory['instances']) {
+  return instances.map(({ id, state, addresses }) => ({ role, id, state, addresses }))
+}
