@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
@@ -14,13 +15,14 @@ import { sshKeyOf } from './harness/ssh-keys.ts'
 let coordinator: CoordinatorHere
 let cli: CommandLine
 let agent: PlayedAgent
+let api: ApiClient
 let token = ''
 let home = ''
 
 beforeAll(async () => {
   coordinator = await startCoordinatorHere()
   cli = createCommandLine(coordinator.url)
-  const { api } = await signUp(coordinator.url, 'alice')
+  api = (await signUp(coordinator.url, 'alice')).api
   token = (await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })).token
   home = join(cli.folder, 'her home')
   mkdirSync(join(home, '.ssh'), { recursive: true })
@@ -155,4 +157,54 @@ describe('muster cluster ssh-config', () => {
     await muster('cluster', 'ssh-config', 'login', '--remove')
     expect(await settingsOf('login')).toContain('hostname login')
   }, 120_000)
+})
+
+describe('muster status', () => {
+  beforeAll(() => deploy('seen').then(() => undefined))
+
+  test('needs a name among several clusters, and gives the ssh command that this computer has set up', async () => {
+    await deploy('other')
+    expect(await muster('status')).toMatchObject({ code: 64, stderr: expect.stringContaining('several clusters') })
+    await muster('cluster', 'ssh-config', 'seen', '--remove')
+    expect((await muster('status', 'seen')).stdout).toMatch(
+      /^connect +ssh alice@\S+ .*muster cluster ssh-config seen$/m,
+    )
+    await muster('cluster', 'ssh-config', 'seen', '--host', 'near')
+    expect((await muster('status', 'seen')).stdout).toMatch(/^connect +ssh near$/m)
+    await muster('cluster', 'ssh-config', 'seen', '--host', 'near', '--remove')
+  })
+
+  test('shows the gateway, and counts its cost', async () => {
+    const [cloud] = (await api.clouds.list()).items
+    const gateway = {
+      id: 'abcd2345',
+      address: '192.0.2.9',
+      hasCoordinator: true,
+      hourlyCost: { amount: 0.5, currency: 'CHF' },
+    }
+    await api.clouds.change(cloud?.id ?? '', { gateway })
+    const { stdout } = await muster('status', 'seen')
+    expect(stdout).toMatch(/^gateway +abcd2345 in north, 192\.0\.2\.9, online/m)
+    expect(stdout).toMatch(/^cost now .*0\.50 CHF.*At most .*0\.50 CHF/m)
+  })
+
+  test('tells a rejected token from a coordinator that is down', async () => {
+    const env = { MUSTER_TOKEN: token, HOME: home }
+    const rejected = await cli.run(['status', 'seen'], {
+      env: { ...env, MUSTER_TOKEN: `${token.slice(0, -8)}AAAAAAAA` },
+    })
+    expect(rejected).toMatchObject({ code: 77, stderr: expect.stringContaining('muster login') })
+    const down = await cli.run(['status', 'seen', '--server', 'http://127.0.0.1:1'], { env })
+    expect(down).toMatchObject({ code: 69, stderr: expect.not.stringContaining('muster login') })
+  })
+})
+
+test.each([
+  [['console', 'head-0'], 'does not name a machine of a cluster'],
+  [['restart', 'named/head-0', 'other/head-0'], 'exactly one cluster'],
+  [['stop', '--user', 'bob'], '--user needs --cloud'],
+  [['delete', 'named/head-0', '--yes'], 'muster machine replace named/head-0'],
+])('muster machine %j is refused', async (args, message) => {
+  await deploy('named')
+  expect(await muster('machine', ...args)).toMatchObject({ code: 64, stderr: expect.stringContaining(message) })
 })

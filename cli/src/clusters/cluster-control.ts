@@ -20,9 +20,12 @@ import {
   withVerifiedState,
 } from '@muster/clusters/deploy/revise-deployment.ts'
 import { readConsole } from '@muster/clusters/operations/read-console.ts'
+import { gatewaysFor, type NamedGateway } from '@muster/clusters/overview/gateways.ts'
 import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
 import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -66,6 +69,8 @@ export interface ClusterControl extends DeploymentSource {
   describe(): Promise<ClusterDetails>
   /** Returns the members and services, as the coordinator sees them. */
   mesh(): Promise<ClusterMesh>
+  /** Returns the gateways that the cluster needs. Empty if the token may not list clouds. */
+  gateways(): Promise<readonly NamedGateway[]>
   /** Returns the current overview. */
   overview(): Promise<ClusterOverview>
   /** Returns the daily costs and the budget in force. @param since - a date in UTC */
@@ -152,6 +157,15 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
     },
 
     changeUsers: async (change) => await changeUsers(await openOwnerClient(deps, api), cluster, change, signing()),
+
+    async gateways() {
+      try {
+        return gatewaysFor(await allItems((page) => api.clouds.list(page), call), cluster)
+      } catch (error) {
+        if (error instanceof ApiError && error.code === 'scope-missing') return []
+        throw error
+      }
+    },
 
     async network() {
       const manual = await api.clusters.network(id, call)

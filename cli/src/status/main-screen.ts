@@ -10,6 +10,7 @@ import {
   formatRate,
   formatSums,
 } from '@muster/clusters/overview/format-overview.ts'
+import { type NamedGateway, withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
@@ -59,7 +60,8 @@ export function createMainScreen(
       ]
       return { parts, json: { cluster }, fingerprint: parts }
     }
-    const overview = await control.overview()
+    const [reported, gateways] = await Promise.all([control.overview(), control.gateways()])
+    const overview = { ...reported, spending: withGatewayCosts(reported.spending, gateways) }
     const queue = overview.jobs !== undefined && overview.jobs.staleSince === undefined ? await readJobs?.() : undefined
     const isRunning = deployment?.state === 'running'
     const scaling = isRunning ? explainCluster(definition, deployment, status) : []
@@ -67,7 +69,7 @@ export function createMainScreen(
     return {
       parts: [
         statusText(deps, referenceOf(cluster), status),
-        formatSummary(deps, { ...details, cluster, overview, host }),
+        formatSummary(deps, { ...details, cluster, overview, gateways, host }),
         deployment === undefined ? formatServices(deps, definition) : '',
         formatMachines(deps, status, overview),
         volumes.length === 0 ? '' : formatTable(terminal, ...volumeTable(volumes)),
@@ -85,6 +87,7 @@ export function createMainScreen(
         savedVersion: saved.version,
         status,
         overview,
+        gateways: gateways.map((gateway) => ({ ...gateway, cloud: gateway.cloud.name })),
         queue,
         scaling,
         deployment: deployment && { ...deployment, status: undefined },
@@ -114,6 +117,7 @@ function createJobReader(deps: CliDeps, host: string): () => Promise<QueuedJobs>
 interface Summary extends ClusterDetails {
   readonly cluster: Cluster
   readonly overview: ClusterOverview
+  readonly gateways: readonly NamedGateway[]
   readonly host: string | undefined
 }
 
@@ -135,14 +139,25 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
     ['connect', formatConnect(summary)],
     ['jobs', hasQueue ? withAge(formatJobs(overview), jobs?.staleSince) : undefined],
     ['cost now', `${withAge(formatRate(spending.now), staleSince)}. ${formatCeiling(spending)}${storage}`],
-    ['this month', withAge(formatMonth(spending), staleSince)],
+    [
+      'this month',
+      withAge(formatMonth(spending) + (summary.gateways.length === 0 ? '' : ', without gateways'), staleSince),
+    ],
     ['budget', budget && formatBudgetStatusWithUsage(budget.limit, budget.used, deps.clock.now())],
     ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${outcome}`],
+    ...summary.gateways.map((gateway) => ['gateway', formatGateway(gateway)] as const),
     ...clouds.map((cloud) => {
       const counts = countActivities(cloud.machines).map(([activity, count]) => `${count} ${activity}`)
       return [`in ${printable(cloud.name)}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince)] as const
     }),
   ])
+}
+
+function formatGateway({ id, cloud, address, hourlyCost }: NamedGateway): string {
+  const price = hourlyCost && `${formatSums([hourlyCost])}/h of the cost`
+  return [`${id} in ${cloud.name}`, address, cloud.isOnline ? 'online' : 'offline: run "muster up" to repair it', price]
+    .filter(Boolean)
+    .join(', ')
 }
 
 /** A plain address works only with a key that ssh tries by default, which the one from `muster up` is not. */

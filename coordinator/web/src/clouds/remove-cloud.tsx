@@ -1,11 +1,12 @@
 import { Button, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import { gatewaysFor } from '@muster/clusters/overview/gateways.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconTrash } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
 import { useRemoveCloud } from '../api/cloud-mutations.ts'
 import { leaveAfter } from '../api/gone.ts'
-import { gatewaysIn, RemainingGateways } from '../overview/gateways.tsx'
+import { RemainingGateways } from '../overview/gateways.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
 
@@ -32,7 +33,7 @@ export function RemoveCloud({ cloud }: { readonly cloud: Cloud }) {
             The agent’s access is revoked and clusters can no longer use this cloud. You cannot remove a cloud while a
             cluster may still have machines in it. Nothing changes at the provider.
           </Text>
-          <RemainingGateways gateways={gatewaysIn([cloud])} />
+          <RemainingGateways gateways={gatewaysFor([cloud])} />
         </TypedConfirmation>
       </Dialog>
     </>

@@ -28,10 +28,7 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
           {login === undefined ? (
             <Text size="sm">No machine to log in to yet</Text>
           ) : (
-            <>
-              <CommandLine command={login.command} />
-              <Detail>{login.caveat ?? `Logs in to ${login.machine}.`}</Detail>
-            </>
+            <Login name={cluster.name} login={login} isFromUp={gateways.length > 0} />
           )}
           <Anchor
             size="xs"
@@ -46,6 +43,11 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
             <Text size="sm">{formatJobs(overview)}</Text>
           ) : (
             <Figure value={jobs.pending} unit="pending" />
+          )}
+          {jobs !== undefined && (
+            <Detail>
+              To list them, run <code>muster status</code>.
+            </Detail>
           )}
         </StatCard>
         <StatCard title="Cost now" staleSince={spending.staleSince}>
@@ -66,5 +68,24 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
         <ClusterLog clusterId={cluster.id} title="Recent events" initialCount={6} />
       </SimpleGrid>
     </Stack>
+  )
+}
+
+interface LoginProps {
+  readonly name: string
+  readonly login: NonNullable<ClusterOverview['login']>
+  readonly isFromUp: boolean
+}
+
+/** `muster up` may have generated a key that ssh uses only for the cluster's name. */
+function Login({ name, login: { command, machine, caveat }, isFromUp }: LoginProps) {
+  const other = isFromUp
+    ? `On another computer, with your key: ${command}`
+    : `Where you ran “muster up”, use “ssh ${name}”.`
+  return (
+    <>
+      <CommandLine command={isFromUp ? `ssh ${name}` : command} />
+      <Detail>{caveat ?? `Logs in to ${machine}. ${other}`}</Detail>
+    </>
   )
 }

@@ -1,8 +1,8 @@
 import { Alert, Anchor, Paper, Stack, Text, Title } from '@mantine/core'
 import { hourlyCost } from '@muster/clusters/costs/cost-ceiling.ts'
 import { formatRate } from '@muster/clusters/overview/format-overview.ts'
+import { gatewaysFor, type NamedGateway } from '@muster/clusters/overview/gateways.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { Cloud, CloudGateway } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
@@ -10,21 +10,13 @@ import { cloudsQuery } from '../api/cloud-queries.ts'
 import { Detail } from './stat-card.tsx'
 
 interface GatewaysProps {
-  readonly gateways: readonly (CloudGateway & { readonly cloud: Cloud })[]
-}
-
-/** Lists the gateways of those clouds that have one. */
-export function gatewaysIn(clouds: readonly Cloud[]): GatewaysProps['gateways'] {
-  return clouds.flatMap((cloud) => (cloud.gateway === undefined ? [] : { ...cloud.gateway, cloud }))
+  readonly gateways: readonly NamedGateway[]
 }
 
 /** The account's gateways, or those that a cluster needs: in its clouds, and the one with the coordinator. */
 export function useGateways(cluster?: Cluster): GatewaysProps['gateways'] {
   const { data: clouds = [] } = useQuery(cloudsQuery)
-  const peers = cluster?.definition.clouds.flatMap(({ agents = [] }) => agents.map(({ peer }) => peer))
-  return gatewaysIn(clouds).filter(
-    ({ cloud, hasCoordinator }) => hasCoordinator || (peers?.includes(cloud.peer ?? '') ?? true),
-  )
+  return gatewaysFor(clouds, cluster)
 }
 
 /** Formats a count with its cost, if that is known: `2 gateways (0.04 EUR/h)`. */

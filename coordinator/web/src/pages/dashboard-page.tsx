@@ -1,4 +1,5 @@
 import { Button } from '@mantine/core'
+import { gatewaysFor } from '@muster/clusters/overview/gateways.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPlugConnected, IconPlus } from '@tabler/icons-react'
@@ -17,7 +18,7 @@ import { NextSteps } from '../dashboard/next-steps.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
 
-import { GatewaySection, gatewaysIn } from '../overview/gateways.tsx'
+import { GatewaySection } from '../overview/gateways.tsx'
 
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
@@ -92,7 +93,7 @@ export function DashboardPage() {
           )
         }
       </QueryView>
-      <GatewaySection gateways={gatewaysIn(clouds)} />
+      <GatewaySection gateways={gatewaysFor(clouds)} />
       {isNew && <NextSteps hasContexts={(usable.data?.length ?? 0) > 0} hasMachines={!hasNoMachines} />}
       <QueryView query={machines} what="machines">
         {(all) =>

@@ -1,5 +1,6 @@
 import { Alert, Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { agentKeyOf } from '@muster/clusters/deploy/agent-pins.ts'
+import { gatewaysFor } from '@muster/clusters/overview/gateways.ts'
 import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
 import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
@@ -20,7 +21,7 @@ import { RemoveCloud } from '../../clouds/remove-cloud.tsx'
 import { RenewToken } from '../../clouds/renew-token.tsx'
 import { UserSection } from '../../clouds/user-section.tsx'
 import { VolumeSection } from '../../clouds/volume-section.tsx'
-import { GatewaySection, gatewaysIn } from '../../overview/gateways.tsx'
+import { GatewaySection } from '../../overview/gateways.tsx'
 import { FactList } from '../../shell/fact-list.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
@@ -82,7 +83,7 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
         </div>
       )}
       {cloud.owner === undefined && cloud.report !== undefined && <MachineSection cloud={cloud} />}
-      <GatewaySection gateways={gatewaysIn([cloud])} />
+      <GatewaySection gateways={gatewaysFor([cloud])} />
       <VolumeSection cloud={cloud} />
       {catalog.data && (
         <Stack data-stale={isStale}>
