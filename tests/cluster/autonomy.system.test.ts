@@ -5,10 +5,12 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
 import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
+import { routerOf } from '../clouds/lxd/private-networks.ts'
 import { PROJECT_ROOT } from '../program.ts'
+import { inNamespace } from '../rig/namespaces.ts'
 import { until } from '../until.ts'
 import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
-import { readBed } from './bed.ts'
+import { gatewayOf, readBed } from './bed.ts'
 import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
 import { instancesOf, lxc, runIn, setQuota } from './machines.ts'
 
@@ -68,6 +70,17 @@ test('without jobs there is a head, and no worker', async () => {
 test('jobs launch workers, which overflow to a second cloud once the first is full', async () => {
   await onHead(`cd /; sbatch --array=1-${JOBS} --output=/dev/null <<'JOB'\n${jobs.script}JOB`)
   expect((await allAtWork()).map(({ cloud }) => cloud)).toEqual(['cloud-a', 'cloud-a', 'cloud-b', 'cloud-b'])
+})
+
+test('workers with the same private address stay reachable when the routers forget their NAT mappings', async () => {
+  const workers = await machines('worker')
+  expect(new Set(workers.flatMap(({ addresses }) => addresses)).size).toBeLessThan(workers.length)
+  // Masquerading drops an interface's connections when it goes down.
+  const restart =
+    'route=$(ip route show default); ip link set uplink down; ip link set uplink up; ip route replace $route'
+  for (const { name } of bed.clouds) inNamespace(routerOf(gatewayOf(bed), name), restart)
+  for (const { name } of workers)
+    expect(await onHead(`timeout 120 bash -c 'head -n 1 < /dev/tcp/${name}/22'`)).toMatch(/^SSH-2\.0-/)
 })
 
 test('workers that are killed or frozen are replaced', async () => {

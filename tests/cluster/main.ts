@@ -9,8 +9,6 @@ import { installS3Server, S3_FOLDER_VARIABLE } from '../trees/s3-server.ts'
 import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
 
 const HELP = `npm run test:system -- cluster [--open]
-npm run test:system -- working-day [--open]
-npm run test:system -- one-cloud
 npm run test:system -- pages
 npm run test:system -- restore
 npm run test:system -- autonomy
@@ -24,11 +22,6 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
 
   cluster   runs jobs while the owner scales the cluster up, changes its contexts and scales
             it down
-  working-day
-            a user works over ssh on two clouds behind NAT, loses the head, deletes the
-            cluster and deploys it again
-  one-cloud the ready-made cluster, whose machines share the home's volume, loses a user and
-            its head, and is deleted and deployed again
   pages     in Chromium, the form launches a cluster from the market, jobs make it grow, and a
             broken head turns the dashboard red and sends a mail
   restore   a home is backed up to an S3 server and restored, also in the other cloud; a volume
@@ -40,16 +33,7 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
   --baked   uses an image that has the agent, Slurm and Squid
   --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
-const TESTS: readonly string[] = [
-  'cluster',
-  'working-day',
-  'one-cloud',
-  'pages',
-  'restore',
-  'autonomy',
-  'outages',
-  'launches',
-]
+const TESTS: readonly string[] = ['cluster', 'pages', 'restore', 'autonomy', 'outages', 'launches']
 const started = performance.now()
 
 async function main(): Promise<number> {
@@ -78,7 +62,7 @@ async function main(): Promise<number> {
   }
   report('starting two clouds …')
   const clouds = await startBatchClouds(values.baked ? 'baked' : 'stock', {
-    isLikeSite: ['working-day', 'pages', 'autonomy'].some((name) => positionals.includes(name)),
+    isLikeSite: ['pages', 'autonomy'].some((name) => positionals.includes(name)),
     release: positionals.includes('autonomy') ? 'trixie' : 'bookworm',
     packages: positionals.includes('restore') ? ['restic'] : [],
   })

@@ -15,16 +15,6 @@ export const SUITES: readonly Suite[] = [
     summary: 'a Slurm cluster on two LXD clouds runs jobs while its owner changes it',
   },
   {
-    name: 'working-day',
-    command: ['tests/cluster/main.ts', 'working-day'],
-    summary: 'an ordinary user works over ssh on two LXD clouds behind NAT, and keeps her files when the cluster goes',
-  },
-  {
-    name: 'one-cloud',
-    command: ['tests/cluster/main.ts', 'one-cloud'],
-    summary: 'the ready-made cluster on one LXD cloud shares its home volume, and keeps its files and host key',
-  },
-  {
     name: 'pages',
     command: ['tests/cluster/main.ts', 'pages'],
     summary: 'in Chromium, from the market to a Slurm cluster on LXD that grows, breaks and sends a mail',

@@ -17,7 +17,7 @@ export interface Site extends Omit<LxdClouds, 'remove'>, AsyncDisposable {
 /** The server's URL. Its host is all that the control network can reach. */
 export const SITE_URL = `https://${CONTROL_GATEWAY}:${PORT}`
 /** The alias of the stock image, which has cloud-init and sshd. */
-export const STOCK_IMAGE = 'debian-12'
+export const STOCK_IMAGE = 'debian-13'
 
 /** Only the host's own forwarding rules lead into a bridge, also from the other one. */
 const ONLY_THROUGH_HOST = `table inet site {
@@ -32,12 +32,12 @@ const ONLY_THROUGH_HOST = `table inet site {
 
 /** Starts the server and a package mirror, building the image on first use. Everything exits with this process. */
 export async function startSite(): Promise<Site> {
-  const { archive = '' } = await testImage('stock', { hasArchive: true })
+  const { archive = '' } = await testImage('stock', { release: 'trixie', hasArchive: true })
   await using stack = new AsyncDisposableStack()
   const server = stack.adopt(await startLxdClouds(), (started) => started.remove())
   const host = gatewayOf(server)
   await server.addImage(archive, STOCK_IMAGE)
-  stack.adopt(await startMirror(host, { bookworm: [...BATCH_PACKAGES, 'nftables', 'conntrack'] }), (mirror) =>
+  stack.adopt(await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack'] }), (mirror) =>
     mirror.remove(),
   )
   for (const { name } of server.clouds) {

@@ -1,7 +1,6 @@
 import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
-import { shareHomeFolder } from '../cluster/shared-folder.ts'
 import { imageMissing } from '../image/test-image.ts'
 import { until } from '../until.ts'
 import { createLaptop, type Laptop } from './laptop.ts'
@@ -202,23 +201,6 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       expect(await created()).toEqual(['volume cloud-a'])
       await laptop.run(`muster volume delete lab.home ${named} --delete-data`)
       expect(await created()).toEqual([])
-    })
-
-    test('--add-cloud runs jobs in a second cloud behind NAT', async () => {
-      await shareHomeFolder(site)
-      await laptop.run('muster up --cloud cloud-a --cpus 1 --home mounted --yes')
-      await limitInstances(2)
-      const progress = await laptop.run('muster up --add-cloud cloud-b --yes 2>&1')
-      expect(progress).toContain('from the first gateway')
-      expect(progress).not.toContain('Uploading')
-      await laptop.run(`cd project; muster run -- sh -c 'hostname > far'`)
-      expect(await laptop.run('cat project/far')).toBe('worker-cloud-b-0')
-    })
-
-    test('down removes both gateways, and the clouds list only the volume', async () => {
-      await expect(laptop.run('muster down --cloud cloud-b --yes')).rejects.toThrow('not only on cloud-b')
-      await laptop.run('muster down --yes')
-      expect(await created()).toEqual(['volume cloud-a'])
     })
   },
 )

@@ -1,0 +1,214 @@
+import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
+import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
+import { shareHomeFolder } from '../cluster/shared-folder.ts'
+import { imageMissing } from '../image/test-image.ts'
+import { until } from '../until.ts'
+import { createLaptop, type Laptop } from './laptop.ts'
+import { type Site, startSite } from './site.ts'
+
+/*
+ * A day on the cluster that we ship, from a laptop that has only the packed CLI and a credential for LXD. Ada starts it
+ * with no option but the cloud, and Emmy, an ordinary user, works on it over ssh. Then it comes back on two clouds behind NAT.
+ *
+ * Unprivileged containers cannot mount NFS, so on two clouds /home is a folder that both have already mounted. The
+ * `real-kernel` test covers NFS.
+ */
+
+const TIMEOUT_MS = 15 * 60_000
+/** Far more than an idle host needs, so that a slow one does not fail. */
+const LONG = { timeoutMs: 10 * 60_000, everyMs: 2000 }
+const [NEAR, FAR] = ['worker-cloud-a-0', 'worker-cloud-b-0']
+
+let site: Site
+let laptop: Laptop
+let before: readonly string[]
+/** What must outlast the head and the cluster. */
+const first = { uid: '', job: '', hostKey: '' }
+
+/** Runs a script on a host. It fails rather than ask about a host key. */
+function ssh(host: string, script: string): Promise<string> {
+  return laptop.run(
+    `ssh -o BatchMode=yes -o ConnectTimeout=30 ${host} bash -e <<'SCRIPT'\n{\n${script}\n} </dev/null\nSCRIPT`,
+  )
+}
+
+/** A script that waits until a command succeeds. */
+function waitFor(command: string): string {
+  return `timeout 600 sh -c 'until ${command}; do sleep 1; done'`
+}
+
+async function addUser(name: string): Promise<void> {
+  await laptop.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
+    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes
+    muster cluster ssh-config lab --user ${name} --host ${name}`)
+}
+
+/** The key that ssh remembers without Muster's settings. It is kept on the volume. */
+function hostKey(): Promise<string> {
+  return ssh('lab', 'ssh-keyscan -t ed25519 localhost 2>/dev/null | grep -v "^#"')
+}
+
+async function instanceOf(machine: string): Promise<string> {
+  const { machines }: { machines: { name: string; instance: string }[] } = JSON.parse(
+    await laptop.run('muster machine list --cloud cloud-a --json'),
+  )
+  return machines.find(({ name }) => name === machine)?.instance ?? ''
+}
+
+function inCloud(command: string, ...args: readonly string[]): Promise<string> {
+  return site.lxc([command, '--project', 'cloud-a', ...args])
+}
+
+/** What the server lists beyond what it had at first, as `KIND PROJECT`. */
+async function created(): Promise<readonly string[]> {
+  return (await site.inventory()).filter((line) => !before.includes(line)).map((line) => line.replace(/\/.*/, ''))
+}
+
+describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day', { timeout: TIMEOUT_MS }, () => {
+  const stack = new AsyncDisposableStack()
+  let hasFailed = false
+  beforeAll(async () => {
+    site = stack.use(await startSite())
+    laptop = stack.use(await createLaptop(site))
+    await laptop.install(Object.values(await cachedNpmPackages()))
+    before = await site.inventory()
+  }, TIMEOUT_MS)
+  afterAll(() => stack.disposeAsync(), TIMEOUT_MS)
+  beforeEach(({ skip, onTestFailed }) => {
+    skip(hasFailed, 'an earlier step has failed')
+    onTestFailed(async () => {
+      hasFailed = true
+      for (const command of ['muster cluster events lab', 'muster status', 'ssh lab sudo journalctl --lines=60'])
+        process.stdout.write(`${await laptop.run(command).catch(String)}\n`)
+    }, TIMEOUT_MS)
+  })
+
+  test('up starts a cluster on Debian 13, and ssh works without a question', async () => {
+    expect(await laptop.run('muster up --cloud cloud-a --yes')).toContain('lab is up')
+    expect(await ssh('lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u')).toBe(
+      'ada head-0 debian 13\n0',
+    )
+    first.hostKey = await hostKey()
+  })
+
+  test('run takes a project to a new worker, and brings back its output and its results', async () => {
+    await laptop.run(`mkdir project; printf '3\\n10\\n2\\n' > project/input`)
+    expect(await laptop.run(`cd project; muster run -- sh -c 'sort -n input > result; hostname'`)).toBe(NEAR)
+    expect(await laptop.run('cat project/result')).toBe('2\n3\n10')
+  })
+
+  test("a colleague is added without a restart, and has neither sudo nor the head's state", async () => {
+    const daemons = () =>
+      Promise.all(['lab', `${NEAR}.lab`].map((host) => ssh(host, 'pgrep -x "slurmctld|slurmd|munged"')))
+    const running = await daemons()
+    await addUser('emmy')
+    expect(await daemons()).toEqual(running)
+    first.uid = await ssh('emmy', 'id -u')
+    first.job = await ssh(
+      'emmy',
+      `echo input >data; sbatch --parsable --wait --output=log --wrap 'cat data; id -u; test -w /scratch'`,
+    )
+    expect(await ssh('emmy', 'cat log; stat -c %U log')).toBe(`input\n${first.uid}\nemmy`)
+    await expect(ssh('emmy', 'sudo -n true || touch /home/ada/x')).rejects.toThrow('Permission denied')
+    const search = 'cd /mnt/muster/*/state; ls; find . -type f -readable 2>/dev/null || true'
+    for (const host of ['emmy', `${NEAR}.emmy`]) expect(await ssh(host, search), host).toBe('slurm\nssh')
+  })
+
+  test('status shows the way in, the gateway and the jobs, and removing their user cancels them', async () => {
+    await addUser('grace')
+    await ssh(
+      'grace',
+      `sbatch --job-name=fit --wrap 'touch started; sleep 9000'; sbatch --hold --wrap true; ${waitFor('[ -e started ]')}`,
+    )
+    const screen = await laptop.run('muster status')
+    expect(screen).toMatch(/^connect +ssh lab$/m)
+    expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
+    expect(screen).toMatch(/grace +fit +running +\S+ +worker-cloud-a-/)
+    expect(screen).toMatch(/grace +wrap +pending .*JobHeldUser/)
+    await laptop.run('muster cluster user remove lab grace --yes')
+    expect(await ssh('lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
+    await expect(ssh('grace', 'true')).rejects.toThrow('ended with 255')
+  })
+
+  test('a restarted worker has the home again', async () => {
+    await inCloud('restart', await instanceOf(NEAR))
+    const read = () => ssh(`${NEAR}.emmy`, 'pidof -q slurmd; cat data').catch(() => undefined)
+    expect(await until('the worker', read, LONG)).toBe('input')
+  })
+
+  test('a destroyed head is replaced: its job carries on, and its host key is the same', async () => {
+    const job = await ssh(
+      'emmy',
+      `sbatch --parsable --output=long --open-mode=append --wrap 'echo before; until [ -e go ]; do sleep 1; done; echo after'`,
+    )
+    // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
+    await ssh('emmy', `${waitFor('[ -s long ]')}; scontrol update JobId=${job} Comment=has-started`)
+    await ssh('lab', `sudo ${waitFor('grep -qa has-started /srv/home/state/slurm/slurmctld/job_state')}`)
+    await inCloud('delete', '--force', await instanceOf('head-0'))
+    // Failed logins would make sshd refuse the gateway's address for a while.
+    const isReplaced = async () => {
+      const { status } = JSON.parse(await laptop.run('muster status --json'))
+      return (
+        (status.machines[0]?.name === 'head-0' && status.machines[0].generation > 1 && status.state === 'ready') ||
+        undefined
+      )
+    }
+    await until('a new head', isReplaced, LONG)
+    expect(await hostKey()).toBe(first.hostKey)
+    expect(await ssh('emmy', `touch go; ${waitFor('grep -q after long')}; cat long`)).toBe('before\nafter')
+  })
+
+  test('down leaves only the volume', async () => {
+    expect(await laptop.run('muster down --yes')).toContain('lab.home')
+    expect(await created()).toEqual(['volume cloud-a'])
+  })
+
+  test('up on two clouds brings back the users, their files and the old jobs', async () => {
+    await shareHomeFolder(site)
+    await laptop.run('muster up --home mounted --yes')
+    const progress = await laptop.run('muster up --add-cloud cloud-b --yes 2>&1')
+    expect(progress).toContain('from the first gateway')
+    expect(progress).not.toContain('Uploading')
+    expect(await ssh('lab', 'sudo stat -c "%U %u" /srv/home/home/emmy/log')).toBe(`emmy ${first.uid}`)
+    const history = `sudo sacct --jobs=${first.job} --allocations --noheader --parsable2 --format=User,State`
+    expect(await ssh('lab', history)).toBe('emmy|COMPLETED')
+    expect(await hostKey()).toBe(first.hostKey)
+  })
+
+  test('with the coordinator dead, jobs run in both clouds, and status says what ssh and the clouds know', async () => {
+    const head = await instanceOf('head-0')
+    const gateway =
+      (await inCloud('list', '--format=csv', '--columns=n')).split('\n').find((name) => name !== head) ?? ''
+    await inCloud('exec', gateway, '--', 'systemctl', 'stop', 'muster-coordinator')
+    const runIn = (cloud: string) =>
+      ssh(
+        'lab',
+        `sbatch --quiet --wait --constraint=${cloud} --output=${cloud} --wrap hostname >/dev/null; cat ${cloud}`,
+      )
+    expect(await Promise.all([runIn('cloud-a'), runIn('cloud-b')])).toEqual([NEAR, FAR])
+    const { code, stdout } = await laptop.start('muster status').ended
+    expect(code).toBe(69)
+    expect(stdout).toMatch(/"ssh lab" works.*cloud-a +gateway +running.*cloud-b +machine +running/s)
+    await inCloud('exec', gateway, '--', 'systemctl', 'start', 'muster-coordinator')
+  })
+
+  test('the workers reach each other by name across the clouds', async () => {
+    expect(await ssh(`${NEAR}.lab`, `timeout 60 bash -c 'head -n 1 < /dev/tcp/${FAR}/22'`)).toMatch(/^SSH-2\.0-/)
+    const findLink = async () => {
+      const { code, stdout } = await laptop.start('muster status --network --json').ended
+      const links = code === 0 ? (JSON.parse(stdout) as NetworkStatus).links : []
+      return links.find(({ clouds, mtu }) => clouds.join() === 'cloud-a,cloud-b' && mtu !== undefined)
+    }
+    expect(await until('the path to be measured', findLink, LONG)).toMatchObject({ latencyMs: expect.any(Number) })
+  })
+
+  test('down removes both gateways, and deleting the volume leaves nothing', async () => {
+    await expect(laptop.run('muster down --cloud cloud-b --yes')).rejects.toThrow('not only on cloud-b')
+    await laptop.run('muster down --yes')
+    await expect(laptop.run('muster volume delete lab.home --cloud cloud-a --yes')).rejects.toThrow('--delete-data')
+    await laptop.run('muster volume delete lab.home --cloud cloud-a --yes --delete-data')
+    expect(await site.inventory()).toEqual(before)
+  })
+})
