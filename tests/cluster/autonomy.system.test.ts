@@ -62,7 +62,7 @@ beforeEach(({ onTestFailed }) => {
 })
 
 test('without jobs there is a head, and no worker', async () => {
-  await batch.muster('up', batch.file('batch.yaml', definition()), '--yes')
+  await batch.muster('up', batch.file('batch.yaml', definition()), '--yes', '--no-ssh')
   expect((await machines()).map(({ name }) => name)).toEqual(['cache-cloud-a-0', 'head-0'])
   await batch.coordinator.kill()
 })

@@ -24,7 +24,7 @@ afterAll(async () => {
 })
 
 test('a cluster comes up in two clouds, and all of its workers respond', async () => {
-  await batch.muster('up', batch.define(4), '--yes')
+  await batch.muster('up', batch.define(4), '--yes', '--no-ssh')
   const names = (await batch.machines('worker')).map(({ name }) => name)
   expect((await batch.onHead('srun --quiet --nodes=4 --constraint=any-cloud hostname')).split('\n').toSorted()).toEqual(
     names.toSorted(),
@@ -57,7 +57,7 @@ test('no job is lost while the cluster grows, gets new contexts, and shrinks', a
   await batch.muster('cluster', 'scale', 'batch', 'worker=8')
   await seeWork()
   await batch.publish('autumn')
-  await batch.muster('up', batch.define(2), '--yes')
+  await batch.muster('up', batch.define(2), '--yes', '--no-ssh')
   for (const machine of await batch.machines()) expect(await campaignOf(machine)).toBe('autumn')
   await seeWork()
   await batch.muster('cluster', 'scale', 'batch', 'worker=2')

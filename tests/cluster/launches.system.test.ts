@@ -30,7 +30,7 @@ afterAll(async () => {
 
 test('a machine that cannot reach its cloud agent says why on its console and in the events', async () => {
   redirectAgentTo(1)
-  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes', '--no-wait')
+  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes', '--no-ssh', '--no-wait')
   await untilEvent(/box-0 +cannot install the VM agent: download from http:\S+ failed .*Next: allow this machine/)
   expect(await consoleOfBox()).toMatch(/muster-bootstrap: error: download from/)
 })

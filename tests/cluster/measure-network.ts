@@ -96,7 +96,7 @@ services:
 users: [{ name: emmy, keys: ["${key}"] }]
 clouds: ${JSON.stringify(clouds)}
 `
-  await world.muster('up', world.file(`${name}.yaml`, definition), '--yes')
+  await world.muster('up', world.file(`${name}.yaml`, definition), '--yes', '--no-ssh')
   return { name, workers }
 }
 

@@ -38,7 +38,7 @@ const launched = (machines: readonly ClusterMachine[]) => machines.flatMap(({ in
 beforeAll(async () => {
   batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
   await batch.publish('spring')
-  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes')
+  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes', '--no-ssh')
 })
 afterAll(() => batch?.[Symbol.asyncDispose]())
 beforeEach(({ onTestFinished, task }) => {

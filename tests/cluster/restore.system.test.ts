@@ -124,7 +124,7 @@ async function deploy(name: string, { cloud = 0, hasScratch = false } = {}): Pro
   const secrets = Object.entries({ 'access-key': accessKey, 'secret-key': secretKey, password }).flatMap(
     ([key, value]) => ['--secret', `backup-${key}=${world.file(key, value)}`],
   )
-  await world.muster('up', world.file(`${name}.yaml`, JSON.stringify(definition)), ...secrets, '--yes')
+  await world.muster('up', world.file(`${name}.yaml`, JSON.stringify(definition)), ...secrets, '--yes', '--no-ssh')
 }
 
 /** The volumes that the cloud itself shows as devices of the head. */

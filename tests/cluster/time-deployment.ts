@@ -8,7 +8,7 @@ await using batch = await startBatchCluster((line) => process.stderr.write(`${li
 await batch.publish('spring')
 const definition = batch.define(4)
 const from = performance.now()
-await batch.muster('up', definition, '--yes')
+await batch.muster('up', definition, '--yes', '--no-ssh')
 await batch.onHead('srun --quiet --nodes=4 --constraint=any-cloud hostname')
 process.stdout.write(`${((performance.now() - from) / 1000).toFixed(1)}\n`)
 await batch.muster('down', 'batch', '--yes', '--delete-data')

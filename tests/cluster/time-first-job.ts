@@ -30,7 +30,7 @@ const bed = readBed()
 await using batch = await startBatchCluster((line) => process.stderr.write(`${line}\n`))
 await batch.publish('spring')
 await launchPlain('plain-head', 'slurm-head', '--device', `eth0,ipv4.address=${HEAD_ADDRESS}`)
-await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes')
+await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes', '--no-ssh')
 await until('the plain head', () => onPlainHead('sinfo').catch(() => undefined), LONG)
 for (let run = 0; run < Number(process.argv[2]); run++) {
   process.stdout.write(

@@ -53,7 +53,8 @@ export async function startWorld(stack: AsyncDisposableStack): Promise<World> {
   return {
     ...person,
     cloud,
-    deploy: async (definition) => void (await muster('up', cli.file('lab.yaml', definition), '--yes', '--no-wait')),
+    deploy: async (definition) =>
+      void (await muster('up', cli.file('lab.yaml', definition), '--yes', '--no-ssh', '--no-wait')),
     async machine(name, status = ({ state }) => state === 'ready') {
       const [cluster] = (await api.clusters.list({ name: 'lab' })).items
       let last: ClusterMachine | undefined

@@ -48,18 +48,18 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
         service,
         '--old-is-gone',
       ),
-    deleteData: () => step('Or delete the cluster, which destroys its data.', 'delete', '--delete-data'),
+    deleteData: (): NextStep => ({
+      text: 'Or delete the cluster, which destroys its data.',
+      command: `muster down ${name} --delete-data`,
+    }),
     acceptAgent: (cloud: string): NextStep => ({
       text: `Deploy the cluster again, which only its owner can do for a new agent. Compare the key in the plan with what "muster-cloud-agent doctor" prints.`,
       command: `muster up FILE --accept-agent ${cloud}`,
     }),
-    forget: (cloud: string) =>
-      step(
-        'If the agent is gone for good, delete its machines at the provider and stop waiting for it.',
-        'delete',
-        '--forget',
-        cloud,
-      ),
+    forget: (cloud: string): NextStep => ({
+      text: 'If the agent is gone for good, delete its machines at the provider and stop waiting for it.',
+      command: `muster down ${name} --forget ${cloud}`,
+    }),
     authorize: (service: string, cloud: string, text: string) =>
       step(text, 'join', '--service', service, '--cloud', cloud),
     readmit: ({ service, cloud, slot }: ClusterSlot) =>

@@ -106,7 +106,7 @@ describe('a machine', () => {
     ['was powered off', having('powered-off'), 'stopped', 'stopped'],
     ['cannot launch', { phase: 'pending', ...having('launch-failed') }, 'failed', 'failed'],
     ['never joins', { phase: 'pending', ...having('not-joining') }, 'failed', 'failed', 'events'],
-    ['waits for quota', { phase: 'pending', ...having('launch-blocked') }, 'starting', 'degraded', 'explain'],
+    ['waits for quota', { phase: 'pending', ...having('launch-blocked') }, 'starting', 'degraded', 'events'],
     ['was drained', { maintenance: 'drained' }, 'draining', 'draining', 'resume'],
     ['has data and is silent', kept({ type: 'silent', since: LATER }), 'unreachable', 'unreachable', 'restart'],
     ['has data and an error', kept({ type: 'error', since: LATER }), 'failed', 'failed', 'restart'],
@@ -116,7 +116,8 @@ describe('a machine', () => {
     const status = statusOf([head(fields), ...WORKERS])
     expect([status.machines[0]?.state, status.state, status.counts.ready]).toEqual([machineState, clusterState, 2])
     expect(status.reason).toBe(`head-0: ${status.machines[0]?.reason}`)
-    if (verb !== undefined) expect(commandsOf(status)[0]).toMatch(new RegExp(`^muster cluster ${verb} lab`))
+    if (verb !== undefined)
+      expect(commandsOf(status)[0]).toMatch(new RegExp(`^muster (cluster ${verb} lab$|machine ${verb} lab/head-0)`))
   })
 
   test('that reports its last backup is ready, and shows it', () => {
