@@ -177,14 +177,14 @@ describe('muster status', () => {
   test('shows the gateway, and counts its cost', async () => {
     const [cloud] = (await api.clouds.list()).items
     const gateway = {
-      id: 'abcd2345',
+      id: 'gw0123456789',
       address: '192.0.2.9',
       hasCoordinator: true,
       hourlyCost: { amount: 0.5, currency: 'CHF' },
     }
     await api.clouds.change(cloud?.id ?? '', { gateway })
     const { stdout } = await muster('status', 'seen')
-    expect(stdout).toMatch(/^gateway +abcd2345 in north, 192\.0\.2\.9, online/m)
+    expect(stdout).toMatch(/^gateway +gw0123456789 in north, 192\.0\.2\.9, online/m)
     expect(stdout).toMatch(/^cost now .*0\.50 CHF.*At most .*0\.50 CHF/m)
   })
 

@@ -58,8 +58,7 @@ describe('a co-administrator', () => {
     expect(await bob.muster('cluster', 'list')).toContain('alice/farm')
     await bob.muster('cluster', 'scale', 'alice/farm', 'worker=3')
     expect(await bob.muster('status', 'alice/farm')).toMatch(/worker-north-2 +north/)
-    for (const command of ['pause', 'resume', 'cost', 'events'])
-      await bob.muster('cluster', command, 'alice/farm')
+    for (const command of ['pause', 'resume', 'cost', 'events']) await bob.muster('cluster', command, 'alice/farm')
 
     // `worker` is Alice's context, which she has not shared, so the deployed version stays.
     expect(await deployAsBob(fileOf({ max: 7 }))).toMatchObject({ code: 0 })

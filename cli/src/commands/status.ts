@@ -86,6 +86,11 @@ function coordinatorError(coordinator: Exclude<Coordinator, { state: 'ready' }>)
       hint: 'Start a cluster with "muster up", or sign in with "muster login --server URL".',
     })
   }
+  if (coordinator.isSignedOut) {
+    return new CliError('not-signed-in', `This computer has no token that ${coordinator.server} accepts`, {
+      hint: 'The cluster is not affected. Sign in again with "muster login", or with "muster up" on your own gateway.',
+    })
+  }
   const hint = 'Check your network. Jobs keep running without the coordinator.'
   return (
     coordinator.error ??

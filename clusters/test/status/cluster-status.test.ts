@@ -333,7 +333,7 @@ test.each(['expired', 'removed'] as const)(
   (stopReason) => {
     const kept = head({ hasData: true, condition: { type: 'stopped', since: LATER, stopReason } })
     const status = statusOf([kept], { deployment: { state: 'ending' } })
-    expect([status.state, commandsOf(status)]).toEqual(['stopped', [expect.stringMatching(/delete.* --delete-data$/)]])
+    expect([status.state, commandsOf(status)]).toEqual(['stopped', [expect.stringMatching(/down lab --delete-data$/)]])
     expect(status.otherProblems).toEqual([])
   },
 )
