@@ -12,7 +12,7 @@ export interface HelpFile {
 const INDEX = 'README.md'
 
 /** Contributor documentation to exclude. It links to source files, which the coordinator does not serve. */
-const NOT_SHOWN = /^(architecture\.md$|recipes\/)/
+const NOT_SHOWN = /^((architecture|glossary)\.md$|recipes\/)/
 
 interface Page {
   /** Path relative to `docs/`, including `.md`. */

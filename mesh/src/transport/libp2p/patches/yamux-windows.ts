@@ -27,7 +27,7 @@ const STATES_WITH_PENDING_FLAG: readonly number[] = [0, 2]
  * Patches yamux to send a window update when half of the window is used, as the protocol recommends. js-libp2p sends
  * one for each frame.
  *
- * Gain: window updates were a third of the 927 B/s that an idle member received (docs/benchmarks.md).
+ * Gain: window updates were a third of the 927 B/s that an idle member received.
  */
 export function yamuxWithFewWindowUpdates(init: YamuxMuxerInit): () => StreamMuxerFactory {
   const make = yamux(init)
