@@ -70,7 +70,8 @@ function checkDrivers(file: string): readonly string[] {
   }
 }
 
-const DRIVER_SETTINGS = {
+/** Minimal settings of each driver. */
+export const DRIVER_SETTINGS = {
   process: '',
   local: '',
   openstack: 'credentials = /nonexistent\n',

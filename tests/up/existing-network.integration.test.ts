@@ -8,7 +8,6 @@ import { findCloudstackAccounts } from '@muster/clouds/drivers/cloudstack/find-a
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { findOpennebulaAccounts } from '@muster/clouds/drivers/opennebula/find-accounts.ts'
-import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
 import { laptopWith } from '@muster/clouds/testing/laptop.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { assert, describe, expect, onTestFinished, test } from 'vitest'
@@ -28,7 +27,8 @@ const MACHINES = {
 
 /** Opens the first account of a laptop, as `muster up` does. */
 async function openAccount(kind: keyof typeof MACHINES, laptop: AccountSearch, overrides: DriverSettings = {}) {
-  const [provider, driver] = [await PROVIDERS[kind]?.(), DRIVERS.get(kind)]
+  const driver = DRIVERS.get(kind)
+  const provider = driver?.gateway
   assert(provider && driver)
   const [account] = (await provider.findAccounts(laptop)).accounts
   const settings: DriverSettings = { ...account?.settings, gateway_endpoint: 'https://cloud.example/api', ...overrides }

@@ -11,6 +11,7 @@ import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock as clock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describeInfrastructure } from '../clouds/drivers/infrastructure-conformance.ts'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CONTROL_GATEWAY } from '../clouds/lxd/networks.ts'
 import { imageMissing } from '../image/test-image.ts'
@@ -75,6 +76,13 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('on a real LXD',
     site = await startSite()
   }, 900_000)
   afterAll(() => site?.[Symbol.asyncDispose]())
+
+  describeInfrastructure('incus', 'real', async () => ({
+    settings: { endpoint: `unix:${site.folder}/lxd/unix.socket`, project: 'cloud-b' },
+    flavor: 'micro',
+    image: (await open('cloud-b').cloud().catalog(signal)).images[0]?.id ?? '',
+    inventory: () => site.inventory(),
+  }))
 
   test('an administrator without a network gets a bridge and a narrow certificate, and all of it is removed', async () => {
     await site.lxc(['profile', 'device', 'remove', 'default', 'eth0', '--project', 'cloud-b'])

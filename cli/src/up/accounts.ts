@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { LocalAccount } from '@muster/clouds/cloud/accounts.ts'
-import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
+import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { LOCAL, localFolder } from '@muster/gateway/local/layout.ts'
 import { hostOf } from '@muster/local-vm/vm/host.ts'
@@ -45,10 +45,10 @@ export async function findAccounts(deps: CliDeps, file?: string, name?: string):
     name,
   }
   const kinds = await Promise.all(
-    Object.entries(PROVIDERS).map(async ([driver, load]) => {
-      const { title, findAccounts: find } = await load()
-      return { driver, title, ...(await find(search)) }
-    }),
+    [...DRIVERS].flatMap(
+      ([driver, { gateway }]) =>
+        gateway?.findAccounts(search).then((found) => ({ driver, title: gateway.title, ...found })) ?? [],
+    ),
   )
   return {
     accounts: nameAccounts(

@@ -2,7 +2,6 @@ import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import type { DriverSettings, Infrastructure } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
-import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { withRetries } from '@muster/gateway/retries.ts'
 import { CliError } from '../cli-error.ts'
@@ -39,7 +38,7 @@ export async function openAccount(
   const { local } = account
   const driver = DRIVERS.get(account.driver)
   if (account.driver === LOCAL) requireLinux(deps)
-  const provider = account.driver === LOCAL ? LOCAL : await PROVIDERS[account.driver]?.()
+  const provider = account.driver === LOCAL ? LOCAL : driver?.gateway
   if (driver === undefined || provider === undefined || local.problem !== undefined) {
     const { message = `Unknown driver "${account.driver}"`, hint = 'Upgrade Muster.' } = local.problem ?? {}
     throw new CliError('no-credentials', `Cannot use ${account.cloud} from ${local.source}: ${message}`, { hint })

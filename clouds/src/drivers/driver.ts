@@ -1,8 +1,9 @@
 import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { type ConfigOf, decodeConfigText, type Fields } from '@muster/runtime/config/config.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { FindAccounts } from '../cloud/accounts.ts'
 import type { Cloud } from '../cloud/cloud.ts'
-import type { DriverSettings } from '../cloud/infrastructure.ts'
+import type { DriverSettings, Infrastructure } from '../cloud/infrastructure.ts'
 
 /** What a driver receives in addition to its settings. */
 export interface DriverContext {
@@ -13,10 +14,21 @@ export interface DriverContext {
   readonly stateFolder: string
 }
 
+/** What `muster up` needs in order to create a gateway in one kind of cloud. */
+export interface GatewaySupport {
+  /** The product's name, such as `OpenStack`. */
+  readonly title: string
+  readonly findAccounts: FindAccounts
+  /** @throws {ConfigError} if the settings are invalid, or the credentials cannot be read */
+  openInfrastructure(settings: DriverSettings, context: DriverContext): Promise<Infrastructure>
+}
+
 /** A driver for one kind of cloud: its settings and how to open it. */
 export interface Driver {
   /** The keys of the driver's section in the configuration file. */
   readonly fields: Fields
+  /** Undefined only for drivers whose machines run on the agent's own computer. */
+  readonly gateway: GatewaySupport | undefined
   /**
    * Opens the driver for one account.
    *
@@ -28,16 +40,19 @@ export interface Driver {
   guestNotice(settings: Readonly<Record<string, unknown>>): GuestNotice | undefined
 }
 
-/** Builds a `Driver` from its configuration fields and a typed `open` function. */
-export function driverOf<F extends Fields>(
-  fields: F,
-  open: (settings: ConfigOf<F>, context: DriverContext) => Promise<Cloud>,
-  guestNotice: (settings: ConfigOf<F>) => GuestNotice | undefined = () => undefined,
-): Driver {
+interface TypedDriver<F extends Fields> extends Pick<Driver, 'gateway'> {
+  readonly fields: F
+  open(settings: ConfigOf<F>, context: DriverContext): Promise<Cloud>
+  readonly guestNotice?: (settings: ConfigOf<F>) => GuestNotice | undefined
+}
+
+/** Builds a `Driver` from functions whose settings have the types of its fields. */
+export function driverOf<F extends Fields>({ fields, open, guestNotice, gateway }: TypedDriver<F>): Driver {
   return {
     fields,
+    gateway,
     open: (settings, context) => open(settings as ConfigOf<F>, context),
-    guestNotice: (settings) => guestNotice(settings as ConfigOf<F>),
+    guestNotice: (settings) => guestNotice?.(settings as ConfigOf<F>),
   }
 }
 

@@ -9,13 +9,12 @@ import { OPENSTACK_FIELDS } from './openstack/openstack-settings.ts'
 import { PROCESS_FIELDS, processGuestNotice } from './process/process-settings.ts'
 import { securityGroupNotice } from './settings/guest-settings.ts'
 
-/** The registry of drivers, by name. Each is imported lazily, because an agent uses only one. */
-export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
-  [
-    'process',
-    driverOf(
-      PROCESS_FIELDS,
-      async ({ folder, agent_program, max_machines, price: amount, currency }, { clock, stateFolder }) => {
+/** The registry of drivers, by name. Their code is imported on first use, because a program rarely needs more than one. */
+export const DRIVERS: ReadonlyMap<string, Driver> = new Map(
+  Object.entries({
+    process: driverOf({
+      fields: PROCESS_FIELDS,
+      async open({ folder, agent_program, max_machines, price: amount, currency }, { clock, stateFolder }) {
         const { createProcessCloud } = await import('./process/process-cloud.ts')
         const machines = folder ?? join(stateFolder, 'machines')
         const price = amount === undefined ? undefined : { amount, currency }
@@ -24,69 +23,71 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
           clock,
         )
       },
-      processGuestNotice,
-    ),
-  ],
-  [
-    'local',
-    driverOf(
-      LOCAL_FIELDS,
-      async (settings, context) => {
-        const { openLocalCloud } = await import('./local/local-cloud.ts')
-        return openLocalCloud(settings, context)
-      },
-      localGuestNotice,
-    ),
-  ],
-  [
-    'openstack',
-    driverOf(
-      OPENSTACK_FIELDS,
-      async (settings, context) => {
-        const { openOpenstackCloud } = await import('./openstack/openstack-cloud.ts')
-        return openOpenstackCloud(settings, context)
-      },
-      securityGroupNotice,
-    ),
-  ],
-  [
-    'opennebula',
-    driverOf(
-      OPENNEBULA_FIELDS,
-      async (settings, context) => {
-        const { openOpennebulaCloud } = await import('./opennebula/opennebula-cloud.ts')
-        return openOpennebulaCloud(settings, context)
-      },
-      opennebulaGuestNotice,
-    ),
-  ],
-  [
-    'ec2',
-    driverOf(
-      EC2_FIELDS,
-      async (settings, context) => {
-        const { openEc2Cloud } = await import('./ec2/ec2-cloud.ts')
-        return openEc2Cloud(settings, context)
-      },
-      securityGroupNotice,
-    ),
-  ],
-  [
-    'cloudstack',
-    driverOf(
-      CLOUDSTACK_FIELDS,
-      async (settings, context) => {
-        const { openCloudstackCloud } = await import('./cloudstack/cloudstack-cloud.ts')
-        return openCloudstackCloud(settings, context)
-      },
-      securityGroupNotice,
-    ),
-  ],
-  [
-    'incus',
-    driverOf(INCUS_FIELDS, async (settings, { clock, environment }) => {
-      const { openIncusCloud } = await import('./incus/incus-cloud.ts')
-      return openIncusCloud(settings, clock, environment)
+      guestNotice: processGuestNotice,
+      gateway: undefined,
     }),
-  ],
-])
+    local: driverOf({
+      fields: LOCAL_FIELDS,
+      open: async (...args) => (await import('./local/local-cloud.ts')).openLocalCloud(...args),
+      guestNotice: localGuestNotice,
+      gateway: undefined,
+    }),
+    openstack: driverOf({
+      fields: OPENSTACK_FIELDS,
+      open: async (...args) => (await import('./openstack/openstack-cloud.ts')).openOpenstackCloud(...args),
+      guestNotice: securityGroupNotice,
+      gateway: {
+        title: 'OpenStack',
+        findAccounts: async (search) => (await import('./openstack/find-accounts.ts')).findOpenstackAccounts(search),
+        openInfrastructure: async (...args) =>
+          (await import('./openstack/infrastructure/openstack-infrastructure.ts')).openOpenstackInfrastructure(...args),
+      },
+    }),
+    ec2: driverOf({
+      fields: EC2_FIELDS,
+      open: async (...args) => (await import('./ec2/ec2-cloud.ts')).openEc2Cloud(...args),
+      guestNotice: securityGroupNotice,
+      gateway: {
+        title: 'AWS',
+        findAccounts: async (search) => (await import('./ec2/aws-profiles.ts')).findEc2Accounts(search),
+        openInfrastructure: async (...args) =>
+          (await import('./ec2/infrastructure/ec2-infrastructure.ts')).openEc2Infrastructure(...args),
+      },
+    }),
+    incus: driverOf({
+      fields: INCUS_FIELDS,
+      open: async (settings, { clock, environment }) =>
+        (await import('./incus/incus-cloud.ts')).openIncusCloud(settings, clock, environment),
+      gateway: {
+        title: 'Incus or LXD',
+        findAccounts: async (search) => (await import('./incus/find-accounts.ts')).findIncusAccounts(search),
+        openInfrastructure: async (...args) =>
+          (await import('./incus/incus-infrastructure.ts')).openIncusInfrastructure(...args),
+      },
+    }),
+    opennebula: driverOf({
+      fields: OPENNEBULA_FIELDS,
+      open: async (...args) => (await import('./opennebula/opennebula-cloud.ts')).openOpennebulaCloud(...args),
+      guestNotice: opennebulaGuestNotice,
+      gateway: {
+        title: 'OpenNebula',
+        findAccounts: async (search) => (await import('./opennebula/find-accounts.ts')).findOpennebulaAccounts(search),
+        openInfrastructure: async (...args) =>
+          (await import('./opennebula/opennebula-infrastructure.ts')).openOpennebulaInfrastructure(...args),
+      },
+    }),
+    cloudstack: driverOf({
+      fields: CLOUDSTACK_FIELDS,
+      open: async (...args) => (await import('./cloudstack/cloudstack-cloud.ts')).openCloudstackCloud(...args),
+      guestNotice: securityGroupNotice,
+      gateway: {
+        title: 'CloudStack',
+        findAccounts: async (search) => (await import('./cloudstack/find-accounts.ts')).findCloudstackAccounts(search),
+        openInfrastructure: async (...args) =>
+          (await import('./cloudstack/infrastructure/cloudstack-infrastructure.ts')).openCloudstackInfrastructure(
+            ...args,
+          ),
+      },
+    }),
+  }),
+)

@@ -13,6 +13,7 @@ import { openEc2Infrastructure } from '@muster/clouds/drivers/ec2/infrastructure
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { canBuildTrees, canUseConda } from '../../capabilities.ts'
+import { describeInfrastructure } from './infrastructure-conformance.ts'
 import { deleted, newOrder } from './instance-steps.ts'
 import {
   INSTALL_LIMIT_MS,
@@ -104,6 +105,18 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
   afterAll(async () => {
     await moto?.stop()
     rmSync(home, { recursive: true })
+  })
+
+  describeInfrastructure('ec2', 'real', async () => {
+    const region = 'eu-central-1'
+    const [image = ''] = await aws(region, 'ec2 describe-images --owners amazon', 'Images[:1].ImageId')
+    return {
+      settings: { ...settingsOf(region), vpc: 'new' },
+      environment: KEY,
+      flavor: 't3.micro',
+      image,
+      inventory: () => inventory(region),
+    }
   })
 
   test.each([

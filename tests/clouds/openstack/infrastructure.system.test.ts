@@ -1,5 +1,3 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { ClientRequest, IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import type { Cloud, CreateRequest } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
@@ -13,7 +11,9 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { outputOf, startProgram } from '../../program.ts'
 import { until } from '../../until.ts'
+import { describeInfrastructure } from '../drivers/infrastructure-conformance.ts'
 import { deleted, newOrder, running } from '../drivers/instance-steps.ts'
+import { interruptEachStep } from '../drivers/interruptions.ts'
 import { FLAVOR_ID, IMAGE } from './catalog.ts'
 import { ROOT } from './namespace.ts'
 import { folderWith, openSite, type Site } from './site.ts'
@@ -71,30 +71,11 @@ async function down(user: User, stop = signal): Promise<void> {
   await removeGateway({ clock: systemClock, signal: stop }, account, SPEC.gateway, () => undefined)
 }
 
-/** Aborts a run whenever the cloud has carried out a new kind of change, and starts over. @returns how often */
-async function interruptEachStep(run: (stop: AbortSignal) => Promise<unknown>): Promise<number> {
-  const seen = new Set<string>()
-  for (;;) {
-    const controller = new AbortController()
-    const onResponse = (message: unknown) => {
-      const { request, response } = message as { request: ClientRequest; response: IncomingMessage }
-      const path = request.path.replace(/credentials\/.*/, '')
-      const key = `${request.method} ${path} ${request.getHeader('content-length')} ${response.statusCode}`
-      if (request.method === 'GET' || path.endsWith('/tokens') || seen.has(key)) return
-      seen.add(key)
-      controller.abort()
-    }
-    subscribe('http.client.response.finish', onResponse)
-    try {
-      await run(controller.signal)
-      return seen.size
-    } catch (error) {
-      if (!controller.signal.aborted) throw error
-    } finally {
-      unsubscribe('http.client.response.finish', onResponse)
-    }
-  }
-}
+describeInfrastructure('openstack', 'real', async () => {
+  const site = await openSite()
+  const image = (await (await openCloud(site)).catalog(signal)).images.find(({ name }) => name === IMAGE)?.id ?? ''
+  return { settings: {}, environment: site.variables, flavor: FLAVOR_ID, image, inventory: () => site.inventory() }
+})
 
 test('an empty project gets everything once and loses it again, although each step is interrupted', async () => {
   const site = await openSite()
