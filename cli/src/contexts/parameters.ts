@@ -11,6 +11,7 @@ import type { Refused } from '@muster/protocol/wire/machines/order-messages.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { rememberSecretFile } from '../files/secret-files.ts'
 import { readBytes } from '../files/text-file.ts'
 import { collect } from '../option-parsers.ts'
 import { DEFAULT_FACTS } from './default-facts.ts'
@@ -41,6 +42,7 @@ export async function readParameterOptions(
   { set = [], parameters }: ParameterOptions,
 ): Promise<ParameterRecord> {
   const bytes = parameters === undefined ? undefined : await readBytes(deps.terminal, parameters, MAX_FILE_BYTES)
+  if (parameters !== undefined) await rememberSecretFile(deps, parameters)
   return readTypedValues(context, { set, file: bytes === undefined ? undefined : new TextDecoder().decode(bytes) })
 }
 

@@ -1,5 +1,7 @@
 import { join } from 'node:path'
 import { absolutePath } from '@muster/clouds/drivers/settings/client-files.ts'
+import { findPrivateValues } from '@muster/contexts/market/private-values.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { CliDeps } from '../deps.ts'
 import { listSecretFiles } from '../files/secret-files.ts'
 import { loadUpState } from '../files/up-state.ts'
@@ -73,7 +75,9 @@ export async function openCredentialFinder(deps: CliDeps): Promise<CredentialFin
     ...['openstack', 'incus'].map((name) => join(configFolder, '..', name)),
     ...[...FOLDERS, '.cloudstack.ini'].map((name) => join(home, name)),
     ...VARIABLES.flatMap((name) => variables[name] || []),
-    ...Object.values((await loadUpState(deps)).clouds).flatMap(({ credentials }) => credentials ?? []),
+    ...Object.values((await loadUpState(deps)).clouds).flatMap(({ credentials, overrides }) =>
+      [credentials, overrides['credentials'], overrides['secure_file']].flatMap((path) => path || []),
+    ),
     ...(await listSecretFiles(deps)),
   ].map((path) => absolutePath(path, { home, folder }))
   // An entry of such a folder may be a link into the project.
@@ -81,6 +85,15 @@ export async function openCredentialFinder(deps: CliDeps): Promise<CredentialFin
   const known = new Set(paths.map((path) => readStart(path).trim()).filter((text) => text !== ''))
   return {
     isLocation: matchLocations(paths),
-    isContent: (text) => known.has(text.trim()) || CONTENTS.some((all) => all.every((pattern) => pattern.test(text))),
+    isContent: (text) =>
+      known.has(text.trim()) ||
+      CONTENTS.some((all) => all.every((pattern) => pattern.test(text))) ||
+      isContextWithSecret(text),
   }
+}
+
+/** Applies the check that precedes publishing a context. */
+function isContextWithSecret(text: string): boolean {
+  if (!/^(#cloud-config|\[(amiconfig|cernvm)\])/m.test(text)) return false
+  return findPrivateValues(text, decodeContext(text)).some(({ kind }) => kind === 'secret')
 }

@@ -2,6 +2,7 @@ import { linkSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readPassphrase } from '../../src/auth/read-secret.ts'
+import { readParameterOptions } from '../../src/contexts/parameters.ts'
 import { createLaptop } from './laptop.ts'
 
 test.each([
@@ -16,6 +17,7 @@ test.each([
   ['enroll', `mse_${'a'.repeat(43)}.pin\n`],
   ['access.json', `{"clientKey":"mck_acc_${'a'.repeat(26)}.x"}`],
   ['node', `[muster]\ntoken = ${'a'.repeat(32)}\n`],
+  ['worker.yaml', '#cloud-config\npassword: hunter2hunter2\n'],
   ['tls', '-----BEGIN EC PRIVATE KEY-----'],
 ])('%s is copied only if the user names it', async (name, text) => {
   const { root, write, upload } = createLaptop()
@@ -30,10 +32,12 @@ test('a bare password is recognized by a variable, an earlier use, or a link', a
   const { root, deps, write, upload } = createLaptop({ ONE_AUTH: 'a' })
   write({ 'local/a': '1', 'local/b': '2', 'local/c': '3', 'local/d': '4', '.one/one_auth': '5', 'local/data': '6' })
   await readPassphrase(deps, join(root, 'local/b'))
+  write({ 'local/f': '# values' })
+  await readParameterOptions(deps, '', { parameters: join(root, 'local/f') })
   symlinkSync('c', join(root, 'local/clouds.yaml'))
   symlinkSync('../local/d', join(root, '.one/other'))
   linkSync(join(root, '.one/one_auth'), join(root, 'local/e'))
-  expect((await upload()).credentials).toEqual(['a', 'b', 'c', 'd', 'e'])
+  expect((await upload()).credentials).toEqual(['a', 'b', 'c', 'd', 'e', 'f'])
 })
 
 test('code and data that only mention credentials are copied', async () => {
@@ -43,8 +47,9 @@ test('code and data that only mention credentials are copied', async () => {
     'local/job.sh': 'export OS_PASSWORD="$1"',
     'local/lab.yaml': 'clouds: [a]\nbackup:\n  password: x\n',
     'local/tokenizer.json': '{}',
+    'local/worker.yaml': `#cloud-config\npackages: [jq]\n${'#\n'.repeat(2 ** 20)}`,
     'local/clouds.csv': '1',
     'local/id_ed25519.pub': 'ssh-ed25519 A',
   })
-  expect(await upload()).toMatchObject({ credentials: [], fileCount: 6 })
+  expect(await upload()).toMatchObject({ credentials: [], fileCount: 7 })
 })

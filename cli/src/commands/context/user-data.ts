@@ -111,6 +111,7 @@ async function renderPlain(deps: CliDeps, reference: string | undefined, options
     deps.terminal.printJson({ text })
   } else {
     await writeNewFile(options.out, text)
+    await rememberSecretFile(deps, options.out)
     deps.terminal.printJson({ file: options.out })
   }
   return EXIT.done

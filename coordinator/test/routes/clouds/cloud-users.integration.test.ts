@@ -203,3 +203,18 @@ test("guests do not see the owner's private images", async () => {
     listAt(await call('GET', `${PATH}/${cloud.id}/catalog`), 'catalog.images').map(({ id }) => id)
   expect([await imagesFor(bob), await imagesFor(alice)]).toEqual([['debian', 'backup'], ['debian']])
 })
+
+test("only a cloud's owner sees its gateway, until the agent is replaced", async () => {
+  const { alice, bob, cloud, openTo } = await start()
+  const path = `/api/v2/clouds/${cloud.id}`
+  const gateway = { id: 'gw0123456789', address: '192.0.2.9', hasCoordinator: false }
+  await bob.call('PATCH', path, { body: { isEnabled: false } })
+  await bob.call('PATCH', path, { body: { gateway } })
+  await openTo('alice')
+  expect((await bob.call('GET', path)).json).toMatchObject({ gateway, isEnabled: false })
+  const shared = await alice.call('GET', path)
+  expect(shared.status).toBe(200)
+  expect(shared.json).not.toHaveProperty('gateway')
+  await bob.call('POST', `${path}/token`)
+  expect((await bob.call('GET', path)).json).not.toHaveProperty('gateway')
+})
