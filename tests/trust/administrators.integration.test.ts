@@ -76,7 +76,7 @@ describe('a co-administrator', () => {
     await bob.muster('cluster', 'pause', 'alice/farm')
     const plan = await alice.attempt('up', '--dry-run', alice.cli.file('farm.yaml', fileOf()))
     expect(plan.stdout).toContain('Context: bob/worker@1 → worker@1')
-    expect(plan.stderr).toContain('farm was last changed by bob.')
+    expect(plan.stderr).toContain('farm was last changed by bob, and farm.yaml may be older')
   })
 
   test('sees the same status as the owner, with commands that work for him, and a reader sees none', async () => {
