@@ -7,10 +7,10 @@ import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostics/diagnostic-code
 /** Display name and syntax of each option type. */
 const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {
   text: 'text',
-  boolean: '`on` or `off` (also `yes`, `true`, `1`, `no`, `false`, `0`)',
+  boolean: '`on` or `off`',
   integer: 'whole number',
   choice: 'one of the listed values',
-  list: 'list, separated by commas',
+  list: 'comma-separated list',
   users: 'list of `NAME:GROUP:PASSWORD`, separated by commas',
   environment: 'list of `NAME=VALUE`, separated by commas',
   base64: 'base64',
@@ -32,7 +32,7 @@ export function renderPluginReference(): string {
   return [
     '# Plugins and their options',
     '',
-    'Each section of a context is read by the plugin with the same name. Options are `KEY=VALUE`, one per line. Plugins run in the order listed here.',
+    'Each section of a context is read by the plugin with the same name. Options are `KEY=VALUE`, one per line. Plugins run in the order listed here. Values are text unless stated otherwise. `on` can also be written `yes`, `true` or `1`, and `off` as `no`, `false` or `0`.',
     '',
     `## \`[amiconfig]\`: Plugin selection\n\n${renderSchema(SELECTION_SCHEMA)}`,
     ...plugins,
@@ -48,7 +48,8 @@ function renderSchema(schema: PluginSchema): string {
 function renderKey(key: KeySchema): string {
   const instead = key.instead === undefined ? '' : ` ${key.instead}`
   const aliases = (key.aliases ?? []).map((alias) => ` or \`${alias}\``).join('')
-  const facts = [`- Value: ${TYPE_NAMES[key.type]}${renderRange(key)}`]
+  const value = `${TYPE_NAMES[key.type]}${renderRange(key)}`
+  const facts = value === 'text' ? [] : [`- Value: ${value}`]
   if (key.choices !== undefined) facts.push(`- Known values: ${key.choices.map((one) => `\`${one}\``).join(', ')}`)
   if (key.default !== undefined) facts.push(`- Default: \`${key.default}\``)
   if (key.example !== undefined) facts.push(`- Example: \`${key.key}=${key.example}\``)

@@ -22,7 +22,7 @@ describe('the help pages', () => {
   })
 
   test('have the sections of the index as their navigation', () => {
-    expect(files.get('/help/glossary.html')).toMatch(
+    expect(files.get('/help/concepts.html')).toMatch(
       /<nav.*Tutorials.*How-to guides.*pairing\.html.*Reference.*Explanation/,
     )
   })
