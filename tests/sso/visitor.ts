@@ -26,7 +26,7 @@ export function createVisitor(coordinatorUrl: string): Visitor {
   const api = createApiClient({ baseUrl: coordinatorUrl, random: systemRandom, fetch: browse })
 
   const visit: Visitor['visit'] = async (provider, login, purpose = 'sign-in', change) => {
-    const start = new URL(await api.providers.begin(provider, { purpose }))
+    const start = new URL((await api.providers.begin(provider, { purpose })).url)
     change?.(start)
     return passForms(start.href, `${coordinatorUrl}/signin/with/${provider}?`, login)
   }

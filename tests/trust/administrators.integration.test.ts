@@ -93,7 +93,7 @@ describe('a co-administrator', () => {
     expect((await alice.api.clusters.machines()).items).toMatchObject([{ name: 'farm', status }])
     expect(await bob.muster('cluster', 'list')).toContain(reason)
     expect(await bob.muster('status', 'alice/farm')).toContain('muster machine console alice/farm/worker-north-0')
-    expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm +worker-north-0 .*failed/)
+    expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm\/worker-north-0 .*failed/)
 
     const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')
     await alice.muster('share', 'cluster', 'farm', 'carol', '--to', 'edit')

@@ -170,7 +170,7 @@ describe('machines that the owner has authorized', () => {
         reason: expect.stringContaining('no longer admitted'),
         nextSteps: [
           { command: 'muster cluster join farm --service worker --cloud south --slot 0' },
-          { command: expect.stringContaining('revoke') },
+          { command: expect.stringContaining('muster machine delete') },
         ],
       },
     ])
