@@ -4,7 +4,7 @@ import { runTool } from '../image/run-tool.ts'
 import { type Ended, PROJECT_ROOT, startProgram } from '../program.ts'
 import type { ClusterWorld } from './cluster-world.ts'
 
-/** A user's computer, with OpenSSH and rsync. It can reach only public addresses. */
+/** A user's computer, with OpenSSH. It can reach only public addresses. */
 export interface Laptop {
   /** Generates a key without a passphrase in `~/.ssh`. @returns the public key's line */
   generateKey(name: string): Promise<string>
@@ -14,8 +14,6 @@ export interface Laptop {
   run(host: string, command: string): Promise<string>
   /** Runs a `muster` command that starts ssh, which must find the user's keys. @returns its output @throws if it fails */
   muster(...args: readonly string[]): Promise<string>
-  /** Runs `rsync --archive` in the user's home folder. */
-  rsync(from: string, to: string): Promise<void>
 }
 
 /** Creates the computer of the person who uses these clouds. */
@@ -45,6 +43,5 @@ export function createLaptop({ home, env, file }: Pick<ClusterWorld, 'home' | 'e
       if (code !== 0) throw new Error(`muster ${args.join(' ')} ended with ${code}:\n${stderr}`)
       return stdout
     },
-    rsync: async (from, to) => void outputOf('rsync', await asUser('rsync', ['--archive', from, to])),
   }
 }

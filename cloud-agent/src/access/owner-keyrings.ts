@@ -1,6 +1,6 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { applyKeyrings, keyringFingerprint, knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { applyKeyrings, keyringFingerprint } from '@muster/protocol/orders/keyring.ts'
 import type { KeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
@@ -19,8 +19,6 @@ export interface OwnerKeyrings {
   of(account: string): Keyring | undefined
   /** The highest keyring version received for each account, trusted or not. The cloud's owner is always included. */
   latestVersions(): SeenKeyring[]
-  /** Whether any keyring contains this client. */
-  knows(signingKey: string): boolean
   /** Stores a keyring that the caller has verified, unless the stored one is at least as new. */
   advance(keyring: Keyring): void
   /**
@@ -104,7 +102,6 @@ export function openOwnerKeyrings(
         version: Math.max(knownVersion(account), receivedVersions.get(account) ?? 0),
       }))
     },
-    knows: (signingKey) => [...stored.keys()].some((account) => knowsClient(of(account), signingKey)),
     advance(keyring) {
       const existing = stored.get(keyring.accountId)
       if (existing === undefined || keyring.version > existing.keyring.version) save({ keyring })

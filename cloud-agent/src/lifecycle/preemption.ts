@@ -1,4 +1,3 @@
-import type { Quota } from '@muster/clouds/cloud/cloud.ts'
 import type { AgentState } from './agent-state.ts'
 import { expireCapacityBackoffs } from './backoffs.ts'
 import { byScaleDownPriority, type DesiredInstances } from './diff-desired-state.ts'
@@ -12,8 +11,6 @@ import { whyPending } from './why-pending.ts'
 interface CapacityView {
   readonly state: Pick<AgentState, 'records' | 'spending' | 'backoffs' | 'alarm'>
   readonly limits: CloudLimits
-  /** The remaining quota reported by the cloud. Omit it to ignore the quota and let the launch attempt decide. */
-  readonly quota?: Quota
   /** Epoch milliseconds. */
   readonly now: number
 }
@@ -71,7 +68,7 @@ export function preemptWorkers(
  * @param workers - the cluster's workers in preemption order
  * @returns undefined if preemption would not help
  */
-export function workersToPreempt(
+function workersToPreempt(
   record: InstanceRecord,
   workers: readonly InstanceRecord[],
   view: CapacityView,
@@ -88,20 +85,13 @@ export function workersToPreempt(
 function canStartWithout(
   gone: readonly InstanceRecord[],
   record: InstanceRecord,
-  { state, limits, quota, now }: CapacityView,
+  { state, limits, now }: CapacityView,
 ): boolean {
   const remainingRecords = new Map(state.records)
   for (const { name } of gone) remainingRecords.delete(name)
   const backoffs = gone.reduce((current, { size }) => expireCapacityBackoffs(current, size, now), state.backoffs)
   const usage = usageOf({ ...state, records: remainingRecords }, now, limits.userOf)
-  const fitsQuota = (remainingQuota: number | undefined, sizeOf: (item: InstanceRecord) => number) =>
-    remainingQuota === undefined || gone.reduce((sum, item) => sum + sizeOf(item), remainingQuota) >= sizeOf(record)
-  return (
-    fitsQuota(quota?.instances, () => 1) &&
-    fitsQuota(quota?.cpus, ({ size }) => size.cpus) &&
-    fitsQuota(quota?.memoryMiB, ({ size }) => size.memoryMiB) &&
-    whyPending({ ...state, backoffs }, usage, record, { limits, now }) === undefined
-  )
+  return whyPending({ ...state, backoffs }, usage, record, { limits, now }) === undefined
 }
 
 /** Sorts workers in preemption order, excluding cordoned ones. */

@@ -61,7 +61,7 @@ test('a verified keyring never replaces a newer one', async () => {
   const keyrings = open()
   keyrings.advance(keyringOf(3, [phone]))
   keyrings.advance(keyringOf(2, [laptop, phone]))
-  expect([open().of(OWNER)?.version, keyrings.knows(laptop.keys.signing)]).toEqual([3, false])
+  expect([open().of(OWNER)?.version, knows(keyrings, laptop.keys.signing)]).toEqual([3, false])
 })
 
 test('a keyring outlives its clusters, until 200 others have been unused for a shorter time', async () => {
@@ -73,7 +73,7 @@ test('a keyring outlives its clusters, until 200 others have been unused for a s
   await clock.advance(400 * DAY_MS)
   const second = open()
   second.prune(new Set([OWNER]))
-  expect(second.knows(phone.keys.signing)).toBe(true)
+  expect(knows(second, phone.keys.signing)).toBe(true)
   for (let index = 1000; index < 1200; index += 1)
     second.advance(keyringOf(1, [laptop], `acc_${'0'.repeat(22)}${index}`))
   second.prune(new Set([OWNER]))
@@ -90,7 +90,7 @@ test("a pinned owner is not trusted on first use: the coordinator's own keyring 
   keyrings.apply([signed(3, [forger], forger, CLOUD_OWNER)])
   expect(keyrings.of(CLOUD_OWNER)?.clients).toEqual([])
   keyrings.apply([signed(3, [laptop], laptop, CLOUD_OWNER), signed(4, [laptop], laptop, CLOUD_OWNER)])
-  expect([keyrings.of(CLOUD_OWNER)?.version, keyrings.knows(forger.keys.signing)]).toEqual([4, false])
+  expect([keyrings.of(CLOUD_OWNER)?.version, knows(keyrings, forger.keys.signing)]).toEqual([4, false])
 })
 
 test('a pin replaces a stored keyring at once, and only once', async () => {
@@ -100,9 +100,15 @@ test('a pin replaces a stored keyring at once, and only once', async () => {
   const pin = pinOf(keyringOf(2, [phone]))
   keyrings.pin(pin)
   keyrings.apply([signed(10, [lost], lost)])
-  expect(keyrings.knows(lost.keys.signing)).toBe(false)
+  expect(knows(keyrings, lost.keys.signing)).toBe(false)
   keyrings.apply([signed(2, [phone], phone), signed(3, [phone], phone)])
   const restarted = open()
   restarted.pin(pin)
   expect(restarted.of(OWNER)).toEqual(keyringOf(3, [phone]))
 })
+
+function knows(keyrings: ReturnType<typeof openOwnerKeyrings>, key: string): boolean {
+  return [OWNER, BOB, CLOUD_OWNER].some((account) =>
+    keyrings.of(account)?.clients.some(({ signing }) => signing === key),
+  )
+}
