@@ -178,6 +178,28 @@ describe('a file that is older than the cluster', () => {
     expect(await users()).toMatch(/emmy .* user .*lise .* user /s)
   })
 
+  test('does not let a removed user back in with --yes', async () => {
+    define('', 'users: []')
+    await succeed(tryUp())
+    await addUser('mallory')
+    const old = read('lab.yaml')
+    await succeed(muster('cluster', 'user', 'remove', 'lab', 'mallory', '--yes', '--no-wait'))
+    cli.file('lab.yaml', old)
+    expect(await tryUp()).toMatchObject({ code: 77, stderr: expect.stringContaining('removed from lab: mallory') })
+  })
+
+  test('does not hide from down that a context file was changed', async () => {
+    define('context: ./head')
+    cli.file('head', CONFIG)
+    await succeed(tryUp())
+    cli.file('head', CONFIG.replace('first', 'second'))
+    await elsewhere(() => succeed(tryUp()))
+    cli.file('head', CONFIG)
+    await succeed(muster('down', '--yes'))
+    expect(await succeed(tryUp())).toContain('touch /second')
+    expect(read('head')).toBe(CONFIG)
+  })
+
   test("removes nobody's access with --yes alone", async () => {
     define('', 'users: []')
     await succeed(tryUp())
@@ -188,4 +210,22 @@ describe('a file that is older than the cluster', () => {
     await succeed(tryUp('--revoke-access'))
     expect(await users()).toMatch(/emmy .* removed/)
   })
+})
+
+test("in another project's folder, up and down leave the only running cluster alone", async () => {
+  define()
+  await succeed(tryUp())
+  using other = createCommandLine()
+  const there = (command: string) => cli.run([command, '--yes'], { env: { MUSTER_TOKEN: token, HOME: other.folder } })
+  other.file('lab.yaml', read('lab.yaml'))
+  for (const command of ['up', 'down']) expect((await there(command)).stderr).toContain('has its own lab.yaml')
+  other.file('lab.yaml', read('lab.yaml').replace('name: lab', 'name: second'))
+  expect((await there('down')).stderr).toContain('defines second, which is not running')
+  await succeed(there('up'))
+  expect(await succeed(there('down'))).toContain('Deleted the cluster second.')
+  expect((await api.clusters.list()).items).toMatchObject([{ name: 'lab' }])
+})
+
+test('a misspelled cloud gets the names of the connected ones', async () => {
+  expect((await tryUp('--cloud', 'nort')).stderr).toContain('Choose one with --cloud: north.')
 })

@@ -22,7 +22,7 @@ export function requireFeasible({ terminal }: CliDeps, problems: readonly PlanPr
 }
 
 /**
- * Gets the user's consent to a plan that has been shown. `--yes` covers neither lost data, nor lost access, nor a
+ * Gets the user's consent to a plan that has been shown. `--yes` covers neither lost data, nor revoked or restored access, nor a
  * definition of unknown origin.
  *
  * @throws {CliError} declined, usage, not-allowed; {DeployError} agent-changed, data-loss
@@ -46,6 +46,16 @@ export async function approvePlan(
     await requireConsent(deps, flags, `This removes ${revoked.join(', ')}`, {
       prompt: 'Revoke this access?',
       hint: 'If you mean it, add --revoke-access. Otherwise update "users" in the file.',
+    })
+  }
+  const former = draft.current?.deployment?.state.roster?.former ?? []
+  const restored = former
+    .map((user) => user.name)
+    .filter((user) => draft.users.roster?.users.some((one) => one.name === user))
+  if (restored.length > 0) {
+    await requireConsent(deps, flags, `The file lists users who were removed from ${name}: ${restored.join(', ')}`, {
+      prompt: 'Let them back in?',
+      hint: 'Take them out of the file, or let them back in with "muster cluster user add".',
     })
   }
   const deleteData = await confirmDataLoss(deps, draft.dataLoss, flags)

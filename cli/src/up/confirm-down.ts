@@ -52,7 +52,8 @@ export async function confirmDown(deps: CliDeps, plan: DownPlan, flags: DownFlag
         '\n',
       ),
     )
-  const isSaving = unsaved.files.length === 0 || !canPrompt || (await terminal.confirm('Save them?', signal))
+  const isSaving =
+    unsaved.files.length === 0 || !canPrompt || !/^\s*n/i.test(await terminal.prompt('Save them? [Y/n] ', signal))
   const confirmed = new Map<string, ClusterSlot[]>()
   // The machines of a gateway that is removed are deleted by their tags, even if its agent is not waited for.
   const forget = flags.forget.filter((cloud) => !removed.some((one) => one.cloud === cloud))

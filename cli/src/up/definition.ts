@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
@@ -47,7 +47,7 @@ const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /**
  * Finds the definition that the argument of `muster up` stands for, or starts one.
  *
- * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default the only cluster of this computer, or of this folder
+ * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default this folder's cluster, or else this computer's only one
  * @param newName - the name of a cluster that is copied from the market
  * @throws {CliError} usage, bad-file, invalid-context, not-found
  */
@@ -58,7 +58,8 @@ export async function findDefinition(
   newName?: string,
 ): Promise<DefinitionText> {
   const folder = deps.environment.workingFolder
-  const target = argument ?? newName ?? (await defaultTarget(state, folder))
+  const target =
+    argument ?? newName ?? (await findDefinitionHere(state, folder))?.file ?? defaultCluster(state) ?? DEFAULT_NAME
   if (/\.(ya?ml|json)$/i.test(target)) return await readDefinition(deps, resolve(folder, target))
   const [, owner, entry] = /^([^/]+)\/([^/]+)$/.exec(target) ?? []
   const name = newName ?? entry ?? target
@@ -68,6 +69,7 @@ export async function findDefinition(
     })
   }
   const file = resolve(folder, `${name}.yaml`)
+  requireOneFile(state, name, file)
   const existing = [entryOf(state.clusters, name)?.file, file].find((path) => path !== undefined && existsSync(path))
   if (existing !== undefined) return requireName(await readDefinition(deps, existing), name)
   const api = coordinator.state === 'ready' ? coordinator.api : undefined
@@ -97,25 +99,47 @@ async function readStored(deps: CliDeps, api: ApiClient, stored: Cluster) {
   return { text: writeClusterFile(stored.name, stored.definition), source, isUnsigned: true }
 }
 
-async function defaultTarget(state: UpState, folder: string): Promise<string> {
-  const known = Object.entries(state.clusters)
-  const [here, other] = known.filter(([, { file }]) => dirname(file) === folder)
-  if (known.length > 0) return (other === undefined ? here?.[0] : undefined) ?? defaultCluster(state) ?? DEFAULT_NAME
-  const files = await findDefinitionFiles(folder)
-  if (files.length === 0 || files.includes(`${DEFAULT_NAME}.yaml`)) return DEFAULT_NAME
-  if (files.length === 1) return files.join()
-  throw new CliError('usage', `This folder has several definitions: ${files.join(', ')}`, { hint: 'Name one of them.' })
+/**
+ * Finds the definition that a command without an argument refers to in this folder. Undefined if the folder has none.
+ *
+ * @throws {CliError} usage - it has several; as `requireOneFile`
+ */
+export async function findDefinitionHere(
+  state: UpState,
+  folder: string,
+): Promise<Pick<DefinitionText, 'name' | 'file'> | undefined> {
+  const all = await findDefinitionFiles(folder)
+  const running = all.filter(({ name, file }) => entryOf(state.clusters, name)?.file === file)
+  const byDefault = all.filter(({ file }) => basename(file) === `${DEFAULT_NAME}.yaml`)
+  const candidates = [running, byDefault].find((some) => some.length > 0) ?? all
+  const [only, other] = candidates
+  if (other !== undefined) {
+    const files = candidates.map(({ file }) => basename(file)).join(', ')
+    throw new CliError('usage', `This folder defines several clusters: ${files}`, { hint: 'Name one of them.' })
+  }
+  if (only !== undefined) requireOneFile(state, only.name, only.file)
+  return only
 }
 
-async function findDefinitionFiles(folder: string): Promise<readonly string[]> {
+/** Every project's cluster is called `lab` by default, so a second file may define another one. @throws {CliError} usage */
+function requireOneFile({ clusters }: UpState, name: string, file: string): void {
+  const known = entryOf(clusters, name)?.file
+  if (known === undefined || known === file || !existsSync(known) || !existsSync(file)) return
+  throw new CliError('usage', `${name} was started from ${known}, but this folder has its own ${basename(file)}`, {
+    hint: `If they are the same cluster, run "muster up ${basename(file)}" or "muster down ${name}". Otherwise change the name in this file.`,
+  })
+}
+
+async function findDefinitionFiles(folder: string) {
   const entries = await readdir(folder, { withFileTypes: true }).catch(() => [])
-  const found: string[] = []
+  const found: Pick<DefinitionText, 'name' | 'file'>[] = []
   for (const { name } of entries
     .filter((one) => one.isFile() && /\.ya?ml$/.test(one.name))
     .slice(0, MAX_SEARCHED_FILES)) {
     const path = join(folder, name)
     const text = (await stat(path)).size > MAX_DEFINITION_CHARS ? '' : await readIfPresent(path).catch(() => '')
-    if (/^apiVersion: *muster\//m.test(text)) found.push(name)
+    if (/^apiVersion: *muster\//m.test(text))
+      found.push({ file: path, name: decodeClusterFile(text).cluster?.name ?? name.replace(/\.ya?ml$/, '') })
   }
   return found
 }

@@ -107,27 +107,15 @@ async function addCluster(
   const signed = current.active.definition
   const before = await readIfPresent(file)
   const own = decodeClusterFile(before).cluster
-  const isCurrent =
-    own?.name === name &&
-    (deployed?.digest === digestDefinition(signed) || compareDefinitions(outline(own), outline(signed)).length === 0)
+  const isFromHere = deployed?.digest === digestDefinition(signed)
+  const isCurrent = own?.name === name && (isFromHere || compareDefinitions(outline(own), outline(signed)).length === 0)
   if (!isCurrent && before !== '')
     await addFile(saving, folder, [name, 'yaml'], before, `the present ${basename(file)}`)
   const base = isCurrent ? before : writeClusterFile(name, signed)
   const listed = (isCurrent ? deployed?.users : undefined) ?? signed.users ?? []
   const withUsers = await addUsers(saving, base, current.deployment?.state.roster, listed)
   const bundled = await deployedContexts(current.client, { current })
-  let text = withUsers
-  for (const [index, { name: service, context }] of parseDefinition(base).services.entries()) {
-    if (context === undefined) continue
-    const running = signed.services.find((one) => one.name === service)?.context
-    const isSame = running === context || unpin(running) === context
-    const reference = await addContext(saving, context, {
-      folder,
-      own,
-      bundled: bundled.find((one) => isSame && one.reference === running),
-    })
-    if (reference !== context) text = setInClusterFile(text, ['services', index, 'context'], reference)
-  }
+  const text = await addContexts(saving, withUsers, { folder, own, signed, bundled, isFromHere })
   const edits = [
     ...(withUsers === base ? [] : ['the users']),
     ...(text === withUsers ? [] : ['the new paths of the contexts']),
@@ -178,6 +166,39 @@ async function addUsers(
     merged,
     changed.map(({ name }) => name),
   )
+}
+
+interface ContextInputs {
+  readonly folder: string
+  /** What the user's file says, and what the cluster runs on. */
+  readonly own: ClusterDefinition | undefined
+  readonly signed: ClusterDefinition
+  readonly bundled: BundleContents['contexts']
+  /** Whether this computer has deployed `signed`. */
+  readonly isFromHere: boolean
+}
+
+/** @returns the definition file, with references that still work after `down` */
+async function addContexts(
+  saving: Saving,
+  base: string,
+  { folder, own, signed, bundled, isFromHere }: ContextInputs,
+): Promise<string> {
+  let text = base
+  for (const [index, { name: service, context }] of parseDefinition(base).services.entries()) {
+    if (context === undefined) continue
+    const running = signed.services.find((one) => one.name === service)?.context
+    const isSame = running === context || unpin(running) === context
+    // Another device may have deployed another text under the same path.
+    const isCompared = isSame && !isFromHere && parseContextFile(context) !== undefined
+    const reference = await addContext(saving, (isCompared && running) || context, {
+      folder,
+      own,
+      bundled: bundled.find((one) => isSame && one.reference === running),
+    })
+    if (reference !== context) text = setInClusterFile(text, ['services', index, 'context'], reference)
+  }
+  return text
 }
 
 /** @returns the reference that still works after `down` */

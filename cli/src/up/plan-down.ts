@@ -9,6 +9,7 @@ import { CliError } from '../cli-error.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, type UpState } from '../files/up-state.ts'
+import { findDefinitionHere } from './definition.ts'
 import { type DeleteOptions, openForDeletion, type StoredCluster } from './delete-cluster.ts'
 import {
   type Candidate,
@@ -59,7 +60,11 @@ export async function planDown(deps: CliDeps, name: string | undefined, flags: D
   const isNamed = namesAccount(flags)
   if (coordinator.state === 'failed' && own.size === 0 && !isNamed) throw coordinatorError(coordinator)
   const clusters = isForeign ? [] : await listClusters(deps, state, coordinator, own, name)
-  const deleted = selectClusters(clusters, { name, all: flags.all, cloud })
+  const deleted = selectClusters(clusters, {
+    name: name ?? (await nameHere(deps, state, clusters, flags)),
+    all: flags.all,
+    cloud,
+  })
   if (coordinator.state === 'ready' && deleted.length + own.size === 0 && !isNamed) requireNoCluster(name, clusters)
   const isLast =
     cloud === undefined &&
@@ -88,6 +93,21 @@ export async function planDown(deps: CliDeps, name: string | undefined, flags: D
     stored.push({ ...(await openForDeletion(deps, one.name, flags)), saved: one.saved })
   const removed = gateways.filter((one) => !staying.has(one.cloud))
   return { state, coordinator, deleted, stored, gateways, removed, staying, isForeign }
+}
+
+/** In a cluster's folder, `down` means that cluster and no other. @throws {CliError} not-found, usage */
+async function nameHere(
+  deps: CliDeps,
+  state: UpState,
+  clusters: readonly KnownCluster[],
+  flags: DownFlags,
+): Promise<string | undefined> {
+  if (clusters.length === 0 || flags.all === true || namesAccount(flags)) return undefined
+  const here = await findDefinitionHere(state, deps.environment.workingFolder)
+  if (here === undefined || clusters.some(({ name, isFromUp }) => isFromUp && name === here.name)) return here?.name
+  throw new CliError('not-found', `This folder defines ${here.name}, which is not running from this computer`, {
+    hint: `Name the cluster to remove. You have ${clusters.map(({ name }) => name).join(', ')}.`,
+  })
 }
 
 function namesAccount({ cloud, credentials, gateway, set }: AccountFlags): boolean {

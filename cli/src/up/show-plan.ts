@@ -99,7 +99,10 @@ function warnAboutOtherChanges(terminal: Terminal, { saved }: Proposal, { client
       ? saved.deployed.digest === digestDefinition(running)
       : current.active?.signed.by === client?.party.keys.signing
   if (isOwn) return
-  const signer = lastSignerOf(current)?.label.replace(/^Your/, 'your') ?? 'somebody else'
+  // This client may have signed something else since, such as a restart.
+  const isLastSigner = current.deployment?.signed.by === client?.party.keys.signing
+  const signer =
+    (isLastSigner ? undefined : lastSignerOf(current))?.label.replace(/^Your/, 'your') ?? 'another device or command'
   terminal.warn(
     printable(
       `${name} was last changed by ${signer}, and ${file} may be older. This plan undoes whatever the file lacks: see "Definition changes".`,

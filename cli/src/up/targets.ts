@@ -13,7 +13,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
 import { entryOf, type SavedCloud, type UpState } from '../files/up-state.ts'
-import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
+import { type AccountList, accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
 
@@ -92,6 +92,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     isConnected(known, { ...flags, cloud: name }, named, accountNamed(list, name) !== undefined)
   )
     return { type: 'connected', cloud: name, listed: named }
+  if (accountNamed(list, name ?? '') === undefined && flags.credentials === undefined) requireChoice(name, list, clouds)
   const chosen = await chooseAccount(deps, list, name)
   const listed = enrolled(chosen.cloud)
   requireOneGateway(chosen.cloud, entryOf(state.clouds, chosen.cloud), flags.gateway)
@@ -133,6 +134,16 @@ function isConnected(
   return (
     coordinator.state === 'ready' && !isOwn && !hasCredentials && (enrolled !== undefined || flags.isListed === true)
   )
+}
+
+/** Somebody who has connected clouds needs their names, and not advice on credentials. @throws {CliError} usage */
+function requireChoice(name: string | undefined, { accounts }: AccountList, clouds: readonly Cloud[]): void {
+  const connected = clouds.filter(({ isEnrolled }) => isEnrolled).map(referenceOf)
+  if (connected.length === 0 || connected.includes(name ?? '') || (name === undefined && accounts.length > 0)) return
+  const names = [...new Set([...connected, ...accounts.map(({ cloud }) => cloud)])]
+  throw new CliError('usage', name === undefined ? 'No cloud was chosen' : `You have no cloud named "${name}"`, {
+    hint: `Choose one with --cloud: ${names.join(', ')}. For another account, add --credentials FILE.`,
+  })
 }
 
 /** `down` would lose track of a gateway whose entry is overwritten. */

@@ -1,3 +1,4 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { HourlyCost } from '../costs/cost-ceiling.ts'
 import { formatHourlyCost } from '../costs/format-costs.ts'
 import { formatVolumeCost } from '../costs/volume-costs.ts'
@@ -21,15 +22,15 @@ export function formatPlanCosts({
       ? [`${formatVolumeCost(plan.volumes)} for volumes`]
       : []),
   ]
-  const surges = definition.services.flatMap(({ name, max = 0 }) => (max === 0 ? [] : `${maxSurge(max)} more ${name}`))
+  const surges = definition.services.flatMap(({ name, max = 0 }) =>
+    max === 0 ? [] : formatCount(maxSurge(max), `more ${name} machine`),
+  )
   return [
     { label: 'Cost now', value: formatChange(before, after) },
     { label: 'Cost at most', value: formatChange(before.ceiling, after.ceiling) },
     ...(parts.length === 0 ? [] : [{ label: 'Included', value: parts.join(', and ') }]),
     ...(otherCharges.length === 0 ? [] : [{ label: 'Not included', value: otherCharges.join('; ') }]),
-    ...(surges.length === 0
-      ? []
-      : [{ label: 'Surge', value: `up to ${surges.join(' and ')} while machines are replaced` }]),
+    ...(surges.length === 0 ? [] : [{ label: 'Surge', value: `up to ${surges.join(' and ')} during replacements` }]),
     ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
   ]
 }

@@ -81,7 +81,7 @@ export function planUsers(
       ...(inherited?.users === undefined
         ? []
         : [`The users of the cluster that had ${inherited.volume} return with it.`]),
-      ...(before === undefined ? [] : differencesFrom(listed, roster)),
+      ...(before === undefined ? [] : differencesFrom(listed, roster, deployer?.name)),
     ],
     problems: [
       ...(isEmpty && !isForPeople(definition) ? [] : accessProblems(roster)),
@@ -143,8 +143,12 @@ function unknownUsersProblem(volume: string): PlanProblem {
   }
 }
 
-function differencesFrom(listed: readonly ClusterUser[], { users }: Roster): readonly string[] {
-  const unlisted = users.filter(({ name }) => !hasName(listed, name)).map(({ name }) => name)
+function differencesFrom(
+  listed: readonly ClusterUser[],
+  { users }: Roster,
+  own: string | undefined,
+): readonly string[] {
+  const unlisted = users.filter(({ name }) => name !== own && !hasName(listed, name)).map(({ name }) => name)
   const removed = listed.filter(({ name }) => !hasName(users, name)).map(({ name }) => name)
   return [
     ...(unlisted.length === 0 || listed.length === 0

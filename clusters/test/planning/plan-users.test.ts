@@ -66,7 +66,7 @@ describe('deploying again', () => {
     const { notes } = cluster.deploy([BOB, userOf('carl')])
     expect(cluster.names()).toEqual(['ada*', 'bob*', 'emmy'])
     expect(cluster.user('bob')?.keys).toHaveLength(2)
-    expect(notes).toEqual([expect.stringMatching(/^Kept.*ada, emmy/), expect.stringMatching(/^Still removed.*carl/)])
+    expect(notes).toEqual([expect.stringMatching(/^Kept.*: emmy/), expect.stringMatching(/^Still removed.*carl/)])
   })
 
   test('applies what has changed in the definition', () => {
