@@ -40,6 +40,22 @@ const NAMES = [
   /^key\.txt$/,
 ]
 
+const SECRET_VARIABLE = String.raw`(OS|AWS|EC2|CLOUDSTACK|RESTIC)_\w{0,30}(PASSWORD|SECRET|TOKEN|_KEY)`
+
+/** The ways to set such a variable to a literal value. */
+const ASSIGNMENTS = [
+  // sh and cmd.
+  new RegExp(String.raw`\b${SECRET_VARIABLE}=["']?[^\s"'$]`),
+  // csh, fish and setx.
+  new RegExp(
+    String.raw`(\b(setenv|setx)|(^|;)[ \t]*set|\bset(?= -))([ \t]+-[\w-]+){0,4}[ \t]+["']?${SECRET_VARIABLE}["']?[ \t]+(=[ \t]*)?["']?[^\s"'$(=\x60]`,
+    'im',
+  ),
+  // PowerShell, and os.environ in Python.
+  new RegExp(String.raw`(env:|environ\[["'])${SECRET_VARIABLE}["'\]}]{0,2}[ \t]*(=|-Value)[ \t]*["'][^\s"'$]`, 'i'),
+  new RegExp(String.raw`SetEnvironmentVariable\(["']${SECRET_VARIABLE}["'],[ \t]*["'][^\s"'$]`, 'i'),
+]
+
 /** A file is a credential if it matches all patterns of one entry. */
 const CONTENTS: readonly (readonly RegExp[])[] = [
   // Muster's tokens, client keys, webhook secrets, and the section with a join token.
@@ -49,7 +65,7 @@ const CONTENTS: readonly (readonly RegExp[])[] = [
   // OpenStack's clouds.yaml or secure.yaml, and the variables of all clouds.
   [/(^|["'{])clouds["']?[ \t]*:/m, /\bauth["']?[ \t]*:/, /(password|secret|token)["']?[ \t]*:/],
   [/application[_-]credential[_-]secret["']?[ \t]*[:=][ \t]*["']?[\w-]{8,}["',]*\r?$/m],
-  [/\b(OS|AWS|EC2|CLOUDSTACK|RESTIC)_\w{0,30}(PASSWORD|SECRET|TOKEN|_KEY)=["']?[^\s"'$]/],
+  ...ASSIGNMENTS.map((pattern) => [pattern]),
   // Profiles of AWS and CloudStack, and the key files of AWS's console and CLI.
   [/^[ \t]*(aws_secret_access_key|aws_session_token|secret_?key)[ \t]*[=:][ \t]*["']?[\w+/=-]+["']?[ \t]*\r?$/im],
   [/^\[[^\]\n]+\]/m, /^[ \t]*(endpoint|url)[ \t]*[=:]/m, /^[ \t]*(secret|password)[ \t]*[=:][ \t]*\S/m],

@@ -30,12 +30,16 @@ const BUNDLES = extensions('app egg egg-info dist-info')
 const NAMES = [
   /^((gnu)?make|docker|container|snake|vagrant|just|rake|gem|pip|proc|jenkins)file(\.|$)/,
   /^(cmakelists|(.*-)?(requirements|constraints).*)\.(txt|in)$|^(sconstruct|meson\.build|latexmkrc|go\.mod)$/,
-  /^(package(-lock)?|[jt]sconfig|composer|deno|kernel|jupyter_\w+_config|clouds-public)\.json$/,
+  /^(package(-lock)?|[jt]sconfig|composer|deno|kernel|jupyter_\w+_config)\.json$/,
+  // These decide where credentials are sent and who is trusted, in whichever folder they are used.
+  /^clouds-public\.|^(authorized_keys|known_hosts|ssh_config)|\.(pub|keys)$/,
 ]
 /** Hidden files of the Zarr data format. */
 const HIDDEN_DATA = /^\.z(array|attrs|group|metadata)$/
 /** A script, a program, a context, user-data, or the HEAD that makes git read a folder's `config` and `hooks`. */
 const ACTIVE_CONTENT = /^(#!\s*\/|.ELF|#cloud-(config|boothook)|ref:\s*refs\/)|(^|\n)\[amiconfig\]/
+/** A public key or a certificate, which the user may later grant access to. */
+const PUBLIC_KEY = /\b(ssh-|ecdsa-sha2-)[\w@.-]{1,60}\s+AAAA|BEGIN (CERTIFICATE|[A-Z0-9 ]{0,20}PUBLIC KEY)/
 
 /** Whether a name is that of plain data: a picture, a table, a log, or a numbered chunk. */
 export function isPlainData(path: string): boolean {
@@ -56,14 +60,18 @@ export async function openResultPolicy(deps: CliDeps, upload: Upload): Promise<N
     if (isHiddenOrDeceptive(name) || hasCredentialName(path, stats.isDirectory())) return true
     if (isInUse(target) || credentials.isLocation(target)) return true
     if (stats.isDirectory()) return BUNDLES.has(extname(name)) || isEnvironment(source) || isEnvironment(target)
-    // Nothing reads settings from a folder that the job has created.
+    // Other settings in a folder that the job has created are usually a record of its parameters.
     if (isCode(name) || name === 'head' || (SETTINGS.has(extname(name)) && existsSync(dirname(target)))) return true
     // On a FAT or Windows drive, data is executable too.
     if (!isPlainData(name) && [source, target].some(isExecutable)) return true
     return [source, target]
       .map(readStart)
       .some(
-        (text) => ACTIVE_CONTENT.test(text) || credentials.isContent(text) || parseDefinition(name, text) !== undefined,
+        (text) =>
+          ACTIVE_CONTENT.test(text) ||
+          PUBLIC_KEY.test(text) ||
+          credentials.isContent(text) ||
+          parseDefinition(name, text) !== undefined,
       )
   }
 }
@@ -110,7 +118,8 @@ function mayBeDefinition(path: string): boolean {
 }
 
 function parseDefinition(path: string, text: string): object | undefined {
-  if (!mayBeDefinition(path) || !text.includes('services')) return undefined
+  // Parsing is slow, and only an escape or an escaped line break can spell the key in another way.
+  if (!mayBeDefinition(path) || !/services|\\[xuU\r\n]/.test(text)) return undefined
   try {
     const value = parseClientYaml(text, path)
     return 'services' in value || 'definition' in value ? value : undefined

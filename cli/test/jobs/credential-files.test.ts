@@ -11,6 +11,11 @@ test.each([
   ),
   ['renamed', 'clouds:\n  a:\n    auth:\n      password: x\n'],
   ['env.sh', 'export OS_APPLICATION_CREDENTIAL_SECRET="x"'],
+  ['rc.csh', 'setenv OS_PASSWORD abc'],
+  ['rc.fish', 'set -g --export AWS_SECRET_ACCESS_KEY "abc"'],
+  ['rc.ps1', "$Env:OS_PASSWORD = 'abc'"],
+  ['user.ps1', '[Environment]::SetEnvironmentVariable("OS_TOKEN", "abc", "User")'],
+  ['rc.py', 'os.environ["OS_PASSWORD"] = "abc"'],
   ['aws', '[default]\naws_secret_access_key = x\n'],
   ['cs', '[a]\nendpoint = https://a\nkey = x\nsecret = y\n'],
   ['ci', `mst_${'a'.repeat(43)}\n`],
@@ -45,11 +50,14 @@ test('code and data that only mention credentials are copied', async () => {
   write({
     'local/s3.py': 'aws_secret_access_key = os.environ["AWS_SECRET_ACCESS_KEY"]',
     'local/job.sh': 'export OS_PASSWORD="$1"',
+    'local/job.csh': '# First set OS_PASSWORD to yours.\nsetenv OS_PASSWORD "$1"',
+    'local/job.fish': 'set -x OS_PASSWORD (read -s)',
+    'local/job.ps1': '$env:OS_PASSWORD = Read-Host',
     'local/lab.yaml': 'clouds: [a]\nbackup:\n  password: x\n',
     'local/tokenizer.json': '{}',
     'local/worker.yaml': `#cloud-config\npackages: [jq]\n${'#\n'.repeat(2 ** 20)}`,
     'local/clouds.csv': '1',
     'local/id_ed25519.pub': 'ssh-ed25519 A',
   })
-  expect(await upload()).toMatchObject({ credentials: [], fileCount: 7 })
+  expect(await upload()).toMatchObject({ credentials: [], fileCount: 10 })
 })

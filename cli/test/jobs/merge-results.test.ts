@@ -34,7 +34,7 @@ test.each([
   ...['clouds.yaml', 'sub/Clouds.JSON', 'cloudſ.json', 'clouds-public.json', 'my-openrc.png', 'cloudstack.ini'],
   ...['lab.yaml', 'LAB.YAML.', 'new/worker.context', '.musterignore', '\u200c.envrc', '.vscode/tasks.json'],
   ...['numpy/__init__.py', 'Makefile', 'requirements.txt', 'x.dist-info/entry_points.txt', 'data/pyvenv.cfg'],
-  ...['GIT~1/config', 'repo/HEAD', '--checkpoint=1.csv'],
+  ...['GIT~1/config', 'repo/HEAD', '--checkpoint=1.csv', 'emmy.pub', 'out/clouds-public.yaml', 'out/authorized_keys'],
 ])('a new %s is quarantined and named', async (path) => {
   const { root, write, read, upload, merge, printed } = createLaptop()
   write({ [`job/${path}`]: 'job', 'job/plot.png': '' })
@@ -43,6 +43,18 @@ test.each([
   expect(read(`local/.muster-review-7/${path}`)).toBe('job')
   expect(printed()).toContain(path.split('/')[0])
   expect((await upload()).fileCount).toBe(1)
+})
+
+test.each([
+  ['out/lab.yaml', '"\\x73ervices": []'],
+  ['out/lab.yml', '? "ser\\\n  vices"\n: []'],
+  ['out/lab.json', '{"\\u0073ervices": []}'],
+  ['emmy.txt', 'ssh-ed25519 AAAAC3 emmy'],
+  ['out/ca', '-----BEGIN CERTIFICATE-----'],
+])('%s is quarantined for its content', async (path, text) => {
+  const { write, upload, merge } = createLaptop()
+  write({ [`job/${path}`]: text, 'job/out/units.json': '{"length": "\\u00b5m"}' })
+  expect(await merge(await upload())).toMatchObject({ fetched: ['out/units.json'], quarantine: { paths: [path] } })
 })
 
 test('a file that is in use is protected under any name', async () => {
