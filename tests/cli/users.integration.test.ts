@@ -208,3 +208,11 @@ test.each([
   await deploy('named')
   expect(await muster('machine', ...args)).toMatchObject({ code: 64, stderr: expect.stringContaining(message) })
 })
+
+test("the overview never offers another person's login", async () => {
+  await deploy('hers', 'emmy')
+  const { id = '' } = (await api.clusters.list()).items.find(({ name }) => name === 'hers') ?? {}
+  expect((await api.clusters.overview(id)).login?.command).toBe('ssh alice@192.0.2.1')
+  expect(await muster('cluster', 'user', 'remove', 'hers', 'alice', '--yes')).toMatchObject({ code: 0 })
+  expect((await api.clusters.overview(id)).login?.command).toBe('ssh USER@192.0.2.1')
+})

@@ -1,5 +1,6 @@
 import { hasProbe } from '@muster/clusters/status/machine-status.ts'
 import type { Endpoint, Mesh } from '@muster/mesh/mesh.ts'
+import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -69,7 +70,7 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
     const { context, summary } = assignments.statusOf(record.name) ?? {}
     // Without a summary, as after a restart of the agent, the state of the context says all that is known.
     if ((context?.state !== 'failed' && context?.state !== 'partial') || summary === undefined) return []
-    return [condition(record, 'context-failed', formatFailure(`context ${context.name}@${context.version}`, summary))]
+    return [condition(record, 'context-failed', formatFailure(`context ${formatDeployedContext(context)}`, summary))]
   }
 
   const ofProbe = (record: InstanceRecord, health: Endpoint['health'] | undefined): readonly Condition[] => {

@@ -1,5 +1,6 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -41,7 +42,7 @@ export function eventOfStatus(
   { at, context, summary }: MachineStatus,
 ): Omit<AgentEvent, 'number'> | undefined {
   if (context === undefined || context.state === 'applying') return undefined
-  const name = `${context.name}@${context.version}`
+  const name = formatDeployedContext(context)
   const isProblem = context.state !== 'configured'
   const text = isProblem ? `${formatFailure(name, summary)}. See its console for details` : `applied context ${name}`
   return { cluster: record.cluster, at: isoTime(at), machine: machineNameOf(record), text, isProblem }

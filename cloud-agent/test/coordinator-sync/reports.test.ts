@@ -60,7 +60,11 @@ test('applying a context emits an event only when it succeeds or fails', () => {
     const counts = { changes: 0, warnings: 0, notDone: 0, durationMs: 0 }
     const summary = { finishedAt: '2026-01-31T12:00:00Z', outcome: 'rolled-back', ...counts } as const
     const error = errorCode === undefined ? {} : { errorCode }
-    const text = { at: 0, context: { name: 'squid', version: 3, state }, summary: { ...summary, ...error } }
+    const text = {
+      at: 0,
+      context: { id: 'ctx_squid', name: 'squid', version: 3, state },
+      summary: { ...summary, ...error },
+    }
     return eventOfStatus(recordOf(0), text)
   }
   expect(reported('applying')).toBeUndefined()
@@ -77,7 +81,7 @@ test('a partially applied context is reported with the reason for the first step
   const summary = { finishedAt: '2026-01-31T12:00:00Z', outcome: 'partial', ...counts, notDoneReason } as const
   const event = eventOfStatus(recordOf(0), { at: 0, context: { name: 'g', version: 1, state: 'failed' }, summary })
   expect(event?.text).toContain(
-    'partly applied g@1: 2 not done (first: the script was not run: its shell is not installed\ufffd)',
+    'partly applied g: 2 not done (first: the script was not run: its shell is not installed\ufffd)',
   )
 })
 

@@ -35,7 +35,7 @@ export interface OverviewInput {
   /** The flavors of each cloud whose catalog is known, by its name in the definition. */
   readonly flavors: ReadonlyMap<string, readonly CatalogFlavor[]>
   /** The cluster's users. Undefined if they are not known. */
-  readonly users: readonly Pick<UserAccount, 'name' | 'admin'>[] | undefined
+  readonly users: readonly Pick<UserAccount, 'name'>[] | undefined
   /** The Muster login of whoever is looking. */
   readonly viewer: string | undefined
   /** Epoch milliseconds. */
@@ -158,11 +158,10 @@ function loginOf(input: OverviewInput): ClusterOverview['login'] {
   return { command: formatLogin(login, userOf(input)), machine: login.name, ...withoutUndefined({ caveat }) }
 }
 
-/** The viewer's own user, or else the only admin, or else a placeholder. */
+/** The viewer's own user, or else a placeholder: any other user may be somebody else. */
 function userOf({ users = [], viewer }: OverviewInput): string {
   const own = users.find(({ name }) => viewer !== undefined && name === userNameOf(viewer))
-  const candidates = users.length === 1 ? users : users.filter(({ admin }) => admin)
-  return (own ?? (candidates.length === 1 ? candidates[0] : undefined))?.name ?? 'USER'
+  return own?.name ?? 'USER'
 }
 
 function pathsOf(

@@ -1,4 +1,9 @@
-import type { Distribution, MissingSoftware, SoftwareName } from '@muster/contexts/distributions/distribution.ts'
+import {
+  type Distribution,
+  type MissingSoftware,
+  SOFTWARE_TITLES,
+  type SoftwareName,
+} from '@muster/contexts/distributions/distribution.ts'
 import { DISTRIBUTIONS, isDistributionId } from '@muster/contexts/distributions/distributions.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -38,7 +43,13 @@ export function findImageProblems(used: readonly UsedImage[], software: ServiceS
     const source = missingSoftware(distribution, name)
     if (source === undefined) return []
     const severity = isCertain && BATCH_SOFTWARE.includes(name) ? 'error' : 'warning'
-    return [{ severity, message: `${location} would boot ${distribution.title}. ${source.reason}`, hint: source.hint }]
+    return [
+      {
+        severity,
+        message: `${location} would boot ${distribution.title}, where ${SOFTWARE_TITLES[name]} cannot be installed: ${source.reason}`,
+        hint: source.hint,
+      },
+    ]
   })
   const available = (expected: SoftwareName) =>
     installations.filter(({ name, distribution }) => name === expected && !missingSoftware(distribution, name))

@@ -54,7 +54,7 @@ type DeploymentFacts = Pick<
   'revision' | 'state' | 'changedAt' | 'machines' | 'clouds' | 'isPaused' | 'deleteDataAtEnd'
 >
 
-type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook'>
+type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook' | 'isPoweringOff'>
 
 /** One thing that affects the cluster. Its state is what it makes of the cluster. */
 interface Finding extends Status {
@@ -115,7 +115,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
     otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
     ...withoutUndefined({ end: endOf(input) }),
     services,
-    machines: machines.map(({ outlook: _outlook, ...machine }) => machine),
+    machines: machines.map(({ outlook: _outlook, isPoweringOff: _isPoweringOff, ...machine }) => machine),
   }
 }
 
@@ -480,13 +480,14 @@ function machineFindings(facts: Facts): readonly Finding[] {
 
 /** The state that a machine which is not ready gives its cluster. */
 function effectOf(
-  { state, outlook }: AssessedMachine,
+  { state, outlook, isPoweringOff }: AssessedMachine,
   service: ClusterService | undefined,
   { isServiceUp, isAnyUp }: { readonly isServiceUp: boolean; readonly isAnyUp: boolean },
 ): State {
   const isEssential = !isAnyUp || (!isServiceUp && service !== undefined && service.kind !== 'scalable')
   switch (outlook) {
     case 'progress':
+      if (isPoweringOff === true && isEssential) return state
       // Machines come and go in a healthy cluster. One that is being removed takes nothing away from the others.
       return state === 'starting' ? 'starting' : 'ready'
     case 'fine':
@@ -514,7 +515,10 @@ function missingFindings(facts: Facts): readonly Finding[] {
   const { deployment, machines, services } = facts
   if (deployment?.state !== 'running') return deployment?.state === 'ending' ? [] : unauthorizedServices(facts)
   const staying = Map.groupBy(
-    machines.filter(({ state, outlook }) => state !== 'deleting' && (state !== 'draining' || outlook === 'fine')),
+    machines.filter(
+      ({ state, outlook, isPoweringOff }) =>
+        state !== 'deleting' && (state !== 'draining' || outlook === 'fine' || isPoweringOff),
+    ),
     ({ service, cloud }) => `${service} ${cloud}`,
   )
   return services.flatMap(({ service, cloud: name, desired }): readonly Finding[] => {

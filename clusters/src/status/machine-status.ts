@@ -1,3 +1,4 @@
+import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { MemberStatus, MeshEndpoint } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -18,6 +19,8 @@ export type Outlook = 'fine' | 'progress' | 'blocked' | 'fault'
 /** A status with its outlook. */
 export interface Assessment extends Status {
   readonly outlook: Outlook
+  /** Set while it is being stopped. Unlike other draining machines, it keeps its slot. */
+  readonly isPoweringOff?: boolean
 }
 
 /** The surroundings of a machine that a cloud agent reports. */
@@ -164,7 +167,7 @@ function assessStop(
   })()
   if (type === 'stopped') return assess('stopped', 'fine', `${cause}; its disk is kept`, since, ...nextSteps)
   return message === undefined
-    ? assess('draining', 'progress', `it is powering off because ${cause}`, since)
+    ? { ...assess('draining', 'progress', `it is powering off because ${cause}`, since), isPoweringOff: true }
     : assess('degraded', 'blocked', `the cloud refuses to stop it: ${message}`, since, steps.events())
 }
 
@@ -239,8 +242,9 @@ function assessContext(machine: MachineReport, { service, cloud, steps }: Machin
   const builtIn = context?.name ?? (isOutdated ? 'cluster' : undefined)
   const desired = (parseContextFile(service?.context)?.path ?? service?.context)?.replace(/^.*\//, '') ?? builtIn
   if (desired === undefined) return undefined
-  const name = context && `${context.name}@${context.version}`
-  const isCurrent = [context?.name, name].includes(desired) && !isOutdated
+  const name = context && formatDeployedContext(context)
+  const pinned = context && `${context.name}@${context.version}`
+  const isCurrent = [context?.name, pinned].includes(desired) && !isOutdated
   const slot = { ...machine, cloud: cloud.name }
   if (!isCurrent || context?.state === 'applying') {
     const reason = isCurrent ? `applying context ${name}` : `waiting for context ${desired}`
@@ -311,7 +315,7 @@ function assessHealth(machine: MachineReport, { service, cloud, steps, now }: Ma
     return assess('degraded', 'fine', slow.message, slow.since, { text })
   }
   const checks = [
-    context === undefined ? 'joined' : `context ${context.name}@${context.version} applied`,
+    context === undefined ? 'joined' : `context ${formatDeployedContext(context)} applied`,
     ...(hasProbe(service) ? ['probe passing'] : []),
   ]
   const notices = (machine.conditions ?? []).filter(({ type }) => NOTICES.includes(type)).map(({ message }) => message)

@@ -191,6 +191,12 @@ describe('Slurm versions', () => {
     }
   })
 
+  test('missing software is named, in one sentence with the reason', () => {
+    expect(mixed('debian-12', 'ubuntu-22.04', undefined).problems[0]?.message).toMatch(
+      /22\.04, where Slurm cannot be installed: it has/,
+    )
+  })
+
   test('the defaults of two clouds can conflict, although the second has no machines yet', () => {
     const { problems } = plan({
       a: catalogOf(ALL, { defaultImage: 'debian-13' }),

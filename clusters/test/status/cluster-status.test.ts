@@ -88,6 +88,16 @@ test('a machine without a context is not ready before its setup is applied', () 
   ])
 })
 
+test('only a stored context is shown with a version', () => {
+  const definition: ClusterDefinition = { ...DEFINITION, services: [{ name: 'head', kind: 'singleton' }] }
+  const reasonOf = (named: { readonly name: string; readonly id?: string }) =>
+    statusOf([head({ context: { ...named, version: 1, state: 'configured' } })], { definition }).machines[0]?.reason
+  expect([{ name: 'w.context' }, { name: 'w', id: 'ctx_w' }].map(reasonOf)).toEqual([
+    'context w.context applied',
+    'context w@1 applied',
+  ])
+})
+
 describe('a machine', () => {
   const kept = (condition: NonNullable<MachineReport['condition']>) => ({ hasData: true, condition })
   test.each<[string, Partial<MachineReport>, string, string, string?]>([
@@ -111,6 +121,7 @@ describe('a machine', () => {
     ['has data and is silent', kept({ type: 'silent', since: LATER }), 'unreachable', 'unreachable', 'restart'],
     ['has data and an error', kept({ type: 'error', since: LATER }), 'failed', 'failed', 'restart'],
     ['is restarting', kept({ type: 'restarting', since: LATER }), 'starting', 'starting', 'console'],
+    ['is powering off', kept({ type: 'stopping', stopReason: 'owner', since: LATER }), 'draining', 'draining'],
     ['was stopped', kept({ type: 'stopped', stopReason: 'owner', since: LATER }), 'stopped', 'stopped', 'start'],
   ])('that %s keeps its cluster from being ready', (_, fields, machineState, clusterState, verb) => {
     const status = statusOf([head(fields), ...WORKERS])

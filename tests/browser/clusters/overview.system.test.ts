@@ -43,6 +43,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     await press('Delete this cluster')
     await page.getByRole('dialog').getByText('1 gateway (0.12 EUR/h) will keep running').waitFor()
     expect(await page.getByRole('dialog').textContent()).toContain('muster down')
+    expect(await page.getByRole('dialog').textContent()).toContain('The stored definition is deleted')
     for (const path of ['/', `/clouds/${id}`, `/clusters/${lab.id}`]) {
       await page.goto(path)
       expect(await region('Gateways').textContent()).toContain('north: gw0123456789 · tiny · 192.0.2.9 · 0.12 EUR/h')

@@ -122,7 +122,8 @@ export async function startFakeAgent(
 
   function machineOf(service: string, slot: number, reference: string | undefined): Omit<MachineReport, 'name'> {
     const [name = '', version] = reference?.replace(/^.*\//, '').split('@') ?? []
-    const context = { name, version: reference?.startsWith('./') ? 1 : Number(version), state: agent.outcome }
+    const source = reference?.startsWith('./') ? { version: 1 } : { id: `ctx_${name}`, version: Number(version) }
+    const context = { name, ...source, state: agent.outcome }
     return {
       ...{ service, slot, generation: 0, phase: 'joined', since: NOW, instance: `vm-${service}-${slot}` },
       addresses: ['10.0.0.7', `192.0.2.${slot + 1}`],
@@ -169,7 +170,15 @@ export async function startFakeAgent(
       const clusters = await Promise.all(deployments.map(follow))
       const events = clusters.map(({ cluster, machines: all }) => {
         number += 1
-        return { number, cluster, at: NOW, text: `has ${all.length} machines now`, isProblem: false }
+        const machine = agent.outcome === 'failed' ? all[0]?.name : undefined
+        return {
+          number,
+          cluster,
+          at: NOW,
+          text: `has ${all.length} machines now`,
+          isProblem: false,
+          ...(machine && { machine }),
+        }
       })
       const costs = clusters.flatMap(({ cluster }) => agent.costs.map((day) => ({ cluster, ...day })))
       updates = { clusters, events, costs }

@@ -2,7 +2,7 @@ import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DeployedContext } from '../../store/clusters/deployed-contexts.ts'
 
-/** Counts machines by context and version, sorted. Older agents do not report the context id. */
+/** Counts machines by context and version, sorted. A context file has no ID, and is not counted. */
 export function countContexts(machines: readonly Pick<MachineReport, 'context'>[]): readonly DeployedContext[] {
   const counts = new Map<string, DeployedContext>()
   for (const { context } of machines) {

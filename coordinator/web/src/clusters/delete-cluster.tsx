@@ -116,7 +116,12 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
       <Text size="sm">
         {isDeployed
           ? 'All machines launched for this cluster are terminated and their own disks are destroyed. Machines you added manually are not affected.'
-          : 'The definition is deleted. Members keep working together until their certificates expire, within a day. The machines themselves are not affected.'}
+          : 'Members keep working together until their certificates expire, within a day. The machines themselves are not affected.'}
+      </Text>
+      <Text size="sm">
+        The stored definition is deleted, with its users and any changes made on these pages. If you started the cluster
+        with <code>muster up</code>, run <code>muster down {cluster.name}</code> there instead: it first saves them to
+        your folder.
       </Text>
       <KeptVolumes deployment={deployment} />
       <RemainingGateways gateways={gateways} />

@@ -227,7 +227,7 @@ export const MachineReport = Type.Object({
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(
     Type.Object({
-      /** Omitted by older agents. */
+      /** Absent unless the coordinator stores the context. */
       id: Type.Optional(Type.String({ maxLength: 40 })),
       name: Type.String({ maxLength: 100 }),
       version: Type.Integer({ minimum: 1 }),

@@ -1,3 +1,4 @@
+import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 
 const CONTEXTS = { applying: 'applying', configured: 'applied', partial: 'partly applied', failed: 'failed' } as const
@@ -8,6 +9,6 @@ const CONTEXTS = { applying: 'applying', configured: 'applied', partial: 'partly
  * @param expected - the context named in the definition, if any
  */
 export function describeContext({ context }: Pick<MachineReport, 'context'>, expected: string | undefined): string {
-  if (context !== undefined) return `${context.name}@${context.version}, ${CONTEXTS[context.state]}`
+  if (context !== undefined) return `${formatDeployedContext(context)}, ${CONTEXTS[context.state]}`
   return expected === undefined ? 'none' : 'none yet'
 }
