@@ -1,4 +1,5 @@
-import { chmodSync } from 'node:fs'
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
@@ -117,6 +118,25 @@ describe('a command that needs a coordinator', () => {
   test('says how to sign in when none is known, and exits 64', async () => {
     const ended = await cli.run(['context', 'list'])
     expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('muster login --server URL') })
+  })
+
+  test('names the commands that replace a rejected token', async () => {
+    const ended = await cli.run(atServer('context', 'list'), { env: { MUSTER_TOKEN: `mst_${'a'.repeat(43)}` } })
+    expect(ended).toMatchObject({ code: 77, stderr: expect.stringMatching(/"muster login".*"muster up"/) })
+  })
+
+  test.each(['up', 'down'])('status says how to finish an interrupted %s', async (command) => {
+    const north = {
+      ...{ gateway: 'gw0123456789', identity: 'a', overrides: {}, sshFrom: [], mayCopyCredential: false },
+      ...{ hasCoordinator: true, isUp: true, isRemoving: command === 'down' },
+    }
+    const folder = join(cli.folder, 'config', 'muster')
+    mkdirSync(folder, { recursive: true, mode: 0o700 })
+    writeFileSync(join(folder, 'clusters.json'), JSON.stringify({ version: 1, clouds: { north }, clusters: {} }), {
+      mode: 0o600,
+    })
+    for (const args of [['status'], ['status', 'lab']])
+      expect((await cli.run(args)).stderr).toContain(`Run "muster ${command}" again`)
   })
 
   test('says how to sign in when there is no token for it, and exits 77', async () => {

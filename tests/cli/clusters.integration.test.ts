@@ -168,6 +168,17 @@ describe('muster cluster', () => {
     const json = JSON.parse((await status('--services', '--json')).stdout)
     expect(json).toMatchObject({ phase: 'member', members: [{ isSelf: true, role: 'coordinator' }] })
     expect((await status('--services')).stdout).toMatch(/proxy +none/)
+    expect(members.stdout).not.toMatch(/worker +none/)
+  })
+
+  test('machine show and history find a machine that is joined by hand', async () => {
+    await create()
+    await muster('join', named(), '--service', 'proxy', '--cloud', 'north')
+    const machine = (verb: string, name: string) => cli.run(['machine', verb, `${named()}/${name}`], options())
+    expect((await machine('show', 'proxy-north-0')).stdout).toContain('has not joined yet')
+    expect(await machine('history', 'proxy-north-0')).toMatchObject({ code: 0, stderr: 'No events yet.\n' })
+    for (const verb of ['show', 'history'])
+      expect((await machine(verb, 'other')).stderr).toContain('has no machine "other"')
   })
 
   test('status --services --watch shows changes until it is stopped', async () => {

@@ -392,6 +392,17 @@ describe('muster cluster', () => {
     const row = new RegExp(`^${clusterFile()} +failed .* 3 failed .*head-0: context head@1 failed$`, 'm')
     expect((await muster('cluster', 'list')).stdout).toMatch(row)
     expect((await muster('machine', 'list')).stdout).toMatch(/head-0 +cloud-\d+ +failed .*context head@1 failed/)
+    const head = `${clusterFile()}/head-0`
+    expect((await muster('machine', 'show', head)).stdout).toMatch(/^state +failed.*muster machine console/ms)
+    expect((await muster('machine', 'history', head)).stdout).toMatch(/head-0.*has 3 machines now/)
+    expect(await muster('machine', 'history', `${clusterFile()}/worker-${cloud()}-0`)).toMatchObject({
+      code: 0,
+      stdout: '',
+    })
+    expect(await muster('machine', 'undo', head)).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('"muster up"'),
+    })
     agent.outcome = 'configured'
     expect(await muster('up', definition(), '--yes')).toMatchObject({ code: 0 })
     expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })

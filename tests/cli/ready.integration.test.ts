@@ -59,3 +59,10 @@ describe('muster cluster new', () => {
     expect(readFileSync(out, 'utf8')).toContain('source: slurm')
   })
 })
+
+test.each([
+  ['cluster', 'muster/slurm'],
+  ['context', 'muster/squid-cache'],
+])('%s new --from %s needs no coordinator', async (kind, from) => {
+  expect(await cli.run([kind, 'new', '--from', from, '--out', join(cli.folder, 'new.yaml')])).toMatchObject({ code: 0 })
+})

@@ -24,7 +24,7 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   const output = await muster('cluster', 'import', cli.file('old.txt', stored), '--cloud', 'north,south', '--out', out)
   for (const [, command = ''] of output.matchAll(/^ {2}muster (.+)$/gm)) {
     // These machines have no HTCondor, so the workers never become ready.
-    await muster(...command.split(' '), ...(command.startsWith('cluster deploy') ? ['--yes', '--no-wait'] : []))
+    await muster(...command.split(' '), ...(command.startsWith('up ') ? ['--yes', '--no-wait'] : []))
   }
   const made = () => [...north.roots(), ...south.roots()].map((root) => madeFor(root))
   await until('head and workers to have their contexts', () => made().filter(Boolean).length === 3 || undefined)

@@ -1,3 +1,4 @@
+import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
@@ -55,7 +56,7 @@ export async function readLog(
 }
 
 /** Formats an event as cloud, machine and message. For a problem, the provider's details follow below. */
-export function logLines({ cloud, machine, text, details, isProblem }: ClusterLogEntry): string {
+function logLines({ cloud, machine, text, details, isProblem }: ClusterLogEntry): string {
   const head = [cloud, machine, text].filter((part) => part !== undefined).map(printable)
   const below = isProblem && details !== undefined ? details.trimEnd().split('\n').map(printable) : []
   return [`${isProblem ? '! ' : ''}${head.join('  ')}`, ...below.map((line) => `    ${line}`)].join('\n')
@@ -126,4 +127,13 @@ export async function waitUntilReady(
       hint: [step?.text, step?.command].filter(Boolean).join(' Run: ') || `Run "muster status ${name}".`,
     },
   )
+}
+
+/** Prints events with their times, oldest first. */
+export function printEvents({ terminal }: CliDeps, entries: readonly ClusterLogEntry[]): void {
+  const events = sortByTime(entries)
+  for (const entry of events) {
+    terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${logLines(entry)}`)
+  }
+  terminal.printJson({ events })
 }

@@ -9,7 +9,7 @@ import { CliError } from '../cli-error.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
-import { loadUpState } from '../files/up-state.ts'
+import { loadUpState, type UpState } from '../files/up-state.ts'
 import { createMainScreen } from '../status/main-screen.ts'
 import { readNetworkScreen } from '../status/network-screen.ts'
 import { findSshHost } from '../status/queued-jobs.ts'
@@ -45,12 +45,13 @@ export function addStatus(parent: Command, host: CommandHost): void {
 
 async function status(deps: CliDeps, named: string | undefined, flags: StatusFlags): Promise<ExitCode> {
   const [state, coordinator] = [await loadUpState(deps), await probeCoordinator(deps)]
-  const name = named ?? deps.environment.cluster ?? defaultCluster(state) ?? (await findOnlyCluster(deps, coordinator))
+  const name =
+    named ?? deps.environment.cluster ?? defaultCluster(state) ?? (await findOnlyCluster(deps, coordinator, state))
   if (coordinator.state !== 'ready') {
     const host = await findSshHost(deps, name, coordinator.state === 'failed' ? coordinator.server : undefined)
     const screen = await readWithoutCoordinator(deps, state, { name, host })
     if (screen !== undefined) printScreen(deps, screen)
-    throw coordinatorError(coordinator)
+    throw coordinatorError(coordinator, state)
   }
   const control = await openCluster(deps, name)
   const readMain = createMainScreen(
@@ -68,7 +69,11 @@ async function status(deps: CliDeps, named: string | undefined, flags: StatusFla
 }
 
 /** The only cluster at the coordinator or, without one, in the ssh settings. @throws {CliError} usage, not-found */
-async function findOnlyCluster({ environment, signal }: CliDeps, coordinator: Coordinator): Promise<string> {
+async function findOnlyCluster(
+  { environment, signal }: CliDeps,
+  coordinator: Coordinator,
+  state: UpState,
+): Promise<string> {
   const names =
     coordinator.state === 'ready'
       ? (await allItems((page) => coordinator.api.clusters.list(page), { signal })).map(referenceOf)
@@ -76,11 +81,27 @@ async function findOnlyCluster({ environment, signal }: CliDeps, coordinator: Co
   if (names.length > 1)
     throw new CliError('usage', `You have several clusters: ${names.join(', ')}`, { hint: 'Name one of them.' })
   if (names[0] !== undefined) return names[0]
-  if (coordinator.state !== 'ready') throw coordinatorError(coordinator)
+  if (coordinator.state !== 'ready') throw coordinatorError(coordinator, state)
   throw new CliError('not-found', 'You have no cluster', { hint: 'Start one with "muster up".' })
 }
 
-function coordinatorError(coordinator: Exclude<Coordinator, { state: 'ready' }>): Error {
+function coordinatorError(coordinator: Exclude<Coordinator, { state: 'ready' }>, { clouds }: UpState): Error {
+  const begun = Object.entries(clouds).flatMap(([name, cloud]) => (cloud.isUp ? { name, ...cloud } : []))
+  const gateway = begun.find(({ hasCoordinator }) => hasCoordinator) ?? begun[0]
+  if (coordinator.state === 'none' && gateway?.isRemoving === true) {
+    return new CliError('no-server', `"muster down" has not finished removing the gateway in ${gateway.name}`, {
+      hint: 'Run "muster down" again.',
+    })
+  }
+  if (coordinator.state === 'none' && gateway !== undefined) {
+    return new CliError(
+      'no-server',
+      `"muster up" began a gateway in ${gateway.name}, but this computer is not signed in to its coordinator`,
+      {
+        hint: 'Run "muster up" again to finish, or "muster down" to remove what it has created.',
+      },
+    )
+  }
   if (coordinator.state === 'none') {
     return new CliError('no-server', 'This computer has no gateway, and is not signed in to a coordinator', {
       hint: 'Start a cluster with "muster up", or sign in with "muster login --server URL".',

@@ -44,6 +44,11 @@ async function readFolder(folder: string): Promise<readonly Template[]> {
   return await Promise.all(names.map(async (name) => ({ name, text: await readFile(join(path, name), 'utf8') })))
 }
 
+/** Removes the owner from `muster/NAME`, under which every coordinator publishes the built-in templates. */
+export function templateName(reference: string): string {
+  return reference.replace(/^muster\//, '')
+}
+
 /** Finds a template by name. @throws {CliError} not-found */
 export function findTemplate<T extends { readonly name: string }>(
   all: readonly T[],

@@ -12,11 +12,16 @@ export async function listMachines(deps: CliDeps, api: ApiClient): Promise<reado
 /**
  * Finds a machine by ID or unique name.
  *
- * @throws {CliError} not-found; usage - the name is ambiguous
+ * @throws {CliError} not-found; usage - the name is ambiguous, or is that of a cluster's machine
  */
 export async function findMachine(deps: CliDeps, api: ApiClient, reference: string): Promise<Machine> {
   const found = (await listMachines(deps, api)).filter(({ id, name }) => id === reference || name === reference)
   const [first, second] = found
+  if (first === undefined && reference.includes('/')) {
+    throw new CliError('usage', `This works only for paired machines, and "${reference}" names a cluster's machine`, {
+      hint: `To change it, edit the cluster's definition or context and run "muster up". To inspect it, run "muster machine show ${reference}", or log in with ssh.`,
+    })
+  }
   if (first === undefined) {
     throw new CliError('not-found', `You have no machine named "${reference}"`, {
       hint: 'Run "muster machine list" to see your machines.',

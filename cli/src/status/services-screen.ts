@@ -11,10 +11,15 @@ import type { Screen } from './screen.ts'
 export async function readServicesScreen(deps: CliDeps, control: ClusterControl): Promise<Screen> {
   const [mesh, { deployed = control.cluster }] = await Promise.all([control.mesh(), control.describe()])
   const { phase, awaited, members, services } = mesh
+  // A service without ports announces no address.
+  const withPorts = deployed.definition.services.flatMap(({ name, provides = [] }) => (provides.length > 0 ? name : []))
+  const rows = services
+    .filter(({ name, endpoints }) => endpoints.length > 0 || withPorts.includes(name))
+    .flatMap(endpointRows)
   return {
     parts: [
       formatServices(deps, deployed.definition),
-      formatTable(deps.terminal, ENDPOINT_HEAD, services.flatMap(endpointRows)),
+      rows.length === 0 ? '' : formatTable(deps.terminal, ENDPOINT_HEAD, rows),
       formatMembers(deps, mesh),
     ],
     json: mesh,

@@ -17,7 +17,7 @@ function describe(error: unknown): Readonly<Record<string, unknown>> {
     error instanceof ApiError
       ? { status: error.status, kind: error.kind, requestId: error.requestId, errors: error.errors }
       : {}
-  return { code: error.code, message: error.message, hint: error.hint, ...api, ...error.details }
+  return { code: error.code, message: error.message, hint: hintOf(error), ...api, ...error.details }
 }
 
 function linesOf(terminal: Terminal, error: unknown): readonly string[] {
@@ -32,11 +32,18 @@ function linesOf(terminal: Terminal, error: unknown): readonly string[] {
   const consoleLines = error.details['console']
   if (Array.isArray(consoleLines) && consoleLines.length > 0)
     lines.push('  The end of its console:', ...consoleLines.map((line) => `    ${printable(String(line))}`))
-  if (error.hint !== undefined) lines.push(`  ${terminal.paint('dim', 'next:', 'errors')} ${printable(error.hint)}`)
+  const hint = hintOf(error)
+  if (hint !== undefined) lines.push(`  ${terminal.paint('dim', 'next:', 'errors')} ${printable(hint)}`)
   if (error instanceof ApiError && error.requestId !== undefined) {
     lines.push(`  ${terminal.paint('dim', `request ${printable(error.requestId)}`, 'errors')}`)
   }
   return lines
+}
+
+/** The coordinator's own hint is written for any caller of its API, so it names no command. */
+function hintOf(error: CodedError<string>): string | undefined {
+  if (!(error instanceof ApiError && error.code === 'not-signed-in')) return error.hint
+  return 'Sign in again with "muster login", or with "muster up" on your own gateway. If MUSTER_TOKEN is set, replace it.'
 }
 
 function printableMessage(error: unknown): string {

@@ -1,9 +1,7 @@
-import { sortByTime } from '@muster/clusters/status/sort-events.ts'
-import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openCluster } from '../../clusters/cluster-control.ts'
-import { type DeploymentSource, logLines } from '../../clusters/watch-deployment.ts'
+import { type DeploymentSource, printEvents } from '../../clusters/watch-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -34,19 +32,11 @@ async function showEvents(deps: CliDeps, source: DeploymentSource, isFollowing: 
   const { terminal, clock, signal } = deps
   const known = await source.newEvents()
   if (known.length === 0 && !isFollowing) terminal.note('No events yet.')
-  show(deps, known)
+  printEvents(deps, known)
   while (isFollowing) {
     await clock.sleep(POLL_INTERVAL_MS, signal)
     const more = await source.newEvents()
-    if (more.length > 0) show(deps, more)
+    if (more.length > 0) printEvents(deps, more)
   }
   return EXIT.done
-}
-
-function show({ terminal }: CliDeps, entries: readonly ClusterLogEntry[]): void {
-  const events = sortByTime(entries)
-  for (const entry of events) {
-    terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${logLines(entry)}`)
-  }
-  terminal.printJson({ events })
 }

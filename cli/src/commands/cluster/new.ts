@@ -9,7 +9,7 @@ import { findCluster } from '../../clusters/find-cluster.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
-import { findTemplate, readTemplates, type Template } from '../../files/templates.ts'
+import { findTemplate, readTemplates, type Template, templateName } from '../../files/templates.ts'
 import { clusterName } from '../../option-parsers.ts'
 import { requireRight } from '../../sharing/permissions.ts'
 import { formatTable } from '../../terminal/table.ts'
@@ -41,11 +41,12 @@ export function addClusterNew(parent: Command, host: CommandHost): void {
 async function start(deps: CliDeps, { from, name, out }: NewOptions): Promise<ExitCode> {
   const clusters = (await readTemplates('cluster')).map(({ name, text }) => readReadyCluster(name, text))
   if (from === undefined) return list(deps, clusters)
-  if (from.includes('/')) return await write(deps, await copyStored(deps, from, name), out)
+  const template = templateName(from)
+  if (template.includes('/')) return await write(deps, await copyStored(deps, from, name), out)
   const { editClusterFile } = await import('@muster/clusters/definition/edit-definition.ts')
   return await write(
     deps,
-    { name: name ?? from, text: editClusterFile(findTemplate(clusters, from, 'cluster').text, { name }) },
+    { name: name ?? template, text: editClusterFile(findTemplate(clusters, template, 'cluster').text, { name }) },
     out,
   )
 }

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
-import { findTemplate, readTemplates } from '../../files/templates.ts'
+import { findTemplate, readTemplates, templateName } from '../../files/templates.ts'
 import { formatTable } from '../../terminal/table.ts'
 
 interface NewOptions {
@@ -30,7 +30,9 @@ export function addContextNew(parent: Command, host: CommandHost): void {
 
 async function start(deps: CliDeps, { from, out }: NewOptions): Promise<ExitCode> {
   const contexts = (await readTemplates('context')).map(({ name, text }) => readReadyContext(name, text))
-  return from === undefined ? list(deps, contexts) : write(deps, findTemplate(contexts, from, 'context'), out)
+  return from === undefined
+    ? list(deps, contexts)
+    : write(deps, findTemplate(contexts, templateName(from), 'context'), out)
 }
 
 function list(deps: CliDeps, contexts: readonly ReadyContext[]): ExitCode {

@@ -7,6 +7,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { connectToMachine, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
+import { showMachineEvents } from '../../clusters/show-machine.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
@@ -16,16 +17,17 @@ import { timeAgo } from '../../terminal/format-age.ts'
 export function addMachineHistory(parent: Command, host: CommandHost): void {
   const command = parent
     .command('history')
-    .description("Show a machine's recent applies and their script output")
-    .argument('<machine>', 'Machine name or ID')
+    .description("Show a machine's recent applies, or a cluster machine's events")
+    .argument('<machine>', 'Machine name or ID, or CLUSTER/MACHINE')
     .addHelpText(
       'after',
-      '\nThis data comes from the machine itself, so it must be online. The coordinator cannot read it.',
+      '\nA paired machine must be online: the coordinator cannot read its applies and their script output.',
     )
   command.action((reference: string) => host.run(command, (deps) => history(deps, reference)))
 }
 
 async function history(deps: CliDeps, reference: string): Promise<ExitCode> {
+  if (reference.includes('/')) return await showMachineEvents(deps, reference)
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   const machine = await findMachine(deps, api, reference)

@@ -22,6 +22,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { connectToMachine, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
+import { showClusterMachine } from '../../clusters/show-machine.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { describeContext, findMachine } from '../../machines/find-machine.ts'
@@ -34,7 +35,7 @@ export function addMachineShow(parent: Command, host: CommandHost): void {
   const command = parent
     .command('show')
     .description("Show a machine's status")
-    .argument('<machine>', 'Machine name or ID')
+    .argument('<machine>', 'Machine name or ID, or CLUSTER/MACHINE')
     .option('--hardware', 'Show its CPU, disks, graphics and network cards instead; it must be online')
   command.action((reference: string, { hardware }: { readonly hardware?: boolean }) =>
     host.run(command, (deps) => (hardware === true ? showHardware(deps, reference) : show(deps, reference))),
@@ -42,6 +43,7 @@ export function addMachineShow(parent: Command, host: CommandHost): void {
 }
 
 async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
+  if (reference.includes('/')) return await showClusterMachine(deps, reference)
   const api = await openServer(deps)
   const machine = await findMachine(deps, api, reference)
   const { status } = machine
