@@ -133,7 +133,7 @@ describe("an owner's devices", () => {
     expect(await job.run(['device', 'export', '--key', 'backdoor'])).toMatchObject({ code: 0 })
     expect(await desktop.run(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
       code: 64,
-      stderr: expect.stringContaining('the client "backdoor", which it linked'),
+      stderr: expect.stringContaining('the device "backdoor", which it linked'),
     })
     expect(await job.run(['device', 'remove', 'backdoor', '--yes'])).toMatchObject({ code: 0 })
     const removed = await desktop.json(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])

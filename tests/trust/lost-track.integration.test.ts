@@ -68,7 +68,7 @@ describe('a cluster that the coordinator hides', () => {
     alterStore(`name = 'farm-${id.slice(-6)}'`)
     expect(await plan()).toContain(`now lists it as farm-${id.slice(-6)}`)
     alterStore("owner_id = 'acc_01jd0000000000000000000000'")
-    expect(await plan()).toContain(`farm (${id}) was running when this client last saw it`)
+    expect(await plan()).toContain(`farm (${id}) was running when this device last saw it`)
   })
 
   test('is not confused with one that its owner has deleted', async () => {

@@ -40,7 +40,7 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
     ({ action, growsFromGiB }) => action !== 'stay' || growsFromGiB !== undefined,
   )
   const hasChoice = !deleteDataAtEnd && definition.services.some(isStateful)
-  const choice = hasChoice ? ' To delete those disks too, deploy with --delete-data.' : ''
+  const choice = hasChoice ? ' To delete those disks too, run "muster up --delete-data".' : ''
   const end =
     plan.endsAt === undefined
       ? []
@@ -77,7 +77,7 @@ function adviceLines({ machines, problems }: DeploymentPlan): readonly string[] 
     return notes.map((note) => `${one.service} in ${one.cloud}: ${note}.`)
   })
   const services = [...new Set(machines.flatMap(({ service, newerImage }) => (newerImage ? [service] : [])))]
-  const howTo = `To replace the running machines, deploy with --update-images ${services.join(',')}.`
+  const howTo = `To replace the running machines, run "muster up --update-images ${services.join(',')}".`
   const warnings = problems.filter(({ severity }) => severity === 'warning')
   return [
     ...updates,

@@ -49,7 +49,7 @@ export function registerGateway(program: Command, io: AgentIo): void {
   add('install', 'create users, configuration and services, and start them', async () =>
     installGateway(await readRequest(io, InstallRequest)),
   )
-  add('authorize', "add and revoke the ssh keys of the owner's clients", async () => {
+  add('authorize', "add and revoke the ssh keys of the owner's devices", async () => {
     const request = await readRequest(io, AuthorizeRequest)
     await changeLoginKeys((lines) => withAuthorized(lines, request))
     return {}

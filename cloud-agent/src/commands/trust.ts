@@ -35,7 +35,7 @@ const decodeResponse = (message: object) => (Value.Check(Response, message) ? me
 
 /** Registers `trust`. */
 export function registerTrust(program: Command, io: AgentIo): void {
-  withAgentOptions(program.command('trust').description('replace the clients that this agent trusts for an account'))
+  withAgentOptions(program.command('trust').description('replace the devices that this agent trusts for an account'))
     .argument('<fingerprint>', 'printed by "muster device list" on the account\'s new device')
     .option('--json', 'print JSON')
     .addHelpText('after', HELP)
@@ -59,7 +59,7 @@ async function trust(io: AgentIo, text: string, flags: TrustFlags): Promise<Exit
       'not-ready',
       `The coordinator has not sent a keyring of ${pin.accountId} with this fingerprint`,
       {
-        hint: 'The agent trusts no client of that account until it does. That is normal if the account has no cluster here yet. Otherwise, check the fingerprint and the connection.',
+        hint: 'The agent trusts no device of that account until it does. That is normal if the account has no cluster here yet. Otherwise, check the fingerprint and the connection.',
       },
     )
   }

@@ -11,7 +11,7 @@ interface SettingInfo<Value> {
   /** Its name in plans, diffs and on the pages. */
   readonly label: string
   readonly format: (value: Value) => string
-  /** If true, the key is dropped when the definition is published in the market or transferred to another owner. */
+  /** If true, the key is dropped when the definition is published in the market. */
   readonly isOwnerOnly: boolean
 }
 

@@ -42,7 +42,7 @@ export function lastSignerOf({
   if (signer === undefined) return undefined
   const { accountId, name } = signer
   if (accountId !== authority.keyring.accountId) return { accountId, label: name }
-  return { accountId, label: owner === undefined ? `Your client "${name}"` : `${owner} (${name})` }
+  return { accountId, label: owner === undefined ? `Your device "${name}"` : `${owner} (${name})` }
 }
 
 const REQUESTS = {

@@ -171,7 +171,7 @@ function requirePinnedText(
 ): void {
   if ((pins[pinOf(reference, owner)] ?? digestText(text)) === digestText(text)) return
   throw new DeployError('context-changed', `The text of ${reference} has changed since you last deployed it`, {
-    hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, deploy with --accept-context ${reference}.`,
+    hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, run "muster up --accept-context ${reference}".`,
   })
 }
 
@@ -226,7 +226,7 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
   } catch (error) {
     if (!(error instanceof OrderError)) throw error
   }
-  throw new DeployError('secrets-sealed', 'This client cannot decrypt the secrets of this cluster', {
-    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: deploy with --new-secrets.',
+  throw new DeployError('secrets-sealed', 'This device cannot decrypt the secrets of this cluster', {
+    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: run "muster up --new-secrets".',
   })
 }

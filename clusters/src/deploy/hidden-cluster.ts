@@ -37,5 +37,5 @@ export async function checkForHiddenCluster(
   if (!isRunning) return undefined
   const now = listedAs === undefined ? 'no longer lists it' : `now lists it as ${listedAs}`
   const effect = listedId === undefined ? 'creates a new cluster' : `changes another cluster (${listedId})`
-  return `${name} (${id}) was running when this client last saw it, but the coordinator ${now}. This deployment ${effect}. Unless the old one was deleted, its machines keep running.`
+  return `${name} (${id}) was running when this device last saw it, but the coordinator ${now}. This deployment ${effect}. Unless the old one was deleted, its machines keep running.`
 }

@@ -179,7 +179,7 @@ async function tryVerify(
     const hint =
       cluster.owner === undefined && !(await isStillListed(client, signal))
         ? 'The coordinator no longer lists this browser or CLI among your devices. If you have reset or changed that list, link it again from Settings or with "muster device link". If not, change your password and see the guide on linking devices.'
-        : `Its machines are not affected. Unless you have just reset your list of clients, tell the coordinator's operator. ${repair}`
+        : `Its machines are not affected. Unless you have just reset your list of devices, tell the coordinator's operator. ${repair}`
     return {
       active: undefined,
       deployment: undefined,
@@ -291,7 +291,7 @@ function findRollback(
   const serial = shown?.version ?? 0
   if (serial > seen.version || (serial === seen.version && revisionOf(shown) > revisionOf(seen))) return undefined
   const [has, had] = [revisionOf(shown), revisionOf(seen)]
-  const detail = has < had ? ` (revision ${has}; this client has seen ${had})` : ''
+  const detail = has < had ? ` (revision ${has}; this device has seen ${had})` : ''
   return new DeployError('rolled-back', `The coordinator has an outdated copy of ${name}${detail}`, {
     hint: `It may have been restored from a backup. It gets the current copy as soon as one of the cluster's cloud agents connects. To continue without that, run "${repair}".`,
   })

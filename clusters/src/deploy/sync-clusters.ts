@@ -100,7 +100,7 @@ export async function reviewRemoval(
 /** Names those who keep their access after a removal and may not be the owner's choice. Undefined if there are none. */
 export function formatRemainingAccess({ linkedClients, administrators }: RemovalReview): string | undefined {
   const others = [
-    ...linkedClients.map(({ name }) => `the client "${name}", which it linked`),
+    ...linkedClients.map(({ name }) => `the device "${name}", which it linked`),
     ...administrators.map(({ cluster, login }) => `${login}, a co-administrator of ${cluster}`),
   ]
   if (others.length === 0) return undefined

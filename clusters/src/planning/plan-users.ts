@@ -138,7 +138,7 @@ function underFormerName(deployer: Deployer, { users }: Roster): Deployer {
 function unknownUsersProblem(volume: string): PlanProblem {
   return {
     severity: 'warning',
-    message: `This client does not know the users of the cluster that had ${volume}, so only you and the listed ones get accounts`,
+    message: `This device does not know the users of the cluster that had ${volume}, so only you and the listed ones get accounts`,
     hint: 'Add the others again, or run "muster up" with the file of that cluster.',
   }
 }

@@ -22,7 +22,7 @@ export const JOIN_SCHEMA: PluginSchema = {
       type: 'text',
       isRequired: true,
       description:
-        "Fingerprint of the owner's keyring. The machine accepts only definitions that her clients have signed, and runs their probe and demand commands as root.",
+        "Fingerprint of the owner's keyring. The machine accepts only definitions that her devices have signed, and runs their probe and demand commands as root.",
       example: EXAMPLE_OWNER,
     },
     {
@@ -53,7 +53,7 @@ export const JOIN_SCHEMA: PluginSchema = {
       type: 'text',
       isSecret: true,
       description:
-        "Admission key of a machine that is joined by hand. The owner's client generates it, and the coordinator cannot admit the machine without it.",
+        "Admission key of a machine that is joined by hand. The owner's device generates it, and the coordinator cannot admit the machine without it.",
       example: 'ABCDEFGHIJ0123456789abcdefghij0123456789ABA',
     },
     {

@@ -369,7 +369,7 @@ function signerOf(statement: string): string {
 
 function removedClient(): OrderError {
   return new OrderError('unknown-client', 'The key of this browser or CLI was removed', {
-    hint: 'Authorize it again: get its link from Settings or "muster device link", and open the link in a client that your machines trust.',
+    hint: 'Authorize it again: get its link from Settings or "muster device link", and open the link on a device that your machines trust.',
   })
 }
 
@@ -378,11 +378,11 @@ function unknownMachine(hasNoKeys: boolean): OrderError {
     'unknown-machine',
     hasNoKeys
       ? 'This machine does not accept orders yet'
-      : 'This machine was paired in a browser or CLI that this client does not know',
+      : 'This machine was paired in a browser or CLI that this device does not know',
     {
       hint: hasNoKeys
         ? 'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.'
-        : 'Authorize this client: get its link from Settings or "muster device link", and open the link in the browser or CLI that paired the machine. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
+        : 'Authorize this device: get its link from Settings or "muster device link", and open the link in the browser or CLI that paired the machine. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
     },
   )
 }

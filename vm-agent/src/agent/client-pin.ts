@@ -78,7 +78,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
         try {
           if (requester === 'page' && (await deps.hadContext())) throw hadContext()
           const keys = await deps.introduce(keyring)
-          deps.log.info({ clients: keyring.clients.length }, 'the owner added a trusted client with a PIN')
+          deps.log.info({ clients: keyring.clients.length }, 'the owner added a trusted device with a PIN')
           return keys
         } finally {
           // Pending messages are still sent before the pairing stops.
@@ -114,7 +114,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
 
   return {
     service: {
-      name: 'PIN for another client',
+      name: 'PIN for another device',
       async run({ signal, ready }) {
         ready()
         while (!signal.aborted) {

@@ -20,7 +20,7 @@ function bodyLine(body: ConsoleBody): string {
     case 'pin':
       return body.owner === undefined
         ? 'not paired, a PIN is on the console'
-        : `paired with ${body.owner}, a PIN for another client is on the console`
+        : `paired with ${body.owner}, a PIN for another device is on the console`
     case 'completing':
       return `pairing with ${body.login}`
     case 'paired': {

@@ -284,7 +284,7 @@ export async function readOrdersStatus(
 export function ordersLines(status: OrdersStatus | undefined): readonly (readonly [string, string])[] {
   if (status === undefined) return []
   const { clients } = status
-  const names = clients.length === 0 ? 'no client yet; see muster-agent pair --add' : clients.map(printable).join(', ')
+  const names = clients.length === 0 ? 'no device yet; see muster-agent pair --add' : clients.map(printable).join(', ')
   return [
     ['trusts', names],
     ['follows', status.isFollowing ? 'new versions of its context are applied automatically' : 'no'],

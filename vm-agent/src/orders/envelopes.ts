@@ -48,7 +48,7 @@ async function openMachineParty(stateDir: string, { privateKey }: AgentKey, rand
   try {
     return await openParty({ signing: privateKey.export({ format: 'jwk' }).d ?? '', sealing })
   } catch (cause) {
-    const hint = `Remove ${path}, restart the agent, and add your client again with "muster-agent pair --add".`
+    const hint = `Remove ${path}, restart the agent, and add your device again with "muster-agent pair --add".`
     throw damagedFile(path, 'it does not contain an age key', { cause, hint })
   }
 }

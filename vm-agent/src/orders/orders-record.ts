@@ -56,7 +56,7 @@ export async function ordersFor(stateDir: string, { machineId, owner }: OwnedMac
 
 async function readOrders(stateDir: string): Promise<Static<typeof Stored> | undefined> {
   const path = join(stateDir, ORDERS_FILE)
-  const hint = `Remove ${path}. The machine then accepts no remote commands until you add a client with "muster-agent pair --add".`
+  const hint = `Remove ${path}. The machine then accepts no remote commands until you add a device with "muster-agent pair --add".`
   return await readStateRecord(path, Stored, hint)
 }
 

@@ -135,7 +135,7 @@ test('the machine shows a local user which clients it trusts', async () => {
     owner: { accountId: ACCOUNT, login: 'alice' },
   }
   const before = await readOrdersStatus(stateDir, record, undefined)
-  expect(ordersLines(before)).toContainEqual(['trusts', 'no client yet; see muster-agent pair --add'])
+  expect(ordersLines(before)).toContainEqual(['trusts', 'no device yet; see muster-agent pair --add'])
   const orders = await start(root, stateDir)
   await orders.introduce({ accountId: ACCOUNT, version: 1, clients: [clientOf(alice, 'laptop')] })
   expect(await readOrdersStatus(stateDir, record, undefined)).toEqual({ clients: ['laptop'], isFollowing: false })

@@ -162,7 +162,7 @@ async function removeUser(deps: CliDeps, source: NamedUsers, name: string, flags
   const { revision } = await source.change(name, change)
   if (admins.includes(name)) {
     terminal.warn(
-      `${name} was root on the machines. If you no longer trust them, replace the machines and deploy with --new-secrets.`,
+      `${name} was root on the machines. If you no longer trust them, replace the machines and run "muster up --new-secrets".`,
     )
   }
   const outcome = `${name} is removed from ${cluster}`

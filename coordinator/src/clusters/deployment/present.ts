@@ -87,7 +87,7 @@ function presentPart(
   const agent = cloud?.agent ?? undefined
   const isReplaced = agent?.peer !== peer
   const problem = isReplaced
-    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or delete the cluster with --forget CLOUD.'
+    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or run "muster down --forget CLOUD".'
     : ((refused && formatRefusal(refused)) ?? report.problem)
   return {
     name,

@@ -54,7 +54,7 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
         </Alert>
       )}
       <Text size="sm" role="status">
-        {admit.isSuccess && 'Your machines now trust this client.'}
+        {admit.isSuccess && 'Your machines now trust this device.'}
       </Text>
     </Stack>
   )

@@ -61,7 +61,7 @@ function ClientList({ owner }: { readonly owner: Owner }) {
       {sync.error !== null && <ProblemAlert error={sync.error} title="Your clusters were not updated" />}
       <SyncProblems results={sync.data} />
       <SyncProblems results={remove.data} />
-      <Dialog isOpen={leaving !== undefined} onClose={close} title={`Remove ${leaving?.name ?? 'this client'}?`}>
+      <Dialog isOpen={leaving !== undefined} onClose={close} title={`Remove ${leaving?.name ?? 'this device'}?`}>
         {leaving && <RemoveClient owner={owner} client={leaving} remove={remove} onClose={close} />}
       </Dialog>
       <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Authorized clients">
@@ -109,7 +109,7 @@ function ClientList({ owner }: { readonly owner: Owner }) {
         <code>muster-cloud-agent trust {formatKeyringPin(owner.client.keyring())}</code>
       </Text>
       <Text size="sm" role="status">
-        {remove.isSuccess && 'Your machines no longer trust this client.'}
+        {remove.isSuccess && 'Your machines no longer trust this device.'}
       </Text>
     </Stack>
   )

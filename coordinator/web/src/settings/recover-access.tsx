@@ -51,7 +51,7 @@ function ResetKeyring({ owner }: { readonly owner: Owner }) {
       <Button size="xs" variant="default" onClick={dialog.open}>
         I have lost all devices and keys
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Replace your list of clients?">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Replace your list of devices?">
         <Stack>
           {reset.error !== null && <ProblemAlert error={reset.error} />}
           <Text size="sm">
