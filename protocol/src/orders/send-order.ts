@@ -74,7 +74,7 @@ export async function* exchangeOrder<Reply>(
     if (left <= 0) throw silent(silenceMs)
     const query = { after, state, waitMs: Math.min(POLL_MS, Math.ceil(left)), signal }
     const view: OrderView = await withRetries(
-      () => client.api.orders.responses(orderId, { machine: machine.machineId, signal: query.signal }),
+      () => client.api.orders.responses(orderId, { ...query, machine: machine.machineId }),
       clock,
       signal,
     )
