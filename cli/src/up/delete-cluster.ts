@@ -86,7 +86,7 @@ export async function terminateMachines(
     const latest = await control.deployment()
     if (latest.state === 'running') {
       throw new DeployError('deployment-changed', `${cluster.name} is running again, and was not deleted`, {
-        hint: 'A cloud agent came back, or someone deployed it again. Delete it from a linked client, without --forget.',
+        hint: 'A cloud agent came back, or someone deployed it again. Delete it from a linked device, without --forget.',
       })
     }
     const added = latest.state === 'ending' ? await confirmDeletion(deps, latest, confirmed, options) : []

@@ -41,10 +41,7 @@ test('when an agent has an outdated access list, only the affected users are sho
 test("a user who declined the cloud is flagged, even if the agent's config lists them by ID", () => {
   const id = `acc_${'0'.repeat(26)}`
   const bob = { account: 'bob', allowance: FEW }
-  const declined = [
-    { accountId: id, login: 'ann', right: 'use' as const },
-    { accountId: `acc_${'1'.repeat(26)}`, login: 'bob', right: 'own' as const },
-  ]
+  const declined = [{ accountId: id, login: 'ann' }]
   const guests = guestsOf({ report: reportOf(1, userOf(id, FEW)) }, { version: 1, users: [bob], void: [], declined })
   expect(guests.map(({ account, hasDeclined }) => [account, hasDeclined])).toEqual([
     [id, true],
