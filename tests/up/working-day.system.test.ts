@@ -123,7 +123,6 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
       `sbatch --job-name=fit --wrap 'touch started; sleep 9000'; sbatch --hold --wrap true; ${waitFor('[ -e started ]')}`,
     )
     const screen = await laptop.run('muster status')
-    process.stdout.write(`${screen}\n`)
     expect(screen).toMatch(/^connect +ssh lab$/m)
     expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
     expect(screen).toMatch(/grace +fit +running +\S+ +worker-cloud-a-/)

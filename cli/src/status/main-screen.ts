@@ -69,7 +69,7 @@ export function createMainScreen(
     return {
       parts: [
         statusText(deps, referenceOf(cluster), status),
-        formatSummary(deps, { ...details, cluster, overview, gateways, host }),
+        formatSummary(deps, { ...details, cluster, overview, gateways, host, queue }),
         deployment === undefined ? formatServices(deps, definition) : '',
         formatMachines(deps, status, overview),
         volumes.length === 0 ? '' : formatTable(terminal, ...volumeTable(volumes)),
@@ -119,6 +119,7 @@ interface Summary extends ClusterDetails {
   readonly overview: ClusterOverview
   readonly gateways: readonly NamedGateway[]
   readonly host: string | undefined
+  readonly queue: QueuedJobs | undefined
 }
 
 function formatSummary(deps: CliDeps, summary: Summary): string {
@@ -133,11 +134,12 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
   const withAge = (text: string, since: string | undefined) =>
     since === undefined ? text : `${text} (last updated ${statusAge(deps, { since })} ago)`
   const storage = volumes.length === 0 ? '' : `. Volumes: ${formatSums(volumes)} a month`
+  const lag = (summary.queue?.jobs.length ?? 0) === 0 ? '' : ' (up to 30 s ago; only the list below is live)'
   const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
   const outcome = isEndKnown ? `. ${formatEnd(definition, deleteDataAtEnd)}` : ''
   return formatFields(deps.terminal, [
     ['connect', formatConnect(summary)],
-    ['jobs', hasQueue ? withAge(formatJobs(overview), jobs?.staleSince) : undefined],
+    ['jobs', hasQueue ? withAge(formatJobs(overview) + lag, jobs?.staleSince) : undefined],
     ['cost now', `${withAge(formatRate(spending.now), staleSince)}. ${formatCeiling(spending)}${storage}`],
     [
       'this month',
