@@ -33,7 +33,7 @@ const WITHOUT_COORDINATOR = [
 test('the tour pairs a machine, deploys a cluster that follows its queue while the coordinator is dead, and deletes it', async () => {
   const { stdout, stderr, code } = await runWorld('--tour')
   expect(stdout.split('\n').filter((line) => line.includes('FAILED'))).toEqual([])
-  expect(stdout).toContain('all checks passed')
+  expect(stdout, `exit code ${code}\n${stderr}`).toContain('all checks passed')
   const [, rest = ''] = stdout.split('kill the coordinator (SIGKILL)')
   const [alone = '', after = ''] = rest.split('restart the coordinator')
   const positions = WITHOUT_COORDINATOR.map((text) => alone.search(text))
