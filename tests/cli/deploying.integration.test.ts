@@ -344,6 +344,22 @@ describe('muster cluster', () => {
     expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
+  test('status has the price of the plan, with disks and addresses', async () => {
+    const euros = (amount: number) => ({ amount, currency: 'EUR' })
+    const machineExtras = { billedRootDiskGiB: 10, addressPrice: euros(1) }
+    await using agent = await addCloud(cloud(), {
+      ...FAKE_CATALOG,
+      machineExtras,
+      volumes: { isSupported: true, price: euros(7.3) },
+    })
+    agent.use = { hourly: [euros(0.03)] }
+    const plan = JSON.parse((await muster('up', definition(), '--yes', '--json', ...passphrase())).stdout)
+    const { spending } = JSON.parse((await muster('status', clusterFile(), '--json')).stdout).overview
+    expect(plan.prices[0].amount).toBeGreaterThan(1.3)
+    expect(spending.now.prices[0].amount).toBeCloseTo(plan.prices[0].amount)
+    expect(spending.ceiling).toEqual(plan.ceiling)
+  })
+
   test('launches nothing without enough capacity, and gives the reason for each cloud', async () => {
     await using _agent = await addCloud(cloud(), { ...FAKE_CATALOG, quota: { instances: 2 } })
     const refused = await muster('up', definition(), '--yes', ...passphrase())

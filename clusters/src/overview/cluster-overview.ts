@@ -1,8 +1,8 @@
-import type { CatalogFlavor } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { CloudCatalog, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedCloud, DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type {
   CloudOverview,
   ClusterOverview,
@@ -13,11 +13,12 @@ import type { State } from '@muster/protocol/wire/clusters/status.ts'
 import type { UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { budgetUsed, firstDayOf } from '../costs/budget.ts'
-import { costCeiling, highestPrice } from '../costs/cost-ceiling.ts'
+import { costCeiling, highestPrice, hourlyCost } from '../costs/cost-ceiling.ts'
 import { sumCosts, sumMoney } from '../costs/cost-sums.ts'
 import { findQueueService } from '../definition/scalable-services.ts'
 import { volumesOfCluster } from '../operations/volumes.ts'
 import { userNameOf } from '../planning/plan-users.ts'
+import { withExtras } from '../planning/total-costs.ts'
 import { findLogins, formatLogin } from '../status/logins.ts'
 import { formatLink, networkStatus } from '../status/network-status.ts'
 
@@ -32,8 +33,8 @@ export interface OverviewInput {
   readonly status: ClusterStatus
   /** The costs in all clouds, at least since the first of the month. */
   readonly days: readonly DayCosts[]
-  /** The flavors of each cloud whose catalog is known, by its name in the definition. */
-  readonly flavors: ReadonlyMap<string, readonly CatalogFlavor[]>
+  /** The catalogs that are known, by their clouds' names in the definition. */
+  readonly catalogs: ReadonlyMap<string, CloudCatalog>
   /** The cluster's users. Undefined if they are not known. */
   readonly users: readonly Pick<UserAccount, 'name'>[] | undefined
   /** The Muster login of whoever is looking. */
@@ -83,7 +84,8 @@ function jobsOf({ definition, deployment, status }: OverviewInput): ClusterOverv
   return reports.toSorted((left, right) => timeOf(right.staleSince) - timeOf(left.staleSince))[0]
 }
 
-function cloudsOf({ definition, deployment, status }: OverviewInput, isQueueCurrent: boolean): CloudOverview[] {
+function cloudsOf(input: OverviewInput, isQueueCurrent: boolean): CloudOverview[] {
+  const { definition, deployment, status } = input
   const byCloud = Map.groupBy(status.machines, ({ cloud }) => cloud)
   const names = new Set([...definition.clouds.map(({ name }) => name), ...byCloud.keys()])
   return Array.from(names, (name) => {
@@ -103,25 +105,50 @@ function cloudsOf({ definition, deployment, status }: OverviewInput, isQueueCurr
       generation: machine.generation,
       activity: activityOf(machine),
     }))
-    const hourly = machines.length === 0 ? [] : (cloud?.use?.hourly ?? [])
+    const hourly = machines.length === 0 || cloud === undefined ? [] : hourlyCostOf(cloud, input)
     return { name, ...withoutUndefined({ staleSince }), hourly, machines }
   })
 }
 
+/** An agent reports only the prices of the flavors. Disks and addresses are added as in the plan. */
+function hourlyCostOf({ name, use, machines }: DeployedCloud, input: OverviewInput): Price[] {
+  if (use === undefined || use.hourly.length === 0) return []
+  const extras = (input.deployment?.machines ?? [])
+    .filter(({ cloud }) => cloud === name)
+    .map((entry) => ({
+      price: pricesOf(entry, input).extras,
+      count: machines.filter(({ service, phase }) => service === entry.service && phase !== 'pending').length,
+    }))
+  return sumMoney([...use.hourly, ...hourlyCost(extras).prices])
+}
+
+/** The highest hourly price of one machine, and the part of it that is for its disk and its address. */
+function pricesOf(entry: DeployedMachines, { definition, catalogs }: Pick<OverviewInput, 'definition' | 'catalogs'>) {
+  const catalog = catalogs.get(entry.cloud)
+  const plain = {
+    service: entry.service,
+    flavor: catalog?.flavors.find(({ id }) => id === entry.flavor),
+    fallbackFlavors: catalog?.flavors.filter(({ id }) => entry.fallbackFlavors?.includes(id)) ?? [],
+    image: catalog?.images.find(({ id }) => id === entry.image),
+  }
+  const { flavor, fallbackFlavors } = withExtras(plain, definition, catalog)
+  const extras = flavor?.price && { ...flavor.price, amount: flavor.price.amount - (plain.flavor?.price?.amount ?? 0) }
+  return { price: highestPrice(flavor, fallbackFlavors), extras }
+}
+
 function spendingOf(
-  { definition, deployment, days, flavors, now }: OverviewInput,
+  { definition, deployment, days, catalogs, now }: OverviewInput,
   clouds: readonly CloudOverview[],
 ): ClusterSpending {
   const isRunning = deployment?.state === 'running'
-  const priced = (deployment?.machines ?? []).map((entry) => {
-    const find = (id: string) => flavors.get(entry.cloud)?.find((flavor) => flavor.id === id)
-    const fallbacks = entry.fallbackFlavors?.flatMap((id) => find(id) ?? [])
-    return { ...entry, price: highestPrice(find(entry.flavor), fallbacks) }
-  })
+  const priced = (deployment?.machines ?? []).map((entry) => ({
+    ...entry,
+    ...pricesOf(entry, { definition, catalogs }),
+  }))
   const unpriced = (deployment?.clouds ?? []).flatMap(({ name, use, machines }) => {
     const launched = machines.filter(({ phase }) => phase !== 'pending')
     if (use === undefined || use.hourly.length === 0) return launched
-    const entries = priced.filter(({ cloud, price }) => cloud === name && flavors.has(name) && price === undefined)
+    const entries = priced.filter(({ cloud, price }) => cloud === name && catalogs.has(name) && price === undefined)
     return launched.filter(({ service }) => entries.some((entry) => entry.service === service))
   })
   const current = { prices: sumMoney(clouds.flatMap(({ hourly }) => hourly)), unpriced: unpriced.length }

@@ -63,11 +63,12 @@ export function totalCosts(inputs: CostInputs): TotalCosts {
   }
 }
 
-function withExtras(
-  machines: PlannedMachines,
+/** Adds the price of the root disk and the public address to the flavors of a service's machines. */
+export function withExtras<Machines extends Pick<PlannedMachines, 'service' | 'flavor' | 'fallbackFlavors' | 'image'>>(
+  machines: Machines,
   { services }: ClusterDefinition,
   catalog: CloudCatalog | undefined,
-): PlannedMachines {
+): Machines {
   const { flavor, fallbackFlavors = [] } = machines
   if (flavor === undefined || catalog === undefined) return machines
   const service = services.find(({ name }) => name === machines.service)

@@ -1,7 +1,7 @@
 import { firstDayOf } from '@muster/clusters/costs/budget.ts'
 import { clusterOverview } from '@muster/clusters/overview/cluster-overview.ts'
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
-import type { CatalogFlavor } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import type { Caller } from '../access.ts'
 import type { Parts } from '../parts.ts'
@@ -17,17 +17,17 @@ export async function readOverview(
   const { read } = parts.store
   const input = await readStatusInput(parts, cluster, by)
   if (input === undefined) return undefined
-  const flavors = new Map<string, readonly CatalogFlavor[]>()
+  const catalogs = new Map<string, CloudCatalog>()
   for (const { name, cloudId } of input.deployment?.clouds ?? []) {
     const stored = cloudId === undefined ? undefined : await read.clouds.catalog(cloudId)
-    if (stored !== undefined) flavors.set(name, stored.catalog.flavors)
+    if (stored !== undefined) catalogs.set(name, stored.catalog)
   }
   return clusterOverview({
     ...input,
     clusterId: cluster.id,
     status: clusterStatus(input),
     days: await read.clusterCosts.since(cluster.id, firstDayOf({ per: 'month' }, input.now)),
-    flavors,
+    catalogs,
     users: (await read.deployments.find(cluster.id))?.desired.roster?.users ?? [],
     viewer: (await read.accounts.byId(by.accountId))?.login,
   })
