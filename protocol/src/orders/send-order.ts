@@ -4,7 +4,7 @@ import type { PollClock } from '../ports.ts'
 import type { MachineKeys } from '../wire/accounts/keyring.ts'
 import type { AnyOrder } from '../wire/machines/computers.ts'
 import { type MachineReply, type OrderRequest, SignedReply } from '../wire/machines/order-messages.ts'
-import { type DeliveryState, type NewOrder, type OrderView, UNKNOWN_CLIENT_RESPONSE } from '../wire/machines/orders.ts'
+import type { DeliveryState, NewOrder, OrderView } from '../wire/machines/orders.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import { openSealed, sealFor } from './sealed.ts'
@@ -102,19 +102,11 @@ interface Due {
 
 /** Decrypts and verifies the next expected reply. Any other reply was replayed, dropped or swapped in transit. */
 async function openReply<Reply>(client: OwnerClient, machine: MachineKeys, due: Due, read: ReadReply<Reply>) {
-  if (due.body === UNKNOWN_CLIENT_RESPONSE && machine.accountId !== client.accountId) throw notAdmitted()
   const { by, value } = read(await openSealed(client.party.identity, due.body))
   const isDue = value.nonce === due.nonce && value.number === due.number && value.machineId === machine.machineId
   if (by === machine.signing && isDue) return value
   throw new OrderError('forged', 'A response does not match this order and machine', {
     hint: 'Try again. If it happens again, someone may be altering messages between you and the machine.',
-  })
-}
-
-/** The error for a guest whom the machine does not know. */
-function notAdmitted(): OrderError {
-  return new OrderError('unknown-client', 'The machine does not accept orders from this browser or CLI', {
-    hint: "Ask its owner to admit you again on the machine's page. This requires an up-to-date agent.",
   })
 }
 
