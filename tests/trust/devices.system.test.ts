@@ -123,7 +123,7 @@ describe("an owner's devices", () => {
     await job.json(job.deploy())
     expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
     // It has no pins, so a coordinator could hide the cluster and substitute its own key for the agent's.
-    const [, , file = ''] = job.deploy()
+    const [, file = ''] = job.deploy()
     const other = job.cli.file('other.yaml', readFileSync(file, 'utf8').replace('name: farm', 'name: other'))
     expect(await job.run(['up', other, '--yes', '--accept-agent', 'here'])).toMatchObject({
       code: 77,
