@@ -97,7 +97,7 @@ test('changes to users outlast other changes, and the cluster', async () => {
   await muster('cluster', 'resume', 'lab')
   expect(await users()).toEqual(changed)
 
-  expect((await attempt('down', 'lab', '--yes')).stderr).toContain('They return only if this CLI')
-  expect((await deploy()).stderr).toContain('The users of the cluster that had lab.data return with it.')
+  expect(await muster('down', 'lab', '--yes')).toContain('Saved the users to lab.yaml')
+  await attempt('up', file, '--yes', '--no-ssh')
   expect(await users()).toEqual(changed)
 }, 600_000)

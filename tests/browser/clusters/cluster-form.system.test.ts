@@ -66,7 +66,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await field('worker', 'Memory (GiB)').clear()
     await field('worker', 'Memory (GiB)').pressSequentially('7.5')
     await field('worker', 'Maximum machines').fill('4')
-    await shows('Estimate', '0.41 EUR per hour')
+    await shows('Estimate', '0.4134 EUR per hour')
     await page.getByLabel('Home size (GiB)').fill('200')
     await shows('Estimate', '10.00 EUR a month')
   })
@@ -91,7 +91,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await shows('Estimate', '100.05 EUR a month, which lasts 244 h at full size')
     expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
     await button('Review plan').click()
-    await shows('Summary', '0.41 EUR per hour')
+    await shows('Summary', '0.4237 EUR per hour')
     await button('Launch 1 machine').click({ trial: true })
     expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
     expect(await saved('lab')).toBeUndefined()
@@ -113,7 +113,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
   })
 
   test('shows a change as the CLI does, and both can change the cluster without new secrets', async () => {
-    const ceiling = '0.41 EUR per hour (299.30 EUR a month) → 0.21 EUR per hour (153.30 EUR a month)'
+    const ceiling = '0.4237 EUR per hour (309.30 EUR a month) → 0.2237 EUR per hour (163.30 EUR a month)'
     const edit = async () => {
       await page.goto(`/clusters/${(await saved('lab'))?.id}?tab=definition`)
       await button('Edit definition').click()
@@ -127,7 +127,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await showEditorView(page, 'YAML')
     const text = await yaml().inputValue()
     await button('Cancel').click()
-    const { code, stderr } = await alice.attempt('up', alice.cli.file('lab.yaml', text), '--yes')
+    const { code, stderr } = await alice.attempt('up', alice.cli.file('lab.yaml', text), '--yes', '--no-ssh')
     expect(code, stderr).toBe(0)
     expect(stderr).toMatch(/^Definition changes:\n~ service worker\n {4}Machines: 0 to 4 → 0 to 2\n/)
     expect(stderr).toContain(`Cost at most: ${ceiling}`)
