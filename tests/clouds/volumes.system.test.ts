@@ -70,9 +70,7 @@ test("a guest's volume follows its service, grows within the limit, outlives the
   await alice.muster('up', fileOf('lab', 'sizeGiB: 6'), '--yes')
   expect(await alice.muster('volume', 'list')).toContain(' 6 GiB ')
 
-  expect(await alice.muster('down', 'lab', '--yes')).toContain(
-    '1 volume is kept with its data: lab.data (6 GiB in here)',
-  )
+  expect(await alice.muster('down', 'lab', '--yes')).toContain('Your files are kept on:\n  lab.data (6 GiB in here)')
   expect(cloud.roots()).toEqual([])
   await cloud.agent().stop('SIGKILL')
   cloud.start()

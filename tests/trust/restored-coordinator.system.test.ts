@@ -98,7 +98,7 @@ test('clusters without a cloud agent have a way back after a restore', async () 
 
   expect((await api.clusters.list()).items.map(({ name }) => name)).toEqual(['old'])
   expect((await authorize('old')).stderr).toContain('outdated copy')
-  await create('old', '--update', '--force')
+  await create('old', '--force')
   await create('new')
   for (const name of ['old', 'new']) expect(await authorize(name)).toMatchObject({ code: 0 })
 }, 300_000)

@@ -55,7 +55,8 @@ function laptopFor(server: PlayedServer, credentials: Readonly<Record<string, st
     },
     async down(changes: RegExp, ...options: readonly string[]) {
       const { code, stderr } = await runInterrupted(['down', '--yes', '--delete-data', ...options], changes)
-      expect(code, stderr).toBe(0)
+      // If the last run was killed after its last deletion, a named gateway is no longer found.
+      expect(code, stderr).toBe(stderr.includes('has nothing of the gateway') ? 1 : 0)
     },
   }
 }
@@ -109,7 +110,7 @@ async function startCloudstack(network: FakeNetwork) {
   return { server, networking: server.networking, newLaptop: () => laptopFor(server, credentials) }
 }
 
-test('CloudStack in an isolated network, removed from a laptop that has only the credentials', {
+test('CloudStack in an isolated network, removed from a laptop that has only the credentials and its ID', {
   timeout: TIMEOUT_MS,
 }, async () => {
   const { server, networking, newLaptop } = await startCloudstack(NETWORKS.isolated)
@@ -118,7 +119,8 @@ test('CloudStack in an isolated network, removed from a laptop that has only the
   expect(ssh).toContain(`Port=${rule?.['publicport']}\n`)
   expect(ssh).toContain('root@203.0.113.7\n')
   expect([server.machines().length, server.volumes.all().length, networking.forwardingRules.length]).toEqual([1, 1, 3])
-  await newLaptop().down(CLOUDSTACK_DELETES, '--all', '--set', 'zone=geneva')
+  const [gateway = ''] = /gw[0-9a-f]{10}/.exec(ssh) ?? []
+  await newLaptop().down(CLOUDSTACK_DELETES, '--gateway', gateway, '--set', 'zone=geneva')
   expect([...server.machines(), ...server.volumes.all(), ...networking.forwardingRules]).toEqual([])
 })
 

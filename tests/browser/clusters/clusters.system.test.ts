@@ -164,7 +164,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await row().getByText('ready', { exact: true }).waitFor()
     await agent?.stop()
     await row()
-      .getByText(/^(stopped|unreachable|degraded)$/)
+      .getByText(/^ ?(stopped|unreachable|degraded)$/)
       .waitFor({ timeout: 120_000 })
   })
 

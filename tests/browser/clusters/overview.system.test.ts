@@ -39,7 +39,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     const gateway = { id: 'gw0123456789', flavor: 'tiny', address: '192.0.2.9', hasCoordinator: false, hourlyCost }
     await lab.api.clouds.change(id, { gateway })
     expect(await lab.api.clouds.change(id, { isEnabled: true })).toMatchObject({ gateway })
-    await page.goto(`/clusters/${lab.id}?tab=settings`)
+    await page.goto(`/clusters/${lab.id}?tab=delete`)
     await press('Delete this cluster')
     await page.getByRole('dialog').getByText('1 gateway (0.12 EUR/h) will keep running').waitFor()
     expect(await page.getByRole('dialog').textContent()).toContain('muster down')
@@ -73,7 +73,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     expect((await lab.api.clusters.deployment(lab.id)).drained).toMatchObject([{ slot: 200 }, { slot: 200 }])
   })
 
-  test('--watch shows the same numbers', async () => {
+  test('--watch shows the same numbers, with the gateway', async () => {
     const stop = new AbortController()
     let polls = 0
     const { code, stdout } = await lab.cli.run(['status', 'lab', '--watch'], {
@@ -87,7 +87,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
       },
     })
     expect(code).toBe(0)
-    expect(stdout).toMatch(/400 running, 1,250 pending.*5.00 EUR\/h. At most 8.00 EUR\/h.*south +200 busy/s)
+    expect(stdout).toMatch(/400 running, 1,250 pending.*5.12 EUR\/h. At most 8.12 EUR\/h.*south +200 busy/s)
   })
 
   test('the dashboard warns about the budget, and turns red when the head fails', async () => {

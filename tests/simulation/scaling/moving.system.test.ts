@@ -1,4 +1,5 @@
 import type { InstanceRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
+import { maxSurge } from '@muster/clusters/definition/surge.ts'
 import { describe, expect, test } from 'vitest'
 import { HOUR, MINUTE, SLOTS } from '../cluster/scenario.ts'
 import { type BusyCluster, STEP_MS, startBusyCluster, WORKERS } from './busy-cluster.ts'
@@ -117,11 +118,11 @@ describe('evicted spot workers', () => {
       'spot in cern',
     ],
     ['in the same cloud when there is no other cloud', {}, [{ name: 'cern' }], undefined, 'spot in cern'],
-  ])('are replaced within 10 s %s', async (_, spot, clouds, jobs, replacement) => {
+  ])('are replaced %s, within 10 s as far as the surge allows', async (_, spot, clouds, jobs, replacement) => {
     using cluster = await startBusyCluster({ spot: { share: 1, ...spot } }, clouds, jobs)
     const made = () => clouds.reduce((sum, { name }) => sum + madeIn(cluster, name), 0)
     const before = made()
-    expect(await evictSix(cluster)).toEqual(Array(6).fill(replacement))
+    expect(await evictSix(cluster)).toEqual(Array(maxSurge(WORKERS)).fill(replacement))
     await cluster.run(8 * MINUTE)
     expect([made() - before, cluster.cluster.broken]).toEqual([6, []])
   })
