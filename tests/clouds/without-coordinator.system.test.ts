@@ -21,7 +21,9 @@ test("a cluster heals and is ended on its agents' hosts while the coordinator is
   await coordinator.kill()
   expect((await attempt('cluster', 'scale', 'farm', 'worker=4')).code).toBe(69)
   await clouds.north.loseMachines()
-  await until('a replacement', async () => (await clouds.north.processes()).length === 1 || undefined, LONG)
+  // For two minutes after a launch, the agent takes "not found" for eventual consistency.
+  const isReplaced = async () => (await clouds.north.processes()).length === 1 || undefined
+  await until('a replacement', isReplaced, { timeoutMs: 300_000 })
 
   expect(await clouds.north.command('end', 'farm')).toMatchObject({
     code: 64,
