@@ -105,7 +105,7 @@ test('a cluster in the other cloud gets the files with their owners', async () =
 
 test('a user who was added by command returns with the home when the cluster is deployed again', async () => {
   await world.muster('down', 'lab', '--yes')
-  await deploy('lab')
+  await up(`${world.home}/lab.yaml`)
   await until('ssh to reach it', async () => (await laptop.ssh('grace', 'true')).code === 0 || undefined, LONG)
   expect(await laptop.run('grace', 'stat -c %U notes; cat notes')).toBe('grace\nmine')
 })
@@ -120,11 +120,15 @@ async function deploy(name: string, { cloud = 0, hasScratch = false } = {}): Pro
     users: [{ name: 'emmy', keys: [keys.get('emmy')] }],
     clouds: [{ agent: bed.clouds[cloud]?.name }],
   }
+  await up(world.file(`${name}.yaml`, JSON.stringify(definition)))
+}
+
+async function up(file: string): Promise<void> {
   const { accessKey, secretKey, password } = SECRETS
   const secrets = Object.entries({ 'access-key': accessKey, 'secret-key': secretKey, password }).flatMap(
     ([key, value]) => ['--secret', `backup-${key}=${world.file(key, value)}`],
   )
-  await world.muster('up', world.file(`${name}.yaml`, JSON.stringify(definition)), ...secrets, '--yes', '--no-ssh')
+  await world.muster('up', file, ...secrets, '--yes', '--no-ssh')
 }
 
 /** The volumes that the cloud itself shows as devices of the head. */
