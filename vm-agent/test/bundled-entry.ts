@@ -19,6 +19,8 @@ export function bundleEntry(entry: string): string {
   buildSync({
     ...{ entryPoints: [entry], outfile: fresh, bundle: true, format: 'esm', logLevel: 'error' },
     ...{ platform: 'node', target: 'node24', banner: { js: REQUIRE } },
+    // It requires optional packages that are not installed.
+    external: ['@cyclonedx/cyclonedx-library'],
   })
   // Another run may be starting it.
   renameSync(fresh, outfile)
