@@ -83,7 +83,7 @@ mkdir .git; touch .git/hook lab.yaml; exit 7`,
     rmSync(join(folder, 'gone'))
     const second = await detach(folder, script)
     writeFileSync(join(folder, 'notes'), 'mine')
-    expect(await outputOf(laptop.muster(folder, ['jobs']))).toMatch(new RegExp(`^${first} +running`, 'm'))
+    await expect.poll(() => outputOf(laptop.muster(folder, ['jobs']))).toMatch(new RegExp(`^${first} +running`, 'm'))
     openGate('both')
     // From another folder, and twice at once.
     const outputs = [1, 2].map(() => outputOf(laptop.muster(laptop.project({}), ['logs', first])))
