@@ -113,7 +113,8 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
   })
 
   test('shows a change as the CLI does, and both can change the cluster without new secrets', async () => {
-    const ceiling = '0.4237 EUR per hour (309.30 EUR a month) → 0.2237 EUR per hour (163.30 EUR a month)'
+    // The fake agent has not created the volume, so the old price lacks it.
+    const ceiling = '0.41 EUR per hour (299.30 EUR a month) → 0.2237 EUR per hour (163.30 EUR a month)'
     const edit = async () => {
       await page.goto(`/clusters/${(await saved('lab'))?.id}?tab=definition`)
       await button('Edit definition').click()
