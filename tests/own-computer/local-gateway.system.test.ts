@@ -13,13 +13,13 @@ metadata: { name: idle }
 services: [{ name: worker, type: scalable, min: 0, max: 1 }]
 clouds: [{ agent: local }]
 `
-const UP = 'muster up idle.yaml --yes'
+const UP = 'muster up idle/idle.yaml --yes'
 
 describe.skipIf(computerMissing())('the background processes of the local cloud', { timeout: TIMEOUT_MS }, () => {
   let computer: Computer
   beforeAll(async () => {
     computer = await createComputer()
-    await computer.write('idle.yaml', IDLE_CLUSTER)
+    await computer.write('idle/idle.yaml', IDLE_CLUSTER)
   }, TIMEOUT_MS)
   afterAll(() => computer?.[Symbol.asyncDispose]())
 
@@ -40,7 +40,7 @@ describe.skipIf(computerMissing())('the background processes of the local cloud'
       await up.stop('SIGKILL')
       expect(up.stderr()).toContain(step)
     }
-    expect(await computer.run(UP)).toContain('idle is up.')
+    expect(await computer.run(UP)).toContain('idle: ready')
     const processes = processesOf(computer)
     expect(processes).toHaveLength(2)
     await computer.run(UP)
@@ -88,7 +88,7 @@ describe.skipIf(computerMissing())('the background processes of the local cloud'
     const { login, password } = await signUp(url)
     await computer.write('password', password)
     await computer.run(`muster login --server ${url} --login ${login} --password-stdin < password`)
-    expect(await computer.run(UP)).toContain('idle is up.')
+    expect(await computer.run(UP)).toContain('idle: ready')
     expect(processesOf(computer)).toHaveLength(1)
     await computer.run('muster down --yes')
     expect(processesOf(computer)).toEqual([])
