@@ -62,7 +62,8 @@ export default defineConfig({
           include: ['coordinator/test/routes/**/*.test.ts'],
           ...withPostgres,
           // The throttling tests step a virtual clock, which does not wait for a database server.
-          exclude: [...exclude, '**/accounts.integration.test.ts'],
+          // The restore tests use the coordinator's own backup, which exists only for SQLite.
+          exclude: [...exclude, '**/accounts.integration.test.ts', '**/clusters/restore.integration.test.ts'],
         },
       },
     ],
