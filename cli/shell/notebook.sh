@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# The command of a notebook's job. The server listens on the worker's loopback, and writes its port and token to
+# runtime/address. A token from a file appears neither in an argument list nor in Jupyter's log.
+set -e
+if ! lab=$(command -v "${MUSTER_JUPYTER:-jupyter-lab}"); then
+  echo 'The image has no jupyter-lab. Use one that has, or leave out --image.' >&2
+  exit 125
+fi
+runtime=$MUSTER_RUN/runtime
+export JUPYTER_RUNTIME_DIR=$runtime JUPYTER_TOKEN_FILE=$runtime/token
+unset JUPYTER_TOKEN
+rm -rf "$runtime"
+mkdir -m 700 "$runtime"
+od -An -N24 -tx1 /dev/urandom | tr -d ' \n' >"$JUPYTER_TOKEN_FILE"
+# A kernel sees what `%pip install` adds only if this folder existed at its start.
+[[ ${PYTHONUSERBASE-} != "$MUSTER_RUN"/* ]] || mkdir -p "$(python -m site --user-site)"
+(
+  until port=$(grep -hsoP '"port": \K[0-9]+' "$runtime"/jpserver-*.json); do
+    kill -0 $$
+    sleep 0.5
+  done
+  echo "$port $(<"$JUPYTER_TOKEN_FILE")" >"$runtime/address"
+) >/dev/null 2>&1 &
+exec "$lab" --no-browser --allow-root --ip=127.0.0.1 --port=$((20000 + RANDOM % 10000))

@@ -1,0 +1,134 @@
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { parse as parseToml } from 'smol-toml'
+import { parse as parseYaml } from 'yaml'
+import { CliError } from '../../cli-error.ts'
+
+/** The largest environment file that is read. Lock files for many platforms have a few megabytes. */
+const MAX_BYTES = 16 * 2 ** 20
+
+/** The user's folder and command. */
+export interface Project {
+  readonly folder: string
+  /** The uploaded paths; undefined for a job that runs in the home folder. */
+  readonly paths: ReadonlySet<string> | undefined
+  readonly argv: readonly string[]
+}
+
+/** What install.sh needs to build an environment. The reader of each format fills it in. */
+export interface Recipe {
+  readonly notes: string[]
+  /** Everything else that the resolution depends on. A change makes a new environment. */
+  readonly inputs: string[]
+  readonly files: Map<string, string>
+  /** Lines of a requirements file. */
+  readonly requirements: string[]
+  readonly constraints: string[]
+  /** Requirements and index options that uv reads from the folder itself. */
+  readonly declared: string[]
+  /** Each becomes a shell variable: `isPackage` is `sw_is_package`. */
+  readonly settings: {
+    /** The folder that local packages are relative to. */
+    root: string
+    /** The package managers whose `run` uses this environment. */
+    commands: readonly string[]
+    channels: readonly string[]
+    /** Acceptable versions of Python, best first. */
+    pythons: readonly string[]
+    /** More arguments of `uv pip install`. */
+    arguments: readonly string[]
+    /** Arguments of `uv export`, if there is a uv.lock. */
+    export: readonly string[]
+    /** The name of pixi's environment. */
+    environment: string
+    isScript: boolean
+    /** Whether `root` is a package that no requirement lists. */
+    isPackage: boolean
+    /** Whether a local package takes its version from git's history, which is not uploaded. */
+    needsVersion: boolean
+  }
+}
+
+/** Returns a recipe that installs nothing. */
+export function emptyRecipe(): Recipe {
+  const lists = { commands: [], channels: [], pythons: [], arguments: [], export: [] }
+  const settings = { ...lists, root: '.', environment: '', isScript: false, isPackage: false, needsVersion: false }
+  return { notes: [], inputs: [], files: new Map(), requirements: [], constraints: [], declared: [], settings }
+}
+
+/** A mapping of YAML or TOML. */
+export type Table = Readonly<Record<string, unknown>>
+
+/** Returns the table below these keys, or an empty one. */
+export function tableAt(value: unknown, ...keys: readonly string[]): Table {
+  const table: Table = typeof value === 'object' && !Array.isArray(value) ? { ...value } : {}
+  const [key, ...rest] = keys
+  return key === undefined ? table : tableAt(table[key], ...rest)
+}
+
+/** Returns a list, or a list of a single value. */
+export function listOf(value: unknown): readonly unknown[] {
+  return [value ?? []].flat()
+}
+
+/** Returns the strings of a list. */
+export function stringsOf(value: unknown): readonly string[] {
+  return listOf(value).filter((item) => typeof item === 'string')
+}
+
+/** Returns the error for an environment file that cannot be used. */
+export function badFile(message: string, hint = 'Correct it'): CliError {
+  return new CliError('bad-file', message, { hint: `${hint}, or run without it: --software none` })
+}
+
+/** Reads a text file as any platform writes it. */
+export function readText({ folder }: Project, path: string): string {
+  let bytes: Buffer
+  try {
+    const stats = statSync(resolve(folder, path))
+    if (!stats.isFile() || stats.size > MAX_BYTES) throw badFile(`${path} is not a file of at most 16 MiB`)
+    bytes = readFileSync(resolve(folder, path))
+  } catch (error) {
+    const code = error instanceof CliError ? undefined : systemCode(error)
+    if (code === undefined) throw error
+    throw badFile(code === 'ENOENT' ? `${path} does not exist` : `Cannot read ${path} (${code})`, 'Check the path')
+  }
+  // PowerShell's > writes UTF-16.
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8'
+  const text = new TextDecoder(encoding).decode(bytes)
+  if (text.includes('\0')) throw badFile(`${path} is not a text file`)
+  return text.replaceAll(/\r\n?/g, '\n')
+}
+
+/** Reads a file that need not exist. */
+export function readOptional(project: Project, path: string): string {
+  return existsSync(resolve(project.folder, path)) ? readText(project, path) : ''
+}
+
+/** Parses a file. In YAML every value is a string, so that 3.10 does not become 3.1. */
+export function parseTable(format: 'TOML' | 'YAML', text: string, path: string): Table {
+  try {
+    const options = { schema: 'failsafe', uniqueKeys: false, logLevel: 'error' } as const
+    return tableAt(format === 'TOML' ? parseToml(text) : parseYaml(text, options))
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    const line = 'line' in error ? ` at line ${error.line}` : ''
+    throw badFile(`${path} is not valid ${format}: ${error.message.replace(/:?\n.*/s, '')}${line}`)
+  }
+}
+
+/** Adds a note that names a few of the packages that were repaired in one way. */
+export function noteRepair(recipe: Recipe, what: string, names: readonly string[]): void {
+  const more = names.length > 6 ? ` and ${names.length - 6} more` : ''
+  if (names.length > 0) recipe.notes.push(`${what}: ${names.slice(0, 6).join(', ')}${more}.`)
+}
+
+/** Returns the options of `PROGRAM run` in a command, as `--name` or `--name=value`. */
+export function runOptions({ argv }: Project, program: string, takesValue: RegExp): readonly string[] {
+  const rest = argv[0] === program && argv[1] === 'run' ? argv.slice(2) : []
+  const options: string[] = []
+  for (let option = rest.shift(); option?.startsWith('-'); option = rest.shift())
+    options.push(takesValue.test(option) ? `${option}=${rest.shift() ?? ''}` : option)
+  return options
+}

@@ -1,0 +1,162 @@
+import { existsSync, statSync } from 'node:fs'
+import { posix, relative, resolve, sep } from 'node:path'
+import { badFile, noteRepair, type Project, type Recipe, readOptional, readText } from './recipe.ts'
+
+/** Python packages that exist only on macOS or Windows. */
+export const NOT_FOR_LINUX =
+  /^(appnope|appscript|applaunchservices|pyobjc(-.*)?|python-app|tensorflow-(metal|deps|intel|directml.*)|mlx-metal|(pypi|py)win32|pywinpty|winpty|wincertstore|win-inet-pton|win32-setctime|windows-curses|pyreadline3?|comtypes|wmi|twisted-iocpsupport|menuinst)$/
+/** What `pip freeze` lists in Anaconda or in a distribution's Python, although no index has it. */
+const NOT_IN_AN_INDEX =
+  /^(pkg-resources|conda(-.*)?|anaconda-.*|navigator-updater|libmambapy|mkl-(fft|random|service)|python-apt)$/
+const RENAMED = new Map([
+  ['tensorflow-macos', 'tensorflow'],
+  ['sklearn', 'scikit-learn'],
+])
+const METADATA_FILE =
+  /(^|\/)(pyproject\.toml|uv\.toml|setup\.(py|cfg)|[^/]*requirements[^/]*(\/[^/]*)?\.(txt|in))$|\.whl$/
+const LONG_OPTIONS: Readonly<Record<string, string>> = {
+  '-r': '--requirement',
+  '-c': '--constraint',
+  '-e': '--editable',
+  '-i': '--index-url',
+  '-f': '--find-links',
+}
+const MAX_INCLUDES = 100
+
+/** Returns the normalized name of the package in a requirement. */
+export function packageName(requirement: string): string {
+  return (/^[\w.-]*/.exec(requirement)?.[0] ?? '').toLowerCase().replaceAll(/[-_.]+/g, '-')
+}
+
+/** Adds the lines of a requirements file and those that it includes, repaired for Linux. */
+export function addRequirements(project: Project, recipe: Recipe, text: string, path: string): void {
+  const repairs = new Map<string, string[]>()
+  const report: Report = (what, name) => repairs.set(what, [...(repairs.get(what) ?? []), name])
+  const included = new Set([`--requirement ${path}`])
+  const include = ({ option, value }: Line, from: string, target: string[]) => {
+    const next = posix.join(posix.dirname(from), value.replace(/^file:/, '').replaceAll('\\', '/'))
+    if (included.has(`${option} ${next}`)) return
+    if (included.add(`${option} ${next}`).size > MAX_INCLUDES) throw badFile(`${path} includes too many files`)
+    add(readText(project, next), next, option === '--constraint' ? recipe.constraints : target)
+  }
+  const add = (content: string, from: string, target: string[]) => {
+    for (const line of splitLines(content)) {
+      if (/^--(requirement|constraint)$/.test(line.option) && !/^https?:/.test(line.value)) include(line, from, target)
+      else target.push(...repairLine(project, recipe, line, report))
+    }
+  }
+  add(text, path, recipe.requirements)
+  for (const [what, names] of repairs) noteRepair(recipe, what, names)
+}
+
+type Report = (what: string, name: string) => void
+
+interface Line {
+  /** In its long form; empty for a plain requirement. */
+  readonly option: string
+  readonly value: string
+}
+
+function splitLines(text: string): readonly Line[] {
+  const lines = text
+    .replaceAll(/(^|[ \t])#.*/gm, '')
+    .replaceAll('\\\n', ' ')
+    .split('\n')
+  return lines.flatMap((line) => {
+    const [, option = '', value = ''] = /^(--[\w-]+|-\w)?[ =]*(.*)$/s.exec(line.trim()) ?? []
+    return option + value === '' ? [] : [{ option: LONG_OPTIONS[option] ?? option, value }]
+  })
+}
+
+function repairLine(project: Project, recipe: Recipe, { option, value }: Line, report: Report): readonly string[] {
+  // Naming the default index would bypass the mirror.
+  if (option.endsWith('index-url') && /^https?:\/\/pypi\.(python\.)?org\//.test(value)) return []
+  const isRemote = /\b(?!file:)[a-z]+:\/\/|git\+|\$\{/.test(value)
+  // An editable checkout would be inside the shared environment.
+  if (option === '--editable' && isRemote) return [value]
+  const isPath = /^[.~/]|^[^;]*([/\\]|file:|\.(whl|tar\.gz|zip)$)/.test(value)
+  if (!isRemote && (option === '--editable' || option === '--find-links' || (option === '' && isPath)))
+    return repairPath(project, recipe, { option, value }, report)
+  return option === '' ? repairPackage(value, report) : [`${option} ${value}`.trim()]
+}
+
+function repairPackage(requirement: string, report: Report): readonly string[] {
+  const name = packageName(requirement)
+  const renamed = RENAMED.get(name)
+  if (/;.*(platform|os_name)/.test(requirement)) return [requirement]
+  if (NOT_FOR_LINUX.test(name)) report('Skipping packages for macOS or Windows', name)
+  else if (NOT_IN_AN_INDEX.test(name)) report('Skipping parts of the Python installation', name)
+  else if (renamed === undefined) return name === 'python' ? [] : [requirement]
+  else {
+    report('Replacing packages', `${name} with ${renamed}`)
+    return [name === 'sklearn' ? renamed : requirement.replace(/^[\w.-]+/, renamed)]
+  }
+  return []
+}
+
+function repairPath(project: Project, recipe: Recipe, { option, value }: Line, report: Report): readonly string[] {
+  const [, name, location = '', suffix = ''] =
+    /^(?:([\w.-]+(?:\[.*?\])?)\s*@\s*)?(?:file:(?:\/\/)?)?(.*?)(?:#egg=[\w.-]+)?((?:\[.*\])?(?:\s*;.*)?)$/s.exec(
+      value,
+    ) ?? []
+  const root = resolve(project.folder, recipe.settings.root)
+  const target = resolve(root, location.replaceAll('\\', '/').replaceAll('%20', ' '))
+  const path = relative(project.folder, target).replaceAll(sep, '/')
+  if (isUploaded(project, path)) {
+    addLocalInputs(project, recipe, path)
+    return [
+      `${option} ./${relative(root, target).replaceAll(sep, '/')}${/\[.*/.exec(name ?? '') ?? ''}${suffix}`.trim(),
+    ]
+  }
+  // A folder of wheels may be on the cluster.
+  if (option === '--find-links') return [`${option} ${value}`]
+  // Only for conda's build folders: the name of a private package may belong to a stranger in the index.
+  if (
+    name === undefined ||
+    existsSync(target) ||
+    !/[/_]work(\/|$)|conda-bld|croot|\/pypoetry\/|AppleInternal/.test(location)
+  )
+    throw badFile(`The requirement ${value} is not among the uploaded files`, 'Move it into this folder or remove it')
+  const repaired = repairPackage(name + suffix, report)
+  if (repaired.length > 0) report('Using any version of packages that are listed with a build folder', name)
+  return repaired
+}
+
+function isUploaded({ paths }: Project, path: string): boolean {
+  return paths !== undefined && (path === '' || paths.has(path) || [...paths].some((one) => one.startsWith(`${path}/`)))
+}
+
+/** Makes the environment depend on the metadata of the packages below a path, and not on their code. */
+export function addLocalInputs(project: Project, recipe: Recipe, path: string): void {
+  for (const file of [...(project.paths ?? [])]
+    .filter((one) => one.startsWith(path) && METADATA_FILE.test(one))
+    .sort()) {
+    if (file.endsWith('.whl')) {
+      recipe.inputs.push(`${file} ${statSync(resolve(project.folder, file), { throwIfNoEntry: false })?.mtimeMs}`)
+      continue
+    }
+    const text = readOptional(project, file)
+    recipe.inputs.push(file, text)
+    if (/\.(toml|py|cfg)$/.test(file) && /setuptools[-_]scm|hatch-vcs|source = "scm"/.test(text))
+      recipe.settings.needsVersion = true
+  }
+}
+
+/** Returns the files for uv. */
+export function renderRequirements({
+  requirements,
+  constraints,
+  declared,
+}: Recipe): Readonly<Record<string, readonly string[]>> {
+  const all = [...requirements, ...declared]
+  const indexes = all.filter((line) => /^--(?!editable|requirement|constraint|require-hashes)/.test(line))
+  const withLogin = all.filter((line) => /^[^-].*\/\/(?!git@)[^/]+@/.test(line))
+  return {
+    'requirements.txt': requirements,
+    'constraints.txt': constraints,
+    'indexes.txt': indexes,
+    'probe.txt': [...indexes, ...all.filter((line) => /^\w/.test(line))],
+    'replay.txt': [...indexes, ...withLogin],
+    'private-urls.txt': withLogin.map((line) => line.replace(/^.*\/\/[^/]+@([^@#\s]+).*$/, '$1')),
+  }
+}
