@@ -36,6 +36,7 @@ import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
  * - `cluster-unreachable`: ssh cannot connect to a cluster
  * - `job-rejected`: a cluster cannot run a job
  * - `job-failed`: a job's files or status cannot be transferred
+ * - `setup-failed`: a job's software or data cannot be set up
  * - `vm-failed`: a local VM failed to start or to pair
  * - `no-credentials`: this computer has no usable credentials for a cloud
  * - `plan-refused`: the plan of `muster up` cannot work
@@ -62,6 +63,7 @@ export type CliErrorCode =
   | 'cluster-unreachable'
   | 'job-rejected'
   | 'job-failed'
+  | 'setup-failed'
   | 'vm-failed'
   | 'no-credentials'
   | 'plan-refused'
@@ -91,6 +93,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'cluster-unreachable': EXIT.unavailable,
   'job-rejected': EXIT.badInput,
   'job-failed': EXIT.failed,
+  'setup-failed': EXIT.setupFailed,
   'vm-failed': EXIT.failed,
   'no-credentials': EXIT.badConfig,
   'plan-refused': EXIT.failed,

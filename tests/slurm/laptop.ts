@@ -1,9 +1,18 @@
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { formatHosts, formatKnownHosts, formatRefreshing } from '@muster/cli/ssh/format-config.ts'
 import { includeClusters, sshFilesOf, updateFile } from '@muster/runtime/workstation/ssh-config.ts'
-import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { outputOf, PROJECT_ROOT, type ProgramOptions, type RunningProgram, startProgram } from '../program.ts'
 import { createLab } from '../rig/lab.ts'
 import { until } from '../until.ts'
 import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
@@ -11,21 +20,44 @@ import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
 /** Name of the only worker, which has 4 CPUs and 3000 MiB. */
 export const WORKER = 'worker-north-0'
 
-/** A laptop on which `ssh lab` reaches a real Slurm cluster. There is no coordinator. */
+/** Below 1000, or Slurm's epilog would delete her home, which is in /tmp. */
+const UID = 742
+
+/** A laptop on which `ssh lab` reaches a real Slurm cluster. She is an ordinary user, and there is no coordinator. */
 export interface Laptop extends AsyncDisposable {
   readonly head: SlurmMachine
   readonly worker: SlurmMachine
-  /** The user's home folder on the cluster. */
+  /** The user's home folder on the laptop, and on the cluster. */
+  readonly home: string
   readonly clusterHome: string
   /** Creates a folder with these files, and returns its path. */
   project(files: Readonly<Record<string, string>>): string
   /** The command that runs a program on the laptop. */
   readonly enter: readonly [string, ...string[]]
   /** Starts `muster` in a folder. */
-  muster(folder: string, args: readonly string[], env?: Readonly<Record<string, string>>): RunningProgram
+  muster(
+    folder: string,
+    args: readonly string[],
+    env?: Readonly<Record<string, string>>,
+    options?: ProgramOptions,
+  ): RunningProgram
+  /** Requeues a job or a task, without the two minutes that Slurm would let it wait. */
+  requeue(job: string): Promise<void>
   /** Drops all of the laptop's packets, or stops doing so. */
   setOffline(isOffline: boolean): void
 }
+
+/** Waits until a program has printed something, on either stream. */
+export function printed(program: RunningProgram, pattern: RegExp): Promise<RegExpExecArray> {
+  return until(String(pattern), () => {
+    const text = program.stdout() + program.stderr()
+    if (!pattern.test(text) && program.child.exitCode !== null) throw new Error(`it has exited:\n${text}`)
+    return pattern.exec(text) ?? undefined
+  })
+}
+
+/** The command with which a job waits for a file in the home. */
+export const awaitGate = (name: string): string => `until [ -e ~/${name} ]; do sleep 0.1; done`
 
 /** Starts the cluster, and waits until its worker is idle. */
 export async function startLaptop(): Promise<Laptop> {
@@ -36,9 +68,14 @@ export async function startLaptop(): Promise<Laptop> {
   stack.defer(() => lab.remove())
   const [home, clusterHome, key] = [join(folder, 'Emmy N'), join(folder, 'home'), join(folder, 'key')]
   mkdirSync(clusterHome)
+  chmodSync(folder, 0o755)
+  chownSync(clusterHome, UID, UID)
   await outputOf(startProgram('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', key]))
-  const settings = [`HostKey ${key}`, `AuthorizedKeysFile ${key}.pub`, 'StrictModes no']
-  writeFileSync(join(folder, 'passwd'), readFileSync('/etc/passwd', 'utf8').replace(':/root:', `:${clusterHome}:`))
+  const settings = [`HostKey ${key}`, `AuthorizedKeysFile ${key}.pub`, 'StrictModes no', 'UsePAM no']
+  writeFileSync(
+    join(folder, 'passwd'),
+    `${readFileSync('/etc/passwd', 'utf8')}emmy:*:${UID}:${UID}::${clusterHome}:/bin/bash\n`,
+  )
   writeFileSync(join(folder, 'sshd_config'), `${settings.join('\n')}\n`)
 
   const hosts = {
@@ -66,7 +103,7 @@ export async function startLaptop(): Promise<Laptop> {
   await until('an idle worker', async () => (await head.run('sinfo -h -N -o %t')).trim() === 'idle' || undefined)
   for (const machine of [head, worker])
     await machine.run(
-      `mount --bind ${folder}/passwd /etc/passwd; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`,
+      `mount --bind ${folder}/passwd /etc/passwd; mount -t tmpfs tmpfs /var/tmp; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`,
     )
 
   const config = join(home, '.ssh/config')
@@ -76,7 +113,7 @@ export async function startLaptop(): Promise<Laptop> {
     ...{
       host: 'lab',
       cluster: 'lab',
-      user: 'root',
+      user: 'emmy',
       identity: key,
       head: { service: 'head', address: hosts.head.address },
     },
@@ -91,7 +128,7 @@ export async function startLaptop(): Promise<Laptop> {
   const enter = ['nsenter', `--net=/run/netns/${hosts.laptop.namespace}`, 'env', ...variables] as const
   const started = stack.move()
   return {
-    ...{ head, worker, clusterHome, enter },
+    ...{ head, worker, home, clusterHome, enter },
     project(contents) {
       const project = mkdtempSync(join(home, "my project's "))
       for (const [name, text] of Object.entries(contents)) {
@@ -100,13 +137,19 @@ export async function startLaptop(): Promise<Laptop> {
       }
       return project
     },
-    muster(cwd, args, env = {}) {
+    muster(cwd, args, env = {}, options = {}) {
       const more = Object.entries(env).map(([name, value]) => `${name}=${value}`)
       const program = startProgram(enter[0], [...enter.slice(1), ...more, join(PROJECT_ROOT, 'bin/muster'), ...args], {
+        ...options,
         cwd,
       })
       started.defer(async () => void (await program.stop('SIGKILL')))
       return program
+    },
+    async requeue(job) {
+      await head.run(`scontrol requeue ${job}`)
+      await until('a requeued job', async () => (await head.run(`squeue -h -j ${job} -o %t`)) === 'PD\n' || undefined)
+      await head.run(`scontrol update JobId=${job} StartTime=now+2`)
     },
     setOffline: (isOffline) => (isOffline ? lab.unplug(hosts.laptop) : lab.heal()),
     [Symbol.asyncDispose]: () => started.disposeAsync(),

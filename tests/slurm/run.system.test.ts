@@ -1,11 +1,23 @@
-import { existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { canUseConda, hasProgram } from '../capabilities.ts'
-import { outputOf, type RunningProgram, startProgram } from '../program.ts'
+import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { until } from '../until.ts'
-import { type Laptop, startLaptop, WORKER } from './laptop.ts'
+import { awaitGate, type Laptop, printed, startLaptop, WORKER } from './laptop.ts'
 import { slurmMissing } from './slurm-machine.ts'
 
 const JUPYTERLAB = 'jupyterlab=4'
@@ -18,14 +30,6 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
   afterAll(() => laptop?.[Symbol.asyncDispose]())
 
   const read = (...path: readonly string[]) => readFileSync(join(...path), 'utf8')
-  const printed = (program: RunningProgram, pattern: RegExp) =>
-    until(String(pattern), () => {
-      const text = program.stdout() + program.stderr()
-      if (!pattern.test(text) && program.child.exitCode !== null) throw new Error(`it has exited:\n${text}`)
-      return pattern.exec(text) ?? undefined
-    })
-  /** Jobs wait for a gate with this command. */
-  const awaitGate = (name: string) => `until [ -e ~/${name} ]; do sleep 0.1; done`
   const openGate = (name: string) => writeFileSync(join(laptop.clusterHome, name), '')
   const detach = async (folder: string, script: string, ...options: readonly string[]) =>
     (await outputOf(laptop.muster(folder, ['run', '--detach', ...options, '--', 'sh', '-c', script]))).trim()
@@ -123,11 +127,11 @@ mkdir .git; touch .git/hook lab.yaml; exit 7`,
     expect(readdirSync(folder)).toEqual(['done'])
   })
 
-  test('Ctrl-C without a terminal leaves the job running, and a canceled job still returns its files', async () => {
+  test('SIGTERM leaves the job running, and a canceled job still returns its files', async () => {
     const folder = laptop.project({})
     const run = laptop.muster(folder, ['run', '--cpus', '4', '--', 'sh', '-c', 'touch partial; echo start; sleep 600'])
     await printed(run, /start\n/)
-    const [, job = ''] = /Job (\d+) was not canceled/.exec((await run.stop('SIGINT')).stderr) ?? []
+    const [, job = ''] = /Job (\d+) was not canceled/.exec((await run.stop('SIGTERM')).stderr) ?? []
     const waiting = laptop.muster(folder, ['run', '--no-copy', '--', 'pwd'])
     await printed(waiting, /is waiting for a worker/)
     expect(await outputOf(laptop.muster(folder, ['cancel', job]))).toBe(`Canceled job ${job}.\n`)
@@ -155,13 +159,150 @@ mkdir .git; touch .git/hook lab.yaml; exit 7`,
     expect(readdirSync(folder)).toEqual(['late'])
   })
 
+  test('input and signals reach the command, and its usage is reported', async () => {
+    const folder = laptop.project({
+      'wait.py': `import signal, time
+signal.signal(signal.SIGUSR1, lambda *_: print('poked'))
+held = b'x' * 100_000_000
+try: print('got', input()); time.sleep(600)
+except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(3)`,
+    })
+    const stdin = 'line\n'.repeat(5_000_000)
+    expect(await outputOf(laptop.muster(folder, ['run', '--', 'uniq', '-c'], {}, { stdin }))).toBe('5000000 line\n')
+
+    const args = ['run', '--mem', '500M', '--time', '1h', '--', 'python', 'wait.py']
+    const run = laptop.muster(folder, args, {}, { isStdinOpen: true })
+    await printed(run, /is running/)
+    run.child.stdin?.write('late\n')
+    await printed(run, /got late/)
+    run.child.kill('SIGUSR1')
+    await printed(run, /poked/)
+    expect(await run.stop('SIGINT')).toMatchObject({ code: 3, stdout: 'got late\npoked\nsaving\n' })
+    expect(run.stderr()).toMatch(
+      /saved.csv\nTime [\d.]+ s of 60 min, peak memory 1\d\dM of 500M, 0\.\d of 1 CPU busy\.\n$/,
+    )
+  })
+
+  test('in a terminal, a command has one too, and bash is a shell on the worker', async () => {
+    const cwd = laptop.project({ 'ask.py': `import os; print(input('name? ').upper(), os.isatty(0), os.isatty(1))` })
+    const inTerminal = (command: string) => {
+      const line = [...laptop.enter, join(PROJECT_ROOT, 'bin/muster')].map(quoteShell).join(' ')
+      const args = ['-qec', `stty cols 100 rows 30; exec ${line} run -- ${command}`, '/dev/null']
+      return startProgram('script', args, { cwd, isStdinOpen: true, env: { TERM: 'xterm' } })
+    }
+    const asking = inTerminal('python ask.py')
+    await printed(asking, /name\? /)
+    asking.child.stdin?.write('emmy\n')
+    expect(await outputOf(asking)).toContain('EMMY True True')
+
+    const shell = inTerminal('bash')
+    await printed(shell, new RegExp(`emmy@${WORKER}`))
+    shell.child.stdin?.write(`sh -c 'stty size; exec sleep 600'\n`)
+    await printed(shell, /30 100/)
+    shell.child.stdin?.write('\u0003')
+    await printed(shell, /\^C/)
+    shell.child.stdin?.write('ls >seen.log; exit 5\n')
+    expect((await shell.ended).code, shell.stdout()).toBe(5)
+    expect(read(cwd, 'seen.log')).toBe('ask.py\nseen.log\n')
+  })
+
+  test('a secret survives a requeue, is in one private file, and is deleted without the laptop', async () => {
+    const value = `s3cr3t-${process.pid} 'x'`
+    const folder = laptop.project({})
+    const submit = async (script: string) => {
+      const args = ['run', '--detach', '--cpus', '4', '--secret', 'KEY', '--env', 'run=a b', '--', 'sh', '-c', script]
+      return (await outputOf(laptop.muster(folder, args, { KEY: value }))).trim()
+    }
+    const holders = async () =>
+      (await startProgram('grep', ['-rlF', value.slice(0, -4), dirname(laptop.home)]).ended).stdout.match(/.+/g) ?? []
+    const job = await submit(`echo "$run $KEY" | rev; touch ~/up-$SLURM_RESTART_COUNT; sleep 600`)
+    const hasStarted = (name: string) => until(name, () => existsSync(join(laptop.clusterHome, name)) || undefined)
+    await hasStarted('up-')
+    expect((await holders()).map((file) => [basename(dirname(file)), statSync(file).mode & 0o777])).toEqual([
+      ['.muster-secrets', 0o600],
+    ])
+    expect(await outputOf(startProgram('ps', ['-eww', '-o', 'args']))).not.toContain(value.slice(0, -4))
+    await laptop.requeue(job)
+    await hasStarted('up-1')
+    const pending = await submit('true')
+    await laptop.head.run(`scancel ${pending} ${job}`)
+    await expect.poll(holders, { timeout: 60_000, interval: 1000 }).toEqual([])
+    const line = `${[...`a b ${value}`].toReversed().join('')}\n`
+    expect((await laptop.muster(folder, ['logs', job]).ended).stdout).toBe(line + line)
+  })
+
+  test('data and results move once, and a running job keeps the data that it started with', async () => {
+    const folder = laptop.project({ 'in/data/a': 'one', 'in/data/gone': '', code: '' })
+    const outside = join(laptop.project({ 'ref db': 'ref', other: '' }), 'ref db')
+    const data = ['--data', 'in/data', '--data', outside]
+    const run = (script: string) => laptop.muster(folder, ['run', ...data, '--', 'sh', '-c', script]).ended
+    const first = await run(
+      'cat in/data/a ref*; head -c 20000000 /dev/urandom >big.dat; ! echo x >>in/data/a && ! touch in/data/b',
+    )
+    expect(first, first.stderr).toMatchObject({ code: 0, stdout: 'oneref' })
+    expect(first.stderr).toContain('Uploaded 2 files of in/data')
+    const second = await run('wc -c <big.dat')
+    expect(second.stdout).toBe('20000000\n')
+    expect(second.stderr).not.toContain('Uploaded')
+
+    const waiting = await detach(
+      folder,
+      `echo 1 >step.csv; ${awaitGate('data')}; cat in/data/a; echo 2 >step.csv`,
+      ...data,
+    )
+    writeFileSync(join(folder, 'in/data/a'), 'two')
+    rmSync(join(folder, 'in/data/gone'))
+    expect((await run('cat in/data/a; ls in/data/')).stdout).toBe('twoa\n')
+    await outputOf(laptop.muster(folder, ['logs', waiting, '--fetch']))
+    expect(read(folder, 'step.csv')).toBe('1\n')
+    openGate('data')
+    expect(await outputOf(laptop.muster(folder, ['logs', waiting]))).toBe('one')
+    expect(read(folder, 'step.csv')).toBe('2\n')
+    expect(readdirSync(folder)).toEqual(['big.dat', 'code', 'in', 'step.csv'])
+
+    const huge = await run('truncate -s 3G huge.dat')
+    expect(huge).toMatchObject({ code: 1, stderr: expect.stringMatching(/3.2 GB in 1 file, and were not.*\n.* --yes/) })
+    expect(globSync('muster-runs/.data/*/v-*/a', { cwd: laptop.clusterHome })).toHaveLength(1)
+    for (const file of globSync(`${laptop.clusterHome}/muster-runs/*/*/huge.dat`)) rmSync(file)
+  })
+
+  test('a host that Muster has not set up takes one login, and can keep runs outside the home', async () => {
+    const site = join(dirname(laptop.home), 'site disk')
+    mkdirSync(site)
+    chmodSync(site, 0o1777)
+    const config = join(laptop.home, '.ssh/config')
+    const settings = await outputOf(startProgram('ssh', ['-F', config, '-G', 'lab']))
+    const copied = settings.match(/^(user|hostname|identityfile) .*\n/gm)?.join('')
+    appendFileSync(config, `Host uni\n${copied}UserKnownHostsFile /dev/null\nStrictHostKeyChecking no\n`)
+    const folder = laptop.project({ a: '' })
+    const run = (...options: readonly string[]) =>
+      laptop.muster(folder, [
+        'run',
+        ...options,
+        '--',
+        'sh',
+        '-c',
+        'echo $SSH_CONNECTION $SLURM_JOB_ACCOUNT; pwd >at.log',
+      ])
+    expect((await run('--cluster', 'uni', '--partition', 'gpu').ended).stderr).toContain('--partition: main.')
+    const first = await outputOf(run('--cluster', 'uni', '--account', 'physics', '--runs-folder', site))
+    expect(first).toContain('physics')
+    expect(await outputOf(run())).toBe(first)
+    expect(read(folder, 'at.log')).toContain(site)
+    await outputOf(run('--runs-folder', '.'))
+    expect(read(folder, 'at.log')).toContain(laptop.clusterHome)
+  })
+
   test('a timeout, a lack of memory and a lost worker are explained', async () => {
     const start = (...args: readonly string[]) => laptop.muster(laptop.project({}), ['run', ...args])
     const hungry = start('--mem', '20M', '--', 'python', '-c', 'import time; x = b"x" * 99_000_000; time.sleep(600)')
     const slow = start('--time', '1h', '--', 'sleep', '600')
     const [, job] = await printed(slow, /Job (\d+) is running/)
     await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
-    expect(await hungry.ended).toMatchObject({ code: 137, stderr: expect.stringContaining('ran out of memory') })
+    expect(await hungry.ended).toMatchObject({
+      code: 137,
+      stderr: expect.stringMatching(/ran out of memory.*--mem \d+M/),
+    })
     expect(await slow.ended).toMatchObject({ code: 124, stderr: expect.stringContaining('reached its time limit') })
 
     const lost = start('--', 'sleep', '600')

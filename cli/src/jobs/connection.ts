@@ -1,5 +1,8 @@
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { lstat, mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { devNull, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
@@ -9,7 +12,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { installHint, PORTABLE_RSYNC } from '../platform/platform.ts'
 
-/** One line of a script's output: a tag and its fields. See `report` in `scripts.ts`. */
+/** One line of a script's output: a tag and its fields. See `report` in `common.sh`. */
 export type Report = readonly [tag: string, ...fields: string[]]
 
 /** ssh and rsync to one cluster. Every method can throw a {@link CliError}: cluster-unreachable or job-failed. */
@@ -21,7 +24,9 @@ export interface Connection extends AsyncDisposable {
   /** Like `run`, but passes on each report as it arrives. */
   stream(script: string, signal: AbortSignal, onReport: (report: Report) => void): Promise<void>
   /** Runs rsync in a local folder. */
-  rsync(args: readonly string[], options: { folder: string; input?: string; signal: AbortSignal }): Promise<void>
+  rsync(args: readonly string[], request: ProgramRequest): Promise<void>
+  /** Runs a command on this process's terminal, until it exits or the connection is lost. */
+  session(command: string, signal: AbortSignal): Promise<void>
   /** Forwards a Unix socket to a loopback port of a worker. Never resolves. */
   forward(ports: { local: string; node: string; remote: number }, signal: AbortSignal): Promise<void>
 }
@@ -31,43 +36,66 @@ const SSH_FAILED = 255
 const RSYNC_DISCONNECTED = [10, 12, 20, 30, 35, SSH_FAILED]
 /** Errors that a later attempt would meet again, although their exit code is that of a broken connection. */
 const LASTING =
-  /Permission denied|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
+  /Permission denied|authentication failures|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
+/** A head that has just been replaced may not have its host key or its users yet. */
+const NEW_HEAD = /Host key verification failed|Permission denied \(|System is booting up/
+const MAX_NEW_HEAD_ATTEMPTS = 20
+/** Time for which the login to a foreign cluster is reused, because each one may need a second factor. */
+const LOGIN_SECONDS = 3600
 /** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name. */
 const SAFE_SOCKET_PATH = /^[\w./-]{1,86}$/
 const MAX_LINE_CHARS = 4 * 2 ** 20
 const MAX_ERROR_CHARS = 2000
-const MAX_REPORTS = 10_000
+/** Enough for a sweep in which every task has failed. */
+const MAX_REPORT_CHARS = 32e6
 const RETRY_MS = { first: 1000, max: 15_000 } as const
 
-/** Prepares a connection, which is opened on first use and shared, so that a key's passphrase is needed only once. */
-export async function openConnection(deps: CliDeps, host: string): Promise<Connection> {
+/**
+ * Prepares a connection, which is opened on first use and shared, so that a key's passphrase is needed only once.
+ *
+ * @param isForeign - whether the host is one that Muster has not set up. Its connection outlasts the command
+ */
+export async function openConnection(deps: CliDeps, host: string, isForeign = false): Promise<Connection> {
   const { environment, terminal } = deps
   const folder = await mkdtemp(join(tmpdir(), 'muster-'))
   const socket = join(folder, 's')
+  const config = join(environment.home, '.ssh', 'config')
   const common = [
     // ssh ignores HOME, which "ssh-config" honors.
-    ...(environment.home === accountHome() ? [] : ['-F', join(environment.home, '.ssh', 'config')]),
+    ...(environment.home === accountHome() || !existsSync(config) ? [] : ['-F', config]),
     // After a laptop wakes up, the dead connection is noticed within half a minute.
     ...['-T', '-oServerAliveInterval=10', '-oServerAliveCountMax=3', '-oRemoteCommand=none', '-oLogLevel=ERROR'],
     // Whatever the user's configuration says: root on the cluster could use her keys and her screen.
     ...['-oForwardAgent=no', '-oForwardX11=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
-  const sharing = ['-oControlMaster=auto', `-oControlPath=${socket}`, '-oControlPersist=30']
-  const options = [...common, '-oClearAllForwardings=yes', ...(SAFE_SOCKET_PATH.test(socket) ? sharing : [])]
+  const sharing = (isForeign ? await shareLogin(deps, common, host) : undefined) ?? shareThrough(socket, 30)
+  const options = [...common, '-oClearAllForwardings=yes', ...sharing]
+  /** Undefined until the first success. */
+  let failures: number | undefined
 
   async function execute(program: 'ssh' | 'rsync', args: readonly string[], request: ProgramRequest): Promise<void> {
     const { code, errors } = await start(deps, program, args, request)
-    if (code === 0) return
+    if (code === 0) {
+      failures = 0
+      return
+    }
     const reason = printable(errors.trim().split(/\r?\n/).slice(-3).join(' ')) || `${program} exited with ${code}`
     const isBroken = program === 'ssh' ? code === SSH_FAILED : RSYNC_DISCONNECTED.includes(code)
-    if (isBroken && !LASTING.test(errors)) {
-      throw new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
-        hint: `Check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+    if (isBroken && !isForeign && NEW_HEAD.test(errors)) {
+      if (failures !== undefined) failures += 1
+      const isPassing = failures !== undefined && failures < MAX_NEW_HEAD_ATTEMPTS
+      const problem = errors.includes('Host key') ? "does not show the cluster's host key" : 'refuses your login'
+      throw new CliError(isPassing ? 'cluster-unreachable' : 'job-failed', `The head of ${host} ${problem}`, {
+        hint: `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,
       })
     }
-    throw new CliError('job-failed', `${program} to ${host} failed: ${reason}`, {
-      hint: `Check that "ssh ${host}" works, and that both disks have space. A key with a passphrase may need ssh-add.`,
+    throw explainFailure({
+      program,
+      host,
+      reason,
+      isPassing: isBroken && !LASTING.test(errors),
+      isNew: isForeign && failures === undefined,
     })
   }
 
@@ -88,20 +116,29 @@ export async function openConnection(deps: CliDeps, host: string): Promise<Conne
     stream,
     async run(script, signal) {
       const reports: Report[] = []
-      await stream(script, signal, (report) => reports.length < MAX_REPORTS && reports.push(report))
+      let size = 0
+      await stream(script, signal, (report) => {
+        size += `muster ${report}`.length
+        if (size < MAX_REPORT_CHARS) reports.push(report)
+      })
       return reports
     },
     rsync: (args, request) =>
       execute('rsync', [...PORTABLE_RSYNC, '-e', ['ssh', ...options].map(quoteForDisplay).join(' '), ...args], request),
+    async session(command, signal) {
+      const env = { ...environment.childEnv, TERM: environment.variables['TERM'] }
+      await once(spawn('ssh', ['-q', ...options, '-tt', host, command], { env, stdio: 'inherit', signal }), 'exit')
+    },
     async forward({ local, node, remote }, signal) {
-      const tunnel = [
-        '-oControlPath=none',
-        '-oExitOnForwardFailure=yes',
-        '-oStreamLocalBindUnlink=yes',
-        `-L${local}:127.0.0.1:${remote}`,
-      ]
-      // Unlike -N, this ends when standard input closes, so the tunnel cannot outlive a killed CLI.
-      await execute('ssh', [...common, ...tunnel, '--', `${node}.${host}`, 'cat'], { signal, isInputOpen: true })
+      const tunnel = ['-oExitOnForwardFailure=yes', '-oStreamLocalBindUnlink=yes']
+      // Unlike -N, cat ends when standard input closes, so the tunnel cannot outlive a killed CLI.
+      const direct = ['-oControlPath=none', `-L${local}:127.0.0.1:${remote}`, '--', `${node}.${host}`, 'cat']
+      // A site's workers accept only its login node, which therefore makes the second hop.
+      const relay = `/tmp/muster-${Buffer.from(deps.random.bytes(12)).toString('hex')}`
+      const hop = `ssh -oBatchMode=yes -oStrictHostKeyChecking=accept-new -L${relay}:127.0.0.1:${remote} ${node} cat`
+      const relayed = [...sharing, `-L${local}:${relay}`, host, `sh -c 'trap "rm -f ${relay}" EXIT; ${hop}'`]
+      if (isForeign) await rm(local, { force: true })
+      await execute('ssh', [...common, ...tunnel, ...(isForeign ? relayed : direct)], { signal, isInputOpen: true })
       throw new CliError('cluster-unreachable', `${node} closed the connection`)
     },
     async [Symbol.asyncDispose]() {
@@ -109,6 +146,55 @@ export async function openConnection(deps: CliDeps, host: string): Promise<Conne
       await rm(folder, { recursive: true, force: true })
     },
   }
+}
+
+function shareThrough(socket: string, seconds: number): readonly string[] {
+  const options = ['-oControlMaster=auto', `-oControlPath=${socket}`, `-oControlPersist=${seconds}`]
+  return SAFE_SOCKET_PATH.test(socket) ? options : []
+}
+
+/** Returns the options with which all commands share one login, or undefined if there is no safe place for its socket. */
+async function shareLogin(
+  deps: CliDeps,
+  options: readonly string[],
+  host: string,
+): Promise<readonly string[] | undefined> {
+  const settings: string[] = []
+  await start(deps, 'ssh', [...options, '-G', host], { onLine: (line) => settings.push(line) })
+  // The user shares her connections already, and may be logged in.
+  if (settings.some((line) => line.startsWith('controlpath ')))
+    return settings.includes('controlpersist no')
+      ? ['-oControlMaster=auto', `-oControlPersist=${LOGIN_SECONDS}`]
+      : ['-oControlMaster=auto']
+  const uid = process.getuid?.()
+  const folder = join(tmpdir(), `muster-${uid}`)
+  await mkdir(folder, { mode: 0o700 }).catch(() => undefined)
+  const stats = await lstat(folder).catch(() => undefined)
+  if (!stats?.isDirectory() || stats.uid !== uid || (stats.mode & 0o077) !== 0) return undefined
+  const route = settings.filter((line) => /^(user|hostname|port|proxyjump|proxycommand) /.test(line))
+  const name = createHash('sha256').update(`${deps.environment.home} ${route}`).digest('hex').slice(0, 16)
+  return shareThrough(join(folder, name), LOGIN_SECONDS)
+}
+
+function explainFailure(
+  failure: Readonly<Record<'program' | 'host' | 'reason', string> & Record<'isPassing' | 'isNew', boolean>>,
+): CliError {
+  const { program, host, reason } = failure
+  if (failure.isNew && reason.includes('Could not resolve hostname')) {
+    return new CliError('not-found', `"${host}" is not set up on this computer, and ssh cannot find it: ${reason}`, {
+      hint: `Check the name and your network. For a cluster of Muster's, run: muster cluster ssh-config ${host}`,
+    })
+  }
+  if (failure.isPassing) {
+    return new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
+      hint: `Check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+    })
+  }
+  return new CliError('job-failed', `${program} to ${host} failed: ${reason}`, {
+    hint: /No space left|quota exceeded/i.test(reason)
+      ? `Free some space, for example in ~/muster-runs on ${host}, or choose another disk with --runs-folder.`
+      : `Check that "ssh ${host}" works. A key with a passphrase may need ssh-add.`,
+  })
 }
 
 /** Repeats `work` until the connection lasts. `work` calls `onConnected` if it has a sign of that before it ends. */
@@ -145,7 +231,8 @@ function accountHome(): string | undefined {
   }
 }
 
-interface ProgramRequest {
+/** How ssh or rsync is run. */
+export interface ProgramRequest {
   readonly signal?: AbortSignal
   readonly folder?: string
   readonly input?: string
@@ -164,7 +251,8 @@ async function start(
   const child = spawn(program, args, { env: environment.childEnv, cwd: folder, signal })
   let [rest, errors] = ['', '']
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    const lines = (rest + text).split('\n')
+    // rsync redraws its progress.
+    const lines = (rest + text).split(/[\r\n]/)
     rest = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS)
     if (signal?.aborted !== true) for (const line of lines) onLine?.(line)
   })

@@ -1,31 +1,37 @@
-import { existsSync } from 'node:fs'
-import { mkdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
-import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { acceptResults, type Results } from './accept-results.ts'
-import { type Connection, reconnecting } from './connection.ts'
-import { endOf, type JobStatus } from './job-status.ts'
-import { readUpload, removeUpload, type Upload, withFolderLock } from './local-state.ts'
+import type { Connection } from './connection.ts'
+import { type FetchOptions, fetchResults, NO_RESULTS } from './fetch-results.ts'
+import { endOf, type JobEnd, type JobStatus } from './job-status.ts'
+import { type RunRecord, readRecord } from './run-record.ts'
 import type { Run } from './runs.ts'
-import { collectScript, RUNS_FOLDER, releaseScript } from './scripts.ts'
 import { formatJobCommand } from './select-cluster.ts'
-
-const NOTHING: Results = { fetched: [], replaced: [], conflicts: [] }
+import { explainSoftwareFailure } from './software/explain-failure.ts'
+import { formatUsage, memoryHint, readSummary, type Summary } from './summary.ts'
 
 /** Options of {@link finishJob}. */
-export interface FinishOptions {
-  /** A folder for the results, instead of the one that the job came from. */
-  readonly to?: string | undefined
-  /** See {@link acceptResults}. */
-  readonly isAttended?: boolean
+export interface FinishOptions extends FetchOptions {
+  /** Whether to fetch the files of a job that is still running. */
+  readonly fetch?: boolean | undefined
 }
 
+interface EndedJob {
+  readonly host: string
+  readonly job: string
+  readonly status: JobStatus
+  readonly end: JobEnd
+  readonly summary: Summary
+  readonly record: RunRecord | undefined
+}
+
+const MAX_LISTED_TASKS = 10
+const SHOWN_LOG_LINES = 8
+const KILLED = 137
+
 /**
- * If a job has ended, fetches its results and explains its end. Prints the JSON result.
+ * If a job has ended, explains its end and fetches its results. Prints the JSON result.
  *
  * @returns the job's exit code, or 0 if it has not ended
  */
@@ -37,73 +43,61 @@ export async function finishJob(
   options: FinishOptions = {},
 ): Promise<ExitCode> {
   const { terminal } = deps
+  const { host } = connection
+  const { job } = run
+  const { state, tasks } = status
   const end = endOf(status)
-  if (end?.exitCode === 0) terminal.note(`Job ${run.job} completed.`)
-  else if (end !== undefined) {
-    const message = `Job ${run.job} ${end.message}`
-    terminal.report([`${message}.`, end.hint ?? []].flat().join(' '), {
-      error: { code: 'job-failed', message, hint: end.hint },
-    })
-  }
-  const results = end !== undefined && run.hasFiles ? await fetchResults(deps, connection, run, options) : NOTHING
+  const record = await readRecord(deps, run.name)
+  const summary = end && (await readSummary(deps, connection, run))
+  if (end?.exitCode === 0)
+    terminal.note(`Job ${job} completed.${tasks ? ` It had ${formatCount(tasks.total, 'task')}.` : ''}`)
+  else if (end && summary) await reportFailure(deps, { host, job, status, end, summary, record })
+  const isFetching = run.hasFiles && (end !== undefined || options.fetch === true)
+  const results = isFetching ? await fetchResults(deps, connection, run, end !== undefined, options) : NO_RESULTS
+  if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
+  if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
   terminal.printJson({
-    cluster: connection.host,
-    job: run.job,
-    state: status.state,
-    exitCode: end?.exitCode,
-    ...results,
+    ...{ cluster: host, job, state, exitCode: end?.exitCode, ...results, usage: summary?.usage },
+    ...(tasks && { tasks, failedTasks: summary?.failed }),
+    record: record && { ...record, sweep: undefined },
   })
   // The only exit codes that are not Muster's own.
   return (end?.exitCode ?? EXIT.done) as ExitCode
 }
 
-async function fetchResults(
-  deps: CliDeps,
-  connection: Connection,
-  run: Run,
-  { to, isAttended = false }: FinishOptions,
-): Promise<Results> {
-  const { terminal } = deps
-  const logs = await formatJobCommand(deps, connection.host, `logs ${run.job}`)
-  const recorded = await readUpload(deps, run.name)
-  const upload = to === undefined || to === recorded?.folder ? recorded : { folder: to, stamps: new Map() }
-  if (upload === undefined || (to === undefined && !existsSync(upload.folder))) {
-    // Another command that follows this job may have just fetched them.
-    if ((await connection.run(collectScript(run.name), deps.signal)).length > 0)
-      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${logs} --to FOLDER`)
-    return NOTHING
+async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
+  const { host, job, status, end, summary } = ended
+  const message = `Job ${job} ${end.message}`
+  const hint = chooseHint(deps, ended)
+  const lines = [[`${message}.`, hint ?? []].flat().join(' ')]
+  if (status.tasks !== undefined && status.state !== 'SETUP_FAILED') {
+    const { failed, log } = summary
+    const listed = status.state === 'CANCELLED' ? [] : failed.slice(0, MAX_LISTED_TASKS)
+    lines.push(...listed.map((task) => `  ${task.name} ${task.message}`))
+    if (listed.length > 0 && failed.length > listed.length)
+      lines.push(`  and ${failed.length - listed.length} more, which --json lists`)
+    if (listed.length > 0 && log.text.trim() !== '') {
+      const tail = log.text.trimEnd().split('\n').slice(-SHOWN_LOG_LINES)
+      lines.push(`The end of "${await formatJobCommand(deps, host, `logs ${job} --task ${log.task}`)}":`)
+      lines.push(...tail.map((line) => `  ${printable(line)}`))
+    }
+    const retry = await formatJobCommand(deps, host, `run --retry ${job}`)
+    lines.push(`To repeat only the ${formatCount(failed.length, 'task')} that did not complete, run: ${retry}`)
   }
-  return await withFolderLock(deps, upload.folder, () =>
-    download(deps, connection, run, upload, { logs, isAttended }),
-  ).catch((cause: unknown) => {
-    const hint = `The results are still on the cluster, in ${RUNS_FOLDER}/${run.name}/files. To fetch them, run: ${logs}`
-    if (deps.signal.aborted) terminal.warn(hint)
-    if (deps.signal.aborted || !(cause instanceof CliError || systemCode(cause) !== undefined)) throw cause
-    throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
-  })
+  deps.terminal.report(lines.join('\n'), { error: { code: 'job-failed', message, hint } })
 }
 
-async function download(
-  deps: CliDeps,
-  connection: Connection,
-  run: Run,
-  { folder, stamps }: Upload,
-  { logs, isAttended }: { readonly logs: string; readonly isAttended: boolean },
-): Promise<Results> {
-  const { terminal, signal } = deps
-  const { host } = connection
-  const retrying = <T>(work: () => Promise<T>) => reconnecting(deps, host, work)
-  if ((await retrying(() => connection.run(collectScript(run.name), signal))).length === 0) return NOTHING
-  // It stays after an interruption, so that the next attempt continues.
-  const target = join(folder, `.muster-results-${run.name}`)
-  await mkdir(target, { recursive: true })
-  // On a case-insensitive disk, a link `a` that leads outside would let rsync write there through a folder `A`.
-  const args = ['-r', '--safe-links', '--partial', `${host}:${RUNS_FOLDER}/${run.name}/results/`, '.']
-  await retrying(() => connection.rsync(args, { folder: target, signal }))
-  const results = await acceptResults(deps, { download: target, folder, stamps, job: run.job }, isAttended)
-  await rm(target, { recursive: true, force: true })
-  if ((await retrying(() => connection.run(releaseScript(run.name), signal))).length === 0)
-    await removeUpload(deps, run.name)
-  else terminal.warn(`Other jobs may still be writing to this job's folder. To fetch their results later, run: ${logs}`)
-  return results
+/** For a sweep, the hint is that of the first task that failed. */
+function chooseHint({ environment }: CliDeps, { host, status, end, summary, record }: EndedJob): string | undefined {
+  const { isManaged, log } = summary
+  if (status.state === 'SETUP_FAILED' || status.state === 'CANCELLED') return end.hint
+  const task = summary.failed.find(({ name }) => name === log.task)
+  const { state } = task ?? status
+  const { exitCode, hint } = (task && endOf({ state, code: task.exitCode, node: '', reason: '' })) ?? end
+  if (state === 'OUT_OF_MEMORY') return memoryHint(summary)
+  if (exitCode === KILLED) return `It was killed, possibly for lack of memory. ${memoryHint(summary)}`
+  if (record === undefined || state === 'TIMEOUT') return hint
+  const { folder, software: source } = record
+  const { variables } = environment
+  return explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, host, folder, variables }) ?? hint
 }

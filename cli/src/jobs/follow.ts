@@ -3,14 +3,24 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { type Connection, type Report, reconnecting } from './connection.ts'
 import { explainWait } from './explain-wait.ts'
-import { formatProgress, type JobStatus, needsWorker, parseStatus } from './job-status.ts'
+import { endOf, formatProgress, formatTasks, type JobStatus, needsWorker, parseStatus } from './job-status.ts'
+import { createProgress } from './progress.ts'
 import type { Run } from './runs.ts'
-import { followScript } from './scripts.ts'
+import { headScript } from './shell.ts'
+
+/** `setup` has the messages about a job's software and data. */
+type Stream = 'setup' | 'stdout' | 'stderr'
 
 /** Options of {@link followJob}. */
 export interface FollowOptions {
-  /** Whether to wait for the job's end. @default true */
-  readonly isFollowing?: boolean
+  /** Waits for the job's `end`, for its `session` to be ready, or not at all. @default 'end' */
+  readonly until?: 'end' | 'session' | 'once'
+  /** Shows only the log of this task of a sweep. */
+  readonly task?: string
+  /** The bytes and the state that were shown. It is updated, so that another call can continue. */
+  readonly seen?: Record<Stream, number> & { state?: string | undefined }
+  /** Whether this command supplies the job's input, which stays open while it follows. */
+  readonly hasInput?: boolean
   /** Replaces printing the job's output. */
   readonly onOutput?: (stream: 'stdout' | 'stderr', bytes: Uint8Array) => void
   /** Called repeatedly while a notebook's server is running. */
@@ -28,11 +38,11 @@ export async function followJob(
   options: FollowOptions = {},
 ): Promise<JobStatus> {
   const { terminal, clock, signal } = deps
-  const { isFollowing = true, onOutput = terminal.relay, onNotebook } = options
-  const offsets = { stdout: 0, stderr: 0 }
+  const { until = 'end', task = '', onOutput = terminal.relay, onNotebook } = options
+  const { seen = { setup: 0, stdout: 0, stderr: 0 } } = options
+  using progress = createProgress(deps)
   const done = new AbortController()
   let status: JobStatus | undefined
-  let progress: string | undefined
   let explained: readonly string[] = []
   let explainAt = clock.monotonic() + EXPLAIN_MS.first
 
@@ -46,21 +56,30 @@ export async function followJob(
   }
 
   function onStatus(next: JobStatus): void {
-    if (next.state === 'PENDING' && progress?.startsWith('is running'))
-      terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost. Its command will start again.`)
     status = next
-    const text = formatProgress(next) ?? progress
-    if (text !== progress) terminal.note(`Job ${run.job} ${text}.`)
-    progress = text
+    if (task !== '') return
+    if (next.state === 'PENDING' && seen.state?.startsWith('is running'))
+      terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost. Its command will start again.`)
+    const text = formatProgress(next) ?? seen.state
+    if (text !== seen.state) terminal.note(`Job ${run.job} ${text}.`)
+    seen.state = text
+    if (next.tasks !== undefined && endOf(next) === undefined) {
+      const { done: succeeded, failed, running, total } = next.tasks
+      const line = `Job ${run.job}: ${formatTasks(next.tasks)}`
+      if (until === 'once') terminal.note(`${line}.`)
+      else if (succeeded + failed + running > 0) progress.update(line, (succeeded + failed) / total)
+    }
     if (needsWorker(next) && clock.monotonic() >= explainAt) void explain()
   }
 
   function onReport([tag, text = '']: Report): void {
     if (tag === 'status') onStatus(parseStatus(text))
-    else if (tag === 'stdout' || tag === 'stderr') {
+    else if (tag === 'restarted' && text === 'stdout') seen.stdout = 0
+    else if (tag === 'setup' || tag === 'stdout' || tag === 'stderr') {
       const bytes = Buffer.from(text, 'base64')
-      offsets[tag] += bytes.length
-      onOutput(tag, bytes)
+      seen[tag] += bytes.length
+      if (tag === 'setup') terminal.relay('stderr', bytes)
+      else onOutput(tag, bytes)
     } else if (tag === 'notebook' && status?.state === 'RUNNING') {
       const [, port, token] = /^(\d{1,5}) ([0-9a-f]{48})$/.exec(text) ?? []
       if (token !== undefined && /^\w[\w.-]*$/.test(status.node))
@@ -68,15 +87,22 @@ export async function followJob(
     }
   }
 
+  const role = options.hasInput === true ? 'input' : ''
+  const script = () => headScript(['follow', run.name, until, task, role, seen.setup, seen.stdout, seen.stderr])
   try {
     await reconnecting(deps, connection.host, (onConnected) =>
-      connection.stream(followScript(run.name, offsets, isFollowing), signal, (report) => {
+      connection.stream(script(), signal, (report) => {
         onConnected()
         onReport(report)
       }),
     )
   } finally {
     done.abort()
+  }
+  if (status === undefined && task !== '') {
+    throw new CliError('not-found', `Job ${run.job} has no task "${task}"`, {
+      hint: 'A task is named after its value, or its file without the extension. You can also give its number.',
+    })
   }
   if (status === undefined)
     throw new CliError('job-failed', `${connection.host} did not report the status of job ${run.job}`)

@@ -1,13 +1,19 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
+
+/** How far a sweep is. */
+export type TaskCounts = Readonly<Record<'done' | 'failed' | 'running' | 'total', number>>
 
 /** A job's status, as the head reports it. */
 export interface JobStatus {
-  /** Slurm's state; UNAVAILABLE while Slurm is down; UNKNOWN if it has no record of the job. */
+  /** Slurm's state; UNAVAILABLE while Slurm is down; UNKNOWN if it has no record of the job; or SETUP_FAILED. */
   readonly state: string
   /** The command's exit code, if it has exited. */
   readonly code: number | undefined
   readonly node: string
   readonly reason: string
+  readonly tasks?: TaskCounts | undefined
 }
 
 /** How a job ended. */
@@ -19,21 +25,27 @@ export interface JobEnd {
   readonly hint?: string
 }
 
-/** Parses the output of `status` in `scripts.ts`. */
+/** Parses the output of `status` in `head.sh`. */
 export function parseStatus(text: string): JobStatus {
-  const [state = '', code = '', node = '', ...reason] = printable(text.slice(0, 1000)).split('|')
-  return { state, code: /^\d{1,3}$/.test(code) ? Number(code) : undefined, node, reason: reason.join('|') }
+  const [state = '', code = '', node = '', counts = '', ...reason] = printable(text.slice(0, 1000)).split('|')
+  const [done = 0, failed = 0, running = 0, total = 0] = counts.split('/').map((count) => Number(count) || 0)
+  const tasks = total > 0 ? { done, failed, running, total } : undefined
+  return { state, tasks, code: /^\d{1,3}$/.test(code) ? Number(code) : undefined, node, reason: reason.join('|') }
 }
 
 /** Explains how a job ended, or returns undefined if it has not. The exit codes follow `timeout` and the shell. */
-export function endOf({ state, code, node, reason }: JobStatus): JobEnd | undefined {
+export function endOf({ state, code, node, reason, tasks }: JobStatus): JobEnd | undefined {
   const again = 'Run it again.'
+  if (state === 'FAILED' && tasks !== undefined)
+    return { exitCode: 1, message: `failed in ${tasks.failed} of ${formatCount(tasks.total, 'task')}` }
   switch (state) {
+    case 'SETUP_FAILED':
+      return { exitCode: EXIT.setupFailed, message: 'failed, because its software or data could not be set up' }
     case 'TIMEOUT':
     case 'DEADLINE':
       return { exitCode: 124, message: 'reached its time limit', hint: 'Run it again with a longer --time.' }
     case 'OUT_OF_MEMORY':
-      return { exitCode: 137, message: 'ran out of memory', hint: 'Run it again with more, such as --mem 16G.' }
+      return { exitCode: 137, message: 'ran out of memory' }
     case 'CANCELLED':
       return { exitCode: 130, message: 'was canceled' }
     case 'NODE_FAIL':
@@ -60,10 +72,10 @@ export function endOf({ state, code, node, reason }: JobStatus): JobEnd | undefi
 
 function endOfCommand(exitCode: number): JobEnd {
   if (exitCode === 0) return { exitCode, message: 'completed' }
+  if (exitCode === 130) return { exitCode, message: 'was interrupted' }
   const hint = {
     126: 'The command is not executable. Run "chmod +x" on it, or name its interpreter.',
     127: `A command was not found on the worker. For a script in this folder, use ./NAME; for pipes, bash -c '…'.`,
-    137: 'It was killed, possibly for lack of memory. Try a larger --mem.',
   }[exitCode]
   return { exitCode, message: `failed with exit code ${exitCode}`, ...(hint !== undefined && { hint }) }
 }
@@ -80,23 +92,32 @@ export function needsWorker({ state, reason }: JobStatus): boolean {
 /** Completes "Job 12 …" for a job that has not ended. Returns undefined for a passing state. */
 export function formatProgress(status: JobStatus): string | undefined {
   const { state, node, reason } = status
-  if (state === 'RUNNING') return `is running on ${node}`
+  if (state === 'RUNNING') return status.tasks === undefined ? `is running on ${node}` : undefined
   if (state === 'UNAVAILABLE') return 'has no status, because Slurm is not responding on the head. Retrying'
   if (state === 'COMPLETING' || state === 'CONFIGURING' || endOf(status) !== undefined) return undefined
   if (state !== 'PENDING') return `is ${state.toLowerCase()}`
+  // Between two tasks, none may be running.
+  if (status.tasks !== undefined && status.tasks.done + status.tasks.failed > 0) return undefined
   if (needsWorker(status)) return 'is waiting for a worker'
-  if (reason === 'BadConstraints')
-    return 'cannot start: no worker of this cluster fits it. Cancel it, or add a larger flavor'
+  if (reason === 'BadConstraints') return 'cannot start: no worker of this cluster fits it. Cancel it, and request less'
+  if (reason === 'PartitionTimeLimit') return 'cannot start: its --time is longer than the partition allows. Cancel it'
   if (reason.startsWith('JobHeld')) return 'is held. It starts after "scontrol release" on the cluster'
   if (reason === 'BeginTime') return 'is waiting for its start time'
   if (/^(Assoc|QOS)/.test(reason)) return `is waiting, because you have reached a limit in Slurm (${reason})`
   return `is waiting (${reason})`
 }
 
+/** Formats the progress of a sweep. */
+export function formatTasks({ done, failed, running, total }: TaskCounts): string {
+  return `${done} of ${formatCount(total, 'task')} done, ${failed > 0 ? `${failed} failed, ` : ''}${running} running`
+}
+
 /** Formats a state for a table. */
 export function formatState(status: JobStatus): string {
   const end = endOf(status)
   if (end?.exitCode === 0) return 'completed'
-  if (status.code !== undefined && ['FAILED', 'UNKNOWN'].includes(status.state)) return `failed (${status.code})`
-  return status.state === 'CANCELLED' ? 'canceled' : status.state.toLowerCase().replaceAll('_', ' ')
+  const { state, code, tasks } = status
+  const name = state === 'CANCELLED' ? 'canceled' : state.toLowerCase().replaceAll('_', ' ')
+  if (tasks !== undefined) return `${name} (${tasks.done}/${tasks.total} done)`
+  return code !== undefined && ['FAILED', 'UNKNOWN'].includes(state) ? `failed (${code})` : name
 }

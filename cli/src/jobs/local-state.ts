@@ -15,10 +15,8 @@ export interface Upload {
   readonly stamps: ReadonlyMap<string, string>
 }
 
-const StoredUpload = Type.Object({
-  folder: Type.String(),
-  stamps: Type.Array(Type.Tuple([Type.String(), Type.String()])),
-})
+const Pairs = Type.Array(Type.Tuple([Type.String(), Type.String()]))
+const StoredUpload = Type.Object({ folder: Type.String(), stamps: Pairs })
 
 type Deps = Pick<CliDeps, 'environment'>
 
@@ -48,6 +46,21 @@ export async function saveUpload(deps: Deps, run: string, { folder, stamps }: Up
 export async function readUpload(deps: Deps, run: string): Promise<Upload | undefined> {
   const stored = decodeJson(StoredUpload, await readIfPresent(statePath(deps, `${run}.json`)))
   return stored && { folder: stored.folder, stamps: new Map(stored.stamps) }
+}
+
+/** Returns the versions of a folder's files when they were last uploaded to a cluster. @param id - see {@link projectOf} */
+export async function readSynced(deps: Deps, host: string, id: string): Promise<ReadonlyMap<string, string>> {
+  return new Map(decodeJson(Pairs, await readIfPresent(statePath(deps, `${id}.${host}.synced`))))
+}
+
+/** Records the versions for {@link readSynced}. */
+export async function saveSynced(
+  deps: Deps,
+  host: string,
+  id: string,
+  versions: ReadonlyMap<string, string>,
+): Promise<void> {
+  await replaceFile(statePath(deps, `${id}.${host}.synced`), JSON.stringify([...versions]))
 }
 
 /** Deletes the record of an upload. */

@@ -4,9 +4,8 @@ import { chmod, mkdir, readdir, readlink, rename, rm } from 'node:fs/promises'
 import { dirname, join, parse } from 'node:path'
 import ignore from 'ignore'
 import { foldPath } from './inspect-file.ts'
-import { stampOf } from './project-files.ts'
+import { NEVER_COPIED, stampOf } from './project-files.ts'
 import { isPlainData, type NeedsReview } from './result-policy.ts'
-import { NEVER_COPIED } from './scripts.ts'
 
 /** What a job's results changed in the user's folder. Paths are relative to it. */
 export interface MergedResults {

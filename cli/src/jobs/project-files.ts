@@ -6,20 +6,51 @@ import ignore from 'ignore'
 import { CliError } from '../cli-error.ts'
 import { type CredentialFinder, hasCredentialName } from './credential-files.ts'
 import { followLinks, matchLocations, readStart } from './inspect-file.ts'
-import { NEVER_COPIED } from './scripts.ts'
+
+/** Names that are copied in neither direction: version control, caches, and software that is built for one computer. */
+export const NEVER_COPIED = [
+  '.git',
+  '.hg',
+  '.svn',
+  '.venv',
+  '.pixi',
+  '.tox',
+  'node_modules',
+  '__pycache__',
+  '.ipynb_checkpoints',
+  '.mypy_cache',
+  '.pytest_cache',
+  '.ruff_cache',
+  '.DS_Store',
+  '.muster-results-*',
+  '.muster-review-*',
+] as const
 
 /** The files of a folder that are copied to the cluster. */
 export interface ProjectFiles {
   /** The {@link stampOf} of each file, link and folder, by relative path. */
   readonly stamps: ReadonlyMap<string, string>
+  /** For each file: its size, and what changes with any write or replacement, even one that restores its mtime. */
+  readonly versions: ReadonlyMap<string, string>
   readonly fileCount: number
   readonly bytes: number
   /** The bytes below each top-level name. */
   readonly sizes: ReadonlyMap<string, number>
+  readonly links: readonly string[]
   /** Symbolic links whose target is not copied. */
   readonly outsideLinks: readonly string[]
   /** Files that are left out because they are credentials. */
   readonly credentials: readonly string[]
+}
+
+/** Options of {@link listProjectFiles}. */
+export interface ListOptions {
+  /** Selects relative paths. What is below one that it rejects is left out too. */
+  readonly isListed?: (path: string) => boolean
+  /** Whether `.musterignore` applies. @default true */
+  readonly isIgnoring?: boolean
+  /** The versions that the cluster has already, which need not be searched for credentials again. */
+  readonly synced?: ReadonlyMap<string, string>
 }
 
 const IGNORE_FILE = '.musterignore'
@@ -28,12 +59,14 @@ const MAX_ENTRIES = 200_000
 const ENVIRONMENT_FILES = ['pyvenv.cfg', 'conda-meta']
 
 /** The next step for a folder that is too large. */
-export const IGNORE_HINT = `List what the job does not need in ${IGNORE_FILE}, which works like .gitignore, or use --no-copy.`
+export const IGNORE_HINT = `Share large input between jobs with --data PATH, and list what the job does not need in ${IGNORE_FILE}, which works like .gitignore.`
 
 /** Changes whenever a file's content may have changed. */
 export function stampOf({ size, mtimeNs }: BigIntStats): string {
   return `${size}:${mtimeNs}`
 }
+
+const versionOf = (stats: BigIntStats) => `${stampOf(stats)}:${stats.ctimeNs}`
 
 /**
  * Lists what is copied of a folder. `.gitignore` does not apply, because it often lists a job's input data.
@@ -45,25 +78,31 @@ export function listProjectFiles(
   folder: string,
   finder: CredentialFinder,
   allowed: readonly string[] = [],
+  options: ListOptions = {},
 ): ProjectFiles {
   try {
     const real = followLinks(folder)
-    const { entries, namedCredentials } = walk(real)
+    const { entries, namedCredentials } = walk(real, options)
     // A credential's name also covers the file that it links to, and its copies.
     const isNamed = matchLocations(namedCredentials)
     const namedTexts = new Set(namedCredentials.map(readStart).filter((text) => text.trim() !== ''))
     const allowedPaths = new Set(allowed.map((path) => followLinks(path)))
-    const isCredential = (path: string) => {
+    const isCredential = (path: string, isSynced: boolean) => {
       if (allowedPaths.has(path)) return false
       if (isNamed(path) || finder.isLocation(path)) return true
+      if (isSynced) return false
       const text = readStart(path)
       return namedTexts.has(text) || finder.isContent(text)
     }
     const credentials = [...entries].flatMap(([path, stats]) =>
-      stats.isFile() && isCredential(join(real, path)) ? path : [],
+      stats.isFile() && isCredential(join(real, path), options.synced?.get(path) === versionOf(stats)) ? path : [],
     )
     for (const path of credentials) entries.delete(path)
-    return { ...summarize(real, entries), credentials }
+    // The suffix keeps a credential that was allowed once from counting as searched.
+    const versions = [...entries]
+      .filter(([, stats]) => stats.isFile())
+      .map(([path, stats]) => [path, versionOf(stats) + (allowedPaths.has(join(real, path)) ? '!' : '')] as const)
+    return { ...summarize(real, entries), credentials, versions: new Map(versions) }
   } catch (cause) {
     if (cause instanceof CliError) throw cause
     throw new CliError('bad-file', `Cannot read this folder: ${printable(messageOf(cause))}`, {
@@ -73,11 +112,11 @@ export function listProjectFiles(
   }
 }
 
-function walk(folder: string) {
+function walk(folder: string, { isListed = () => true, isIgnoring = true }: ListOptions) {
   const entries = new Map<string, BigIntStats>()
   const namedCredentials: string[] = []
   const rules = ignore({ ignorecase: false, allowRelativePaths: true }).add([...NEVER_COPIED])
-  if (existsSync(join(folder, IGNORE_FILE))) rules.add(readFileSync(join(folder, IGNORE_FILE), 'utf8'))
+  if (isIgnoring && existsSync(join(folder, IGNORE_FILE))) rules.add(readFileSync(join(folder, IGNORE_FILE), 'utf8'))
 
   function isCopied(path: string, stats: BigIntStats): boolean {
     if (!stats.isDirectory()) return (stats.isFile() || stats.isSymbolicLink()) && !rules.ignores(path)
@@ -89,7 +128,7 @@ function walk(folder: string) {
       const path = join(parent, name)
       const stats = lstatSync(join(folder, path), { bigint: true })
       if (hasCredentialName(path, stats.isDirectory())) namedCredentials.push(join(folder, path))
-      if (!isCopied(path, stats)) continue
+      if (!isListed(path) || !isCopied(path, stats)) continue
       entries.set(path, stats)
       if (entries.size > MAX_ENTRIES)
         throw new CliError('bad-file', `${folder} has more than ${MAX_ENTRIES} files`, { hint: IGNORE_HINT })
@@ -106,7 +145,10 @@ export function isEnvironment(folder: string): boolean {
   return ENVIRONMENT_FILES.some((file) => existsSync(join(folder, file)))
 }
 
-function summarize(folder: string, entries: ReadonlyMap<string, BigIntStats>): Omit<ProjectFiles, 'credentials'> {
+function summarize(
+  folder: string,
+  entries: ReadonlyMap<string, BigIntStats>,
+): Omit<ProjectFiles, 'credentials' | 'versions'> {
   const files = [...entries].filter(([, stats]) => !stats.isDirectory())
   const sizes = new Map<string, number>()
   const outsideLinks: string[] = []
@@ -118,5 +160,6 @@ function summarize(folder: string, entries: ReadonlyMap<string, BigIntStats>): O
   }
   const stamps = new Map([...entries].map(([path, stats]) => [path, stampOf(stats)]))
   const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0)
-  return { stamps, fileCount: files.length, bytes, sizes, outsideLinks }
+  const links = files.flatMap(([path, stats]) => (stats.isSymbolicLink() ? path : []))
+  return { stamps, fileCount: files.length, bytes, sizes, links, outsideLinks }
 }

@@ -10,6 +10,8 @@ export interface Resources {
   readonly gpus?: string
   /** In minutes. */
   readonly time?: number
+  /** Workers of an MPI job. The other resources are then for each of them. */
+  readonly nodes?: number
 }
 
 /** The size of a worker, running or yet to be launched. */
@@ -45,10 +47,9 @@ export function parseGpus(text: string): string {
   throw new InvalidArgumentError('Expected a count, or a model and a count such as a100:2.')
 }
 
-/** Returns the options of `sbatch` for one process on one worker. */
-export function sbatchOptionsOf({ cpus, mem, gpus, time }: Resources): readonly string[] {
-  const options = { 'cpus-per-task': cpus, mem: mem && `${mem}M`, gres: gpus && `gpu:${gpus}`, time }
-  return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]))
+/** Formats MiB as `--mem` takes them, rounded down. */
+export function formatMemory(mib: number): string {
+  return mib < 1024 ? `${Math.floor(mib)}M` : `${Math.floor((mib * 10) / 1024) / 10}G`
 }
 
 /** Parses CPUTot, RealMemory and Gres of `scontrol show nodes`. */
@@ -68,7 +69,7 @@ export function formatWorkerSizes(workers: readonly WorkerSize[]): string {
     .toSorted((left, right) => right.cpus - left.cpus || right.memoryMiB - left.memoryMiB)
     .map(({ cpus, memoryMiB, gpus, gpuModel }) => {
       const gpuText = gpus === 0 ? [] : [formatCount(gpus, gpuModel === undefined ? 'GPU' : `${gpuModel} GPU`)]
-      return [formatCount(cpus, 'CPU'), `${Math.floor(memoryMiB / 102.4) / 10}G of memory`, ...gpuText].join(', ')
+      return [formatCount(cpus, 'CPU'), `${formatMemory(memoryMiB)} of memory`, ...gpuText].join(', ')
     })
   return [...new Set(texts)].slice(0, 8).join('; ')
 }

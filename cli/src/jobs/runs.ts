@@ -5,7 +5,7 @@ import type { CliDeps } from '../deps.ts'
 import type { Connection } from './connection.ts'
 import { type JobStatus, parseStatus } from './job-status.ts'
 import { projectOf } from './local-state.ts'
-import { listScript } from './scripts.ts'
+import { headScript } from './shell.ts'
 
 const RunInfo = Type.Object({
   project: Type.String(),
@@ -41,7 +41,7 @@ export async function listRuns(
   connection: Connection,
   only?: string,
 ): Promise<readonly ListedRun[]> {
-  const reports = await connection.run(listScript(only), signal)
+  const reports = await connection.run(headScript(['list_runs', only ?? '']), signal)
   return reports.flatMap(([, name = '', job = '', status = '', files, text]) => {
     const info = decodeJson(RunInfo, text)
     if (info === undefined || !/^\d[\w-]{1,63}$/.test(name) || !/^\d{1,10}$/.test(job)) return []

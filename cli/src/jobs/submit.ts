@@ -1,167 +1,242 @@
-import { resolve } from 'node:path'
+import { basename } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { formatBytes } from '@muster/protocol/format/bytes.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { version } from '../version.ts'
 import { type Connection, reconnecting } from './connection.ts'
-import { openCredentialFinder } from './credential-files.ts'
-import { followLinks, matchLocations } from './inspect-file.ts'
+import { type JobInput, shortHash, syncDataset } from './data.ts'
+import type { JobStreams } from './job-streams.ts'
 import { projectOf, removeUpload, saveUpload, withFolderLock } from './local-state.ts'
-import { IGNORE_HINT, listProjectFiles, type ProjectFiles } from './project-files.ts'
-import {
-  fits,
-  formatWorkerSizes,
-  parseWorkerSize,
-  type Resources,
-  sbatchOptionsOf,
-  type WorkerSize,
-} from './resources.ts'
+import type { JobPlan } from './plan-job.ts'
+import { NEVER_COPIED } from './project-files.ts'
+import { fits, formatWorkerSizes, parseWorkerSize } from './resources.ts'
+import { JobOptions, type RunRecord, readCommit, saveRecord } from './run-record.ts'
 import type { Run, RunInfo } from './runs.ts'
-import { prepareScript, submitScript, uploadFolder } from './scripts.ts'
-import { rememberCluster } from './select-cluster.ts'
+import { readSiteOptions, rememberCluster } from './select-cluster.ts'
+import { encodeList, formatAssignments, type HeadCall, headScript, RUNS_FOLDER, readShell } from './shell.ts'
+import { explainRejection, submitOptions } from './slurm.ts'
+import { formatIndexes, protectValues } from './sweep.ts'
+import { upload } from './transfer.ts'
 
-/** The options that `run` and `notebook` share. */
-export interface SubmitFlags extends Resources {
-  readonly cluster?: string
-  /** False for --no-copy. */
-  readonly copy: boolean
-  readonly copySecret: readonly string[]
-  readonly yes?: boolean
+/** What the login node has reported about its cluster. */
+interface Site {
+  /** Whether it is a cluster of Muster's. */
+  readonly isManaged: boolean
+  /** The folder of new runs, relative to the home. */
+  readonly store: string
+  /** The next step for a job that is too large, if the workers are known. */
+  readonly sizeHint: string | undefined
 }
 
-/** What a job runs. */
-export interface JobCommand {
-  /** Its name in Slurm. */
-  readonly name: string
-  /** For bash. */
-  readonly script: string
-  readonly display: string
-  readonly isNotebook: boolean
-}
+/** A run keeps its own copy of these, so a newer CLI does not change a job that is waiting. */
+const JOB_FILES = ['job.sh', 'common.sh', 'slurm.sh', 'task.sh', 's3.sh', 'supervise.py']
+/** An upload that takes longer has a worker launched meanwhile. */
+const WARM_UP_MS = 3000
 
-/** Above either limit, copying a folder needs a confirmation. */
-const LARGE = { bytes: 1e9, fileCount: 20_000 } as const
-
-/** Copies the working folder to the cluster, and submits a job. @throws {CliError} */
+/** Uploads a job's input, and submits it. @throws {CliError} */
 export async function submitJob(
   deps: CliDeps,
   connection: Connection,
-  command: JobCommand,
-  flags: SubmitFlags,
+  planned: JobPlan,
+  streams: JobStreams = { input: 'none' },
 ): Promise<Run> {
-  const { environment, signal } = deps
   const { host } = connection
-  const folder = environment.workingFolder
-  const project = projectOf(deps, folder)
-  if (flags.copy && matchLocations([folder])(followLinks(environment.home))) {
-    throw new CliError('usage', 'This would copy your whole home folder, including your keys, to the cluster', {
-      hint: "Change to your project's folder, or use --no-copy.",
-    })
-  }
-  const allowed = flags.copySecret.map((file) => resolve(folder, file))
-  const files = flags.copy ? listProjectFiles(folder, await openCredentialFinder(deps), allowed) : undefined
-  if (files !== undefined) await reviewFiles(deps, files, flags)
-  const workers = await prepare(deps, connection, project, flags)
+  const folder = deps.environment.workingFolder
+  const plan = await withSiteOptions(deps, host, planned)
+  const { input, sweep, flags, directives, isNotebook = false } = plan
+  const [site, record] = await Promise.all([prepare(deps, connection, plan), recordOf(deps, plan)])
   const submittedAt = deps.clock.now()
   const time = isoTime(submittedAt).slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
   const run = `${time}-${Buffer.from(deps.random.bytes(4)).toString('hex')}`
-  const info: RunInfo = {
-    project,
-    folder,
-    command: command.display.slice(0, 1000),
-    isNotebook: command.isNotebook,
-    submittedAt,
-  }
-  const script = submitScript({
-    run,
-    project,
-    info: JSON.stringify(info),
-    paths: files && [...files.stamps.keys()],
-    command: command.script,
-    sbatchOptions: [`--job-name=${command.name}`, ...sbatchOptionsOf(flags)],
-  })
-  const [[tag, text = ''] = []] = await withFolderLock(deps, folder, async () => {
-    if (files !== undefined) {
-      await saveUpload(deps, run, { folder, stamps: files.stamps })
-      await upload(deps, connection, project, files)
+  const command = isNotebook
+    ? 'notebook'
+    : plan.argv.map((arg) => (arg === '{}' ? arg : quoteForDisplay(arg))).join(' ')
+  const project = projectOf(deps, folder)
+  const info: RunInfo = { project, folder, command: command.slice(0, 1000), isNotebook, submittedAt }
+  const name = isNotebook
+    ? 'notebook'
+    : basename(folder)
+        .replaceAll(/[^\w.-]/g, '_')
+        .slice(0, 64) || 'muster'
+  const request = { ...flags, name, array: sweep && formatIndexes(sweep), isInteractive: streams.input === 'session' }
+  const files = filesOf(plan, streams)
+    .set('info', `${JSON.stringify(info)}\n`)
+    .set('run.json', `${JSON.stringify(record, undefined, 2)}\n`)
+
+  await using warmUp = site.isManaged ? scheduleWarmUp(deps, connection, run, plan) : undefined
+  const reports = await withFolderLock(deps, folder, async () => {
+    const calls: HeadCall[] = [['begin_run', run]]
+    for (const [path, text] of files) calls.push(['put_file', path, Buffer.from(text).toString('base64')])
+    if (input !== undefined) {
+      calls.push(...(await uploadInput(deps, connection, input, site)))
+      await saveUpload(deps, run, { folder, stamps: input.files.stamps })
     }
-    await rememberCluster(deps, host)
-    return await reconnecting(deps, host, () => connection.run(script, signal)).catch((error: unknown) => {
-      if (signal.aborted) deps.terminal.warn('The job may have been submitted. Check with "muster jobs".')
-      throw error
-    })
+    warmUp?.skip()
+    if (plan.retry !== undefined) calls.push(['continue_sweep', plan.retry.run])
+    if (flags.installOn === 'login') calls.push(['set_up_here'])
+    await saveRecord(deps, run, record)
+    return await send(deps, connection, [...calls, ['submit', ...submitOptions(request, directives)]])
   })
-  if (tag === 'job' && /^\d{1,10}$/.test(text)) return { name: run, job: text, hasFiles: files !== undefined }
+  const job = reports.get('job') ?? ''
+  if (/^\d{1,10}$/.test(job)) {
+    await rememberCluster(deps, host, flags)
+    return { name: run, job, hasFiles: input !== undefined }
+  }
   await removeUpload(deps, run)
-  const reason = printable(text.replaceAll(/sbatch: error: |Batch job submission failed: /g, '').trim())
+  if (reports.has('setup-failed'))
+    throw new CliError(
+      'setup-failed',
+      `The job's software or data could not be set up on ${host}. It was not submitted`,
+    )
+  const { reason, hint } = explainRejection(reports.get('rejected') ?? '', reports, site.sizeHint)
   throw new CliError('job-rejected', `Slurm on ${host} rejected the job: ${reason}`, {
-    hint: /configuration|specification|CPU count/.test(reason)
-      ? sizeHint(workers)
-      : `Check Slurm with: ssh ${host} sinfo`,
+    hint: hint ?? `Check Slurm with: ssh ${host} sinfo`,
   })
 }
 
-async function reviewFiles({ terminal, signal }: CliDeps, files: ProjectFiles, { yes }: SubmitFlags): Promise<void> {
-  const { outsideLinks, bytes, fileCount, sizes, credentials } = files
-  if (credentials.length > 0) {
-    const names = printable(credentials.join(', '))
-    terminal.warn(`Credentials are not copied: ${names}. If the job needs one, add --copy-secret FILE.`)
-  }
-  if (outsideLinks.length > 0) {
-    const names = printable(outsideLinks.slice(0, 5).join(', '))
-    terminal.warn(`Links that point outside this folder are copied without their targets: ${names}`)
-  }
-  if (yes === true || (bytes <= LARGE.bytes && fileCount <= LARGE.fileCount)) return
-  const largest = [...sizes].toSorted(([, left], [, right]) => right - left).slice(0, 3)
-  const parts = largest.map(([name, size]) => `${printable(name)} ${formatBytes(size)}`).join(', ')
-  terminal.warn(`This folder has ${formatBytes(bytes)} in ${formatCount(fileCount, 'file')} (${parts}). ${IGNORE_HINT}`)
-  if (terminal.isInteractive && !(await terminal.confirm('Copy it anyway?', signal)))
-    throw new CliError('declined', 'Nothing was copied')
+/** Adds the options that were last used on this cluster. */
+async function withSiteOptions(deps: CliDeps, host: string, plan: JobPlan): Promise<JobPlan> {
+  const { account, ...others } = await readSiteOptions(deps, host)
+  const isCharged = account !== undefined && plan.flags.account === undefined && !plan.directives.options.has('account')
+  if (isCharged) deps.terminal.note(`Using the account ${printable(account)}, as last time.`)
+  return { ...plan, flags: { ...others, ...(isCharged && { account }), ...plan.flags } }
 }
 
-/** Finds what would fail anyway before anything is uploaded. @returns the sizes of the workers */
-async function prepare({ signal }: CliDeps, connection: Connection, project: string, resources: Resources) {
+/** Finds what would fail anyway before anything is uploaded. */
+async function prepare(deps: CliDeps, connection: Connection, { flags }: JobPlan): Promise<Site> {
   const { host } = connection
-  const reports = await connection.run(prepareScript(project), signal)
-  const missing = reports.find(([tag]) => tag === 'missing')?.[1]
+  const project = projectOf(deps, deps.environment.workingFolder)
+  const reports = await connection.run(headScript(['prepare', project, flags.runsFolder ?? '']), deps.signal)
+  const found = new Map(reports.map(([tag, text = '']) => [tag, printable(text)]))
+  const missing = found.get('missing')
   if (missing !== undefined) {
-    throw new CliError('job-rejected', `The head of ${host} has no ${missing === 'rsync' ? 'rsync' : 'Slurm'}`, {
+    throw new CliError('job-rejected', `${host} has no ${missing}`, {
       hint:
-        missing === 'rsync'
-          ? `Install it with: ssh ${host} sudo apt install rsync`
-          : `Submit jobs to its own batch system with "ssh ${host}".`,
+        missing === 'Slurm'
+          ? `Check that "sbatch" works after "ssh ${host}". With another batch system, submit jobs there.`
+          : `Install ${missing} there, or ask its administrators to.`,
     })
   }
-  const nodes = reports.filter(([tag]) => tag === 'node')
-  const workers = nodes.map(([, ...fields]) => parseWorkerSize(fields))
-  // Without nodes, nothing is known yet about the workers that could be launched.
-  if (workers.length === 0 || workers.some((worker) => fits(resources, worker))) return workers
-  throw new CliError('job-rejected', `No worker of ${host} is large enough for this job`, { hint: sizeHint(workers) })
+  if (found.has('bad-folder')) {
+    throw new CliError('job-rejected', `Cannot keep runs in ${found.get('bad-folder')} on ${host}`, {
+      hint: 'Choose a folder that you can write to and that all workers share with --runs-folder, or your home with "--runs-folder ."',
+    })
+  }
+  const workers = reports.filter(([tag]) => tag === 'node').map(([, ...fields]) => parseWorkerSize(fields))
+  const hint =
+    workers.length === 0
+      ? 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
+      : `Its workers have ${formatWorkerSizes(workers)}. Request less, or add a larger flavor to the cluster's definition.`
+  if (workers.length > 0 && !workers.some((worker) => fits(flags, worker)))
+    throw new CliError('job-rejected', `No worker of ${host} is large enough for this job`, { hint })
+  const isManaged = found.has('managed')
+  return {
+    isManaged,
+    store: `${RUNS_FOLDER}${found.has('store') ? '/.store' : ''}`,
+    sizeHint: isManaged ? hint : undefined,
+  }
 }
 
-function sizeHint(workers: readonly WorkerSize[]): string {
-  if (workers.length === 0) return 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
-  return `Its workers have ${formatWorkerSizes(workers)}. Request less, or add a larger flavor to the cluster's definition.`
+async function recordOf(deps: CliDeps, { argv, flags, variables, software, sweep }: JobPlan): Promise<RunRecord> {
+  const commit = await readCommit(deps)
+  const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
+  return {
+    muster: version,
+    folder: deps.environment.workingFolder,
+    command: argv,
+    options: { ...options, env: Array.from(variables.plain, ([name, value]) => `${name}=${value}`) },
+    ...(software.source !== undefined && { software: software.source }),
+    ...(commit !== undefined && { commit }),
+    ...(sweep !== undefined && { sweep }),
+  }
 }
 
-async function upload(deps: CliDeps, connection: Connection, project: string, files: ProjectFiles): Promise<void> {
-  const { terminal, environment, signal } = deps
-  const { host } = connection
-  if (files.stamps.size === 0) return
-  terminal.note(`Copying ${formatCount(files.fileCount, 'file')} (${formatBytes(files.bytes)}) to ${host}`)
-  // By default, rsync would miss an edit that keeps a file's size and falls into the same second, as in a parameter sweep.
-  const args = [
-    '--checksum',
-    '--force',
-    '--partial',
-    '--from0',
-    '--files-from=-',
-    '.',
-    `${host}:${uploadFolder(project)}/`,
-  ]
-  // rsync takes a name that starts with # or ; for a comment.
-  const input = [...files.stamps.keys()].map((path) => `./${path}\0`).join('')
-  await reconnecting(deps, host, () => connection.rsync(args, { folder: environment.workingFolder, input, signal }))
+/** Returns the files of the run's folder that `job.sh` reads. */
+function filesOf(plan: JobPlan, streams: JobStreams): Map<string, string> {
+  const { argv, input, sweep, directives } = plan
+  const { plain, secrets } = plan.variables
+  const endpoint = plain.get('AWS_ENDPOINT_URL_S3') ?? plain.get('AWS_ENDPOINT_URL')
+  const variables = Array.from(plain, ([name, value]) => `${name}=${value}`)
+  if (/B:(SIG)?(TERM|15)\b/.test(directives.options.get('signal') ?? '')) variables.push('MUSTER_FORWARD_TERM=1')
+  const settings = formatAssignments({
+    command: sweep === undefined ? argv : protectValues(argv, sweep),
+    variables,
+    passed: [...plain.keys(), ...secrets.keys()],
+    has_secrets: secrets.size > 0,
+    has_files: input !== undefined,
+    buckets: (input?.buckets ?? []).flatMap(({ name, location }) => [name, location, shortHash([endpoint, location])]),
+    install_on: plan.flags.installOn,
+    input: streams.input,
+    columns: streams.columns,
+    output_file: directives.outputFile,
+    error_file: directives.errorFile,
+    never_copied: NEVER_COPIED,
+  })
+  const files = new Map(JOB_FILES.map((name) => [name, readShell(name)])).set('settings.sh', settings)
+  for (const [path, text] of plan.software.files) files.set(`software/${path}`, text)
+  if (plan.hasSteps) files.set('has-steps', '')
+  if (streams.input !== 'none') files.set('.muster-secrets/input', '')
+  if (secrets.size > 0) {
+    const revealed = Array.from(secrets, ([name, value]) => `${name}=${value.reveal()}`)
+    files
+      .set('head.sh', readShell('head.sh'))
+      .set('.muster-secrets/variables', formatAssignments({ secrets: revealed }))
+  }
+  if (sweep !== undefined) {
+    files.set('values', sweep.tasks.map(({ index, name, value }) => `${index} ${name} ${value}\0`).join(''))
+    files.set('total', `${sweep.tasks.length}\n`)
+  }
+  return files
+}
+
+/** @returns the calls that give the input to a run */
+async function uploadInput(deps: CliDeps, connection: Connection, input: JobInput, { store }: Site) {
+  const { folder, files } = input
+  const id = projectOf(deps, folder)
+  const calls: HeadCall[] = [['copy_input', id, encodeList(files.stamps.keys())]]
+  for (const dataset of input.datasets) calls.push(await syncDataset(deps, connection, dataset, store))
+  await upload(deps, connection, { id, folder, files, target: `${store}/.uploads/${id}` })
+  return calls
+}
+
+/** Requests a worker for the job unless `skip` is called soon. Disposing of it withdraws the request. It never fails. */
+function scheduleWarmUp({ clock, signal }: CliDeps, connection: Connection, run: string, plan: JobPlan) {
+  const skipped = new AbortController()
+  // The other directives could send mail, or hold the job.
+  const sizes = [...plan.directives.options].filter(([name]) =>
+    /^(nodes|ntasks|cpus|mem|gres|gpus|constraint)/.test(name),
+  )
+  const options = submitOptions(
+    { ...plan.flags, name: run, array: undefined },
+    { options: new Map(sizes), ignored: [] },
+  )
+  const requested = clock
+    .sleep(WARM_UP_MS, skipped.signal)
+    .then(() => connection.run(headScript(['batch_warm_up', run, ...options]), signal))
+    .catch(() => undefined)
+  return {
+    skip: () => skipped.abort(),
+    async [Symbol.asyncDispose]() {
+      skipped.abort()
+      if (await requested) await connection.run(headScript(['batch_end_warm_up', run]), signal).catch(() => undefined)
+    },
+  }
+}
+
+/** Makes the calls of a submission, and shows their output. @returns the text of each other report, by its tag */
+async function send(deps: CliDeps, connection: Connection, calls: readonly HeadCall[]): Promise<Map<string, string>> {
+  const { terminal, signal } = deps
+  const reports = new Map<string, string>()
+  await reconnecting(deps, connection.host, () =>
+    connection.stream(headScript(...calls), signal, ([tag, ...fields]) => {
+      if (tag === 'output') terminal.relay('stderr', Buffer.from(`${fields.join('\t')}\n`))
+      else if (reports.size < 10) reports.set(tag, fields.join(' '))
+    }),
+  ).catch((error: unknown) => {
+    if (signal.aborted) terminal.warn('The job may have been submitted. Check with "muster jobs".')
+    throw error
+  })
+  return reports
 }

@@ -7,6 +7,7 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { listSshHosts, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../deps.ts'
 import { openConnection } from '../jobs/connection.ts'
+import { headScript } from '../jobs/shell.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
 import { formatTable } from '../terminal/table.ts'
 
@@ -27,15 +28,6 @@ const TIMEOUT_MS = 20_000
 const JOBS_PER_STATE = 5
 const MAX_JOBS = 15
 const MAX_FIELD_CHARS = 40
-
-const LIST_SCRIPT = String.raw`set -o pipefail
-if command -v squeue >/dev/null; then
-  squeue --noheader --sort=-t,-p --format=$'%i\t%u\t%T\t%M\t%R\t%j'
-elif command -v condor_q >/dev/null; then
-  condor_q -allusers -autoformat:t 'strcat(ClusterId, ".", ProcId)' Owner \
-    '{"", "idle", "running", "removed", "completed", "held", "transferring", "suspended"}[JobStatus]' \
-    'interval(time() - EnteredCurrentStatus)' 'RemoteHost ?: (HoldReason ?: "")' Cmd
-fi | awk -F '\t' '++seen[$3] <= ${JOBS_PER_STATE} { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'`
 
 /** The name under which this computer's ssh knows a cluster. A namesake at another coordinator does not count. */
 export async function findSshHost(
@@ -62,7 +54,7 @@ export async function readQueuedJobs(deps: CliDeps, host: string): Promise<Queue
       { ...deps, terminal: { ...deps.terminal, isInteractive: false } },
       host,
     )
-    const reports = await connection.run(LIST_SCRIPT, limit.signal)
+    const reports = await connection.run(headScript(['list_queue', JOBS_PER_STATE]), limit.signal)
     const jobs = reports
       .filter(([tag]) => tag === 'job')
       .slice(0, MAX_JOBS)

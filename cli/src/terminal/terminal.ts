@@ -13,7 +13,7 @@ export type ScreenOrFile = Writable & { readonly isTTY?: boolean; readonly colum
 
 /** Streams of the process. */
 export interface TerminalStreams {
-  readonly input: Readable & { readonly isTTY?: boolean }
+  readonly input: Readable & { readonly isTTY?: boolean; readonly fd?: number }
   readonly output: ScreenOrFile
   readonly errors: ScreenOrFile
 }
@@ -33,6 +33,12 @@ export interface Terminal {
   readonly isInteractive: boolean
   /** Terminal width, or undefined if standard output is not a terminal. */
   readonly columns: number | undefined
+  /** Standard input, for a command that passes it on. It must be paused before a prompt. */
+  readonly input: TerminalStreams['input']
+  /** Whether standard error is a terminal that shows text. */
+  readonly canRedraw: boolean
+  /** Shows a line of progress there, until anything else is printed. Silent like `note`. */
+  redraw(text: string): void
   /** Prints a line of human-readable output. Does nothing with --json. */
   print(text: string): void
   /** Prints text verbatim, without a newline. Does nothing with --json. */
@@ -67,9 +73,22 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   const isSilent = options.isQuiet || options.isJson
   const decoders = { stdout: new TextDecoder(), stderr: new TextDecoder() }
   const filters = { stdout: createEscapeFilter(), stderr: createEscapeFilter() }
+  const canRedraw = errors.isTTY === true && !options.isJson
+  let isDrawn = false
+
+  function redraw(text: string): void {
+    if (!canRedraw || isSilent || (text === '' && !isDrawn)) return
+    errors.write(`\r${text.slice(0, (errors.columns || 80) - 1)}\u001b[K`)
+    isDrawn = text !== ''
+  }
+
+  function write(stream: Writable, data: string | Uint8Array): void {
+    redraw('')
+    stream.write(data)
+  }
 
   function report(text: string, value: Readonly<Record<string, unknown>>): void {
-    errors.write(`${options.isJson ? formatJson(value) : text}\n`)
+    write(errors, `${options.isJson ? formatJson(value) : text}\n`)
   }
 
   async function prompt(
@@ -83,6 +102,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
         hint: `Use ${option} instead; see --help.`,
       })
     }
+    if (input.readableEnded) throw new DOMException('the input ended', 'AbortError')
     const screen = isHidden ? new Writable({ write: (_chunk, _encoding, done) => done() }) : errors
     const lines = createInterface({ input, output: screen, terminal: true, prompt: '' })
     // Print the prompt only after readline has disabled echo, so that fast typing stays hidden.
@@ -102,25 +122,28 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   return {
     isJson: options.isJson,
     isInteractive,
+    input,
+    canRedraw,
+    redraw,
     // Terminals without a size report 0.
     columns: output.isTTY === true ? output.columns || undefined : undefined,
     print(text) {
-      if (!options.isJson) output.write(`${text}\n`)
+      if (!options.isJson) write(output, `${text}\n`)
     },
     printText(text) {
-      if (!options.isJson) output.write(text)
+      if (!options.isJson) write(output, text)
     },
     relay(stream, bytes) {
       const target = stream === 'stdout' ? output : errors
       const decode = () => decoders[stream].decode(bytes, { stream: true })
       if (options.isJson) report('', { [stream]: decode() })
-      else target.write(target.isTTY === true ? filters[stream](decode()) : bytes)
+      else write(target, target.isTTY === true ? filters[stream](decode()) : bytes)
     },
     printJson(value) {
       if (options.isJson) output.write(`${formatJson(value, 2)}\n`)
     },
     note(text) {
-      if (!isSilent) errors.write(`${text}\n`)
+      if (!isSilent) write(errors, `${text}\n`)
     },
     report,
     warn: (sentence) =>

@@ -7,14 +7,14 @@ import type { CliDeps } from '../deps.ts'
 import { type Connection, openConnection } from '../jobs/connection.ts'
 import { endOf } from '../jobs/job-status.ts'
 import { listRuns } from '../jobs/runs.ts'
-import { CANCEL_ALL_SCRIPT, QUEUE_SCRIPT } from '../jobs/scripts.ts'
+import { headScript } from '../jobs/shell.ts'
 
 const TIMEOUT_MS = 30_000
 
 /** Lists what a cluster's removal interrupts, one phrase each. Undefined if its head cannot be reached. */
 export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<readonly string[] | undefined> {
   return onHead(deps, cluster, async (connection, signal) => {
-    const queued = await connection.run(QUEUE_SCRIPT, signal)
+    const queued = await connection.run(headScript(['batch_report_queue']), signal)
     const unfetched = (await listRuns({ ...deps, signal }, connection)).filter(
       ({ hasFiles, status }) => hasFiles && endOf(status) !== undefined,
     )
@@ -29,7 +29,7 @@ export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<r
 
 /** Cancels a cluster's jobs if its head can be reached. Its workers would otherwise wait for them, for up to a day. */
 export async function cancelRemainingJobs(deps: CliDeps, cluster: string): Promise<void> {
-  await onHead(deps, cluster, (connection, signal) => connection.run(CANCEL_ALL_SCRIPT, signal))
+  await onHead(deps, cluster, (connection, signal) => connection.run(headScript(['cancel_all']), signal))
 }
 
 /** A broken cluster must still be removable, so a failure yields undefined. */

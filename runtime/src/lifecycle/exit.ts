@@ -17,6 +17,8 @@ export const EXIT = {
   badConfig: 78,
   /** Restart the program, which has been updated. */
   startAgain: 79,
+  /** A job's software or data could not be set up. Docker and `env` use this code for their own failures too. */
+  setupFailed: 125,
 } as const
 
 /** One of the exit codes. */

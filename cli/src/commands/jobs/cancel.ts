@@ -4,8 +4,8 @@ import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { endOf } from '../../jobs/job-status.ts'
 import { findRun, type ListedRun } from '../../jobs/runs.ts'
-import { cancelScript } from '../../jobs/scripts.ts'
 import { connectToCluster, formatJobCommand } from '../../jobs/select-cluster.ts'
+import { headScript } from '../../jobs/shell.ts'
 import { addClusterOption, parseJobId } from './options.ts'
 
 /** `muster cancel` */
@@ -30,7 +30,7 @@ async function cancel(deps: CliDeps, jobs: readonly string[], cluster: string | 
       terminal.print(`Job ${job} has already ended: it ${end.message}.`)
       continue
     }
-    await connection.run(cancelScript(name), deps.signal)
+    await connection.run(headScript(['cancel_run', name]), deps.signal)
     canceled.push(job)
     terminal.print(`Canceled job ${job}.`)
     if (hasFiles)

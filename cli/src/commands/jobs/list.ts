@@ -42,6 +42,7 @@ async function list(deps: CliDeps, { cluster, all = false }: Flags): Promise<Exi
       state: run.status.state,
       exitCode: endOf(run.status)?.exitCode,
       node: run.status.node,
+      tasks: run.status.tasks,
       folder: run.folder,
       command: run.command,
       submittedAt: isoTime(run.submittedAt),

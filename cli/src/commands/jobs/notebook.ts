@@ -5,14 +5,14 @@ import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { Connection } from '../../jobs/connection.ts'
 import { finishJob } from '../../jobs/finish.ts'
-import { followJob } from '../../jobs/follow.ts'
+import { type FollowOptions, followJob } from '../../jobs/follow.ts'
 import { endOf, type JobStatus } from '../../jobs/job-status.ts'
 import { projectOf } from '../../jobs/local-state.ts'
 import { serveNotebook } from '../../jobs/notebook-tunnel.ts'
+import { planJob, type SubmitFlags } from '../../jobs/plan-job.ts'
 import { listRuns, type Run } from '../../jobs/runs.ts'
-import { NOTEBOOK_COMMAND } from '../../jobs/scripts.ts'
 import { connectToCluster, formatJobCommand } from '../../jobs/select-cluster.ts'
-import { type SubmitFlags, submitJob } from '../../jobs/submit.ts'
+import { submitJob } from '../../jobs/submit.ts'
 import { addSubmitOptions } from './options.ts'
 import { cancelAndFinish } from './run.ts'
 
@@ -39,14 +39,15 @@ export function addNotebook(parent: Command, host: CommandHost): void {
 async function notebook(deps: CliDeps, flags: Flags): Promise<ExitCode> {
   await using connection = await connectToCluster(deps, flags.cluster)
   const run = await findOrSubmit(deps, connection, flags)
-  const status = await attach(deps, connection, run, flags).catch(async (error: unknown) => {
+  const seen = { setup: 0, stdout: 0, stderr: 0 }
+  const status = await attach(deps, connection, run, flags, { seen }).catch(async (error: unknown) => {
     if (deps.signal.aborted) return undefined
     const cancel = await formatJobCommand(deps, connection.host, `cancel ${run.job}`)
     deps.terminal.warn(`Job ${run.job} keeps running. Return to it with "muster notebook", or end it with "${cancel}".`)
     throw error
   })
-  if (status !== undefined) return await finishJob(deps, connection, run, status)
-  await cancelAndFinish(deps, connection, run)
+  if (status !== undefined) return await finishJob(deps, connection, run, status, { yes: flags.yes })
+  await cancelAndFinish(deps, connection, run, { seen, onOutput: () => undefined, yes: flags.yes })
   return EXIT.done
 }
 
@@ -62,16 +63,23 @@ async function findOrSubmit(deps: CliDeps, connection: Connection, flags: Flags)
   // Otherwise the new notebook would start without the work of one that ended while the laptop was closed.
   const quiet = { ...deps, terminal: { ...terminal, printJson: () => undefined } }
   for (const ended of own.filter(({ hasFiles }) => hasFiles).toReversed())
-    await finishJob(quiet, connection, ended, ended.status, { isAttended: terminal.isInteractive })
-  const command = { name: 'notebook', script: NOTEBOOK_COMMAND, display: 'notebook', isNotebook: true }
-  const run = await submitJob(deps, connection, command, { time: DEFAULT_HOURS * 60, ...flags })
+    await finishJob(quiet, connection, ended, ended.status, { isAttended: terminal.isInteractive, yes: flags.yes })
+  const argv = ['bash', '-c', 'exec bash "$MUSTER_RUN/software/notebook.sh"']
+  const request = { argv, flags: { time: DEFAULT_HOURS * 60, ...flags }, isNotebook: true }
+  const run = await submitJob(deps, connection, await planJob(deps, connection.host, request))
   const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
   terminal.note(`Submitted job ${run.job} to ${connection.host}.${limit}`)
   return run
 }
 
 /** Follows the job and keeps a tunnel to its server, which changes if the job is requeued. */
-async function attach(deps: CliDeps, connection: Connection, run: Run, { browser }: Flags): Promise<JobStatus> {
+async function attach(
+  deps: CliDeps,
+  connection: Connection,
+  run: Run,
+  { browser }: Flags,
+  options: FollowOptions,
+): Promise<JobStatus> {
   const { terminal } = deps
   const failed = new AbortController()
   let tunnel: { readonly token: string; readonly stop: AbortController; readonly closed: Promise<void> } | undefined
@@ -82,6 +90,7 @@ async function attach(deps: CliDeps, connection: Connection, run: Run, { browser
       connection,
       run,
       {
+        ...options,
         onOutput(stream, bytes) {
           if (stream === 'stderr') errors = Buffer.concat([errors, bytes]).subarray(-SHOWN_ERROR_BYTES)
           else if (tunnel === undefined)

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseGpus, parseMemory, parseTime } from '../../jobs/resources.ts'
 import { collect, integerOption } from '../../option-parsers.ts'
 
@@ -6,20 +6,35 @@ import { collect, integerOption } from '../../option-parsers.ts'
 export function addClusterOption(command: Command): Command {
   return command.option(
     '--cluster <cluster>',
-    'Cluster to use, if you have several (default: MUSTER_CLUSTER, or the last one used in this folder)',
+    'A cluster, or any ssh host with Slurm (default: MUSTER_CLUSTER, or the last one used in this folder)',
   )
 }
 
 /** Adds the options of `SubmitFlags`. @param defaultTime - for the help text */
 export function addSubmitOptions(command: Command, defaultTime: string): Command {
+  const repeated = (value: string, previous: readonly string[] = []) => collect(value, previous)
+  const installOn = new Option('--install-on <machine>', 'Use "login" if workers have no internet access (remembered)')
   return addClusterOption(command)
+    .option('--yes', 'Copy a large folder and large results without confirmation')
+    .optionsGroup('Resources:')
     .option('--cpus <count>', 'CPUs, all on one worker (default: 1)', integerOption(1, 4096))
     .option('--mem <size>', "Memory, such as 16G (default: the CPUs' share of the worker)", parseMemory)
     .option('--gpus <count>', 'GPUs, such as 1 or a100:2', parseGpus)
     .option('--time <duration>', `Time limit, such as 30m or 1d12h (default: ${defaultTime})`, parseTime)
+    .optionsGroup('Software, data and variables:')
+    .option('--software <file>', 'Environment to install, or "none" (default: the one that this folder declares)')
+    .option('--image <image>', 'Run in a container: docker://NAME or a .sif file')
+    .option('--data <path>', 'Read-only input that jobs share: a path or s3://BUCKET/PREFIX (repeatable)', repeated)
+    .option('--env <name>', 'Pass a variable, or set one with NAME=VALUE (repeatable)', repeated)
+    .option('--secret <name>', 'Pass a variable privately, and delete it after the job (repeatable)', repeated)
+    .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
-    .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', collect, [])
-    .option('--yes', 'Copy a large folder without confirmation')
+    .optionsGroup("On another institution's cluster:")
+    .option('--account <name>', 'Slurm account to charge (remembered)')
+    .option('--partition <name>', 'Slurm partition')
+    .option('--runs-folder <path>', 'Shared folder for runs and data, instead of your home (remembered)')
+    .addOption(installOn.choices(['worker', 'login']))
+    .optionsGroup('Options:')
 }
 
 /** Validates a job ID. */

@@ -1,103 +1,175 @@
-import { basename, resolve } from 'node:path'
-import { quoteForDisplay, quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { Connection } from '../../jobs/connection.ts'
 import { finishJob } from '../../jobs/finish.ts'
-import { followJob } from '../../jobs/follow.ts'
+import { type FollowOptions, followJob } from '../../jobs/follow.ts'
+import { endOf } from '../../jobs/job-status.ts'
+import { chooseStreams, forwardToJob, type JobStreams } from '../../jobs/job-streams.ts'
+import { type JobRequest, planJob, type SubmitFlags } from '../../jobs/plan-job.ts'
+import { readRecord } from '../../jobs/run-record.ts'
 import { findRun, type Run } from '../../jobs/runs.ts'
-import { cancelScript } from '../../jobs/scripts.ts'
 import { connectToCluster, formatJobCommand } from '../../jobs/select-cluster.ts'
-import { type SubmitFlags, submitJob } from '../../jobs/submit.ts'
-import { addClusterOption, addSubmitOptions, parseJobId } from './options.ts'
+import { headScript, RUNS_FOLDER } from '../../jobs/shell.ts'
+import { submitJob } from '../../jobs/submit.ts'
+import { readSummary } from '../../jobs/summary.ts'
+import { integerOption } from '../../option-parsers.ts'
+import { addSubmitOptions, parseJobId } from './options.ts'
 
-type RunFlags = SubmitFlags & { readonly detach?: boolean }
-
-interface LogsFlags {
-  readonly cluster?: string
-  readonly follow: boolean
-  readonly to?: string
+interface Flags extends SubmitFlags {
+  readonly detach?: boolean
+  readonly tty?: boolean
+  readonly retry?: string
 }
+
+/** Time that a command has to exit after SIGINT, before its job is canceled. */
+const INTERRUPT_SECONDS = 20
+const USAGE_HINT = 'Put -- before the command, as in: muster run --cpus 4 -- python analyze.py --fast'
 
 const HELP = `
 Examples:
-  muster run -- python3 analyze.py data.csv
-  muster run --cpus 8 --mem 32G --time 2h -- ./simulate
-  muster run --detach -- bash -c 'make && ./train > train.log'
+  muster run -- python analyze.py data.csv
+  muster run --each 'data/*.csv' -- python fit.py {}
+  muster run --nodes 2 --cpus 8 --time 2h -- mpirun ./simulate
+  muster run --gpus 1 -- bash
 
 Copies this folder to the cluster, except for credentials and what .musterignore lists,
-and runs the command there. New and changed files come back, and never overwrite your
-own changes. Code and settings among them are set aside for you to review.
-The exit code is the job's. If you close your laptop, the job keeps running: continue
-with "muster logs". Ctrl-C asks whether to cancel the job.`
+installs the software that it declares, and runs the command there. New and changed files
+come back, and never overwrite your own changes. Code and settings among them are set
+aside for you to review.
+The exit code is the command's, or 125 if its software or data cannot be set up. If you
+close your laptop, the job keeps running: continue with "muster logs".`
 
 /** `muster run` */
 export function addRun(parent: Command, host: CommandHost): void {
   const command = addSubmitOptions(parent.command('run'), 'none')
-    .description('Run a command on a cluster, with the files in this folder')
+    .description('Run a command on a cluster, with the files and software of this folder')
     .usage('[options] -- <command...>')
-    .argument('<command...>', 'The command and its arguments')
+    .argument('[command...]', 'The command and its arguments')
     .option('--detach', 'Print the job ID, and exit without waiting')
-    .showHelpAfterError('Put -- before the command, as in: muster run --cpus 4 -- python3 analyze.py --fast')
+    .option('--tty', 'Give the command this terminal, as ssh does (default for a shell)')
+    .optionsGroup('Resources:')
+    .option('--nodes <count>', 'Workers for an MPI job, each with --cpus processes', integerOption(1, 10_000))
+    .showHelpAfterError(USAGE_HINT)
     .addHelpText('after', HELP)
-  command.action((argv: readonly string[], flags: RunFlags) => host.run(command, (deps) => run(deps, argv, flags)))
+  const sweeps = [
+    new Option('--each <pattern...>', 'One task for each matching file'),
+    new Option('--values <list>', 'One task for each value, such as 0.1,0.5,1'),
+    new Option('--values-from <file>', 'One task for each line'),
+    new Option('--array <range>', 'One task for each number, such as 1-500, or 1-500%20 for 20 at once'),
+    new Option('--retry <job>', 'Repeat a job, or only the failed tasks of a sweep').argParser(parseJobId),
+  ]
+  command.optionsGroup("Sweeps, in which {} stands for the task's value:")
+  for (const option of sweeps)
+    command.addOption(
+      option.conflicts(sweeps.filter((other) => other !== option).map((other) => other.attributeName())),
+    )
+  command.optionsGroup('Options:')
+  command.action((argv: readonly string[], flags: Flags) => host.run(command, (deps) => run(deps, argv, flags)))
 }
 
-/** `muster logs` */
-export function addLogs(parent: Command, host: CommandHost): void {
-  const command = addClusterOption(parent.command('logs'))
-    .description("Follow a job's output, and fetch its results when it ends")
-    .argument('[job]', 'Job ID (default: the latest one from this folder)', parseJobId)
-    .option('--no-follow', 'Print the output so far, without waiting for the job to end')
-    .option('--to <folder>', 'Folder for the results (default: the one that the job came from)')
-  command.action((job: string | undefined, flags: LogsFlags) => host.run(command, (deps) => logs(deps, job, flags)))
-}
-
-async function run(deps: CliDeps, argv: readonly string[], flags: RunFlags): Promise<ExitCode> {
+async function run(deps: CliDeps, argv: readonly string[], flags: Flags): Promise<ExitCode> {
   const { terminal } = deps
+  if (argv.length === 0 && flags.retry === undefined)
+    throw new CliError('usage', 'There is no command to run', { hint: USAGE_HINT })
   await using connection = await connectToCluster(deps, flags.cluster)
   const { host } = connection
-  const command = {
-    name:
-      basename(deps.environment.workingFolder)
-        .replaceAll(/[^\w.-]/g, '_')
-        .slice(0, 64) || 'muster',
-    // env accepts leading variables, and does not take the command for one of bash's own.
-    script: `env -- ${argv.map(quoteShell).join(' ')}`,
-    display: argv.map(quoteForDisplay).join(' '),
-    isNotebook: false,
-  }
-  const submitted = await submitJob(deps, connection, command, flags)
+  const request = flags.retry === undefined ? { argv, flags } : await planRetry(deps, connection, argv, flags)
+  const plan = await planJob(deps, host, request)
+  const streams = chooseStreams(deps, plan, flags)
+  const submitted = await submitJob(deps, connection, plan, streams)
   const { job } = submitted
-  if (flags.detach === true) {
-    terminal.note(
-      `Submitted job ${job} to ${host}. For its output and results, run: ${await formatJobCommand(deps, host, `logs ${job}`)}`,
-    )
-    terminal.print(job)
-    terminal.printJson({ cluster: host, job })
-    return EXIT.done
+  const tasks = plan.sweep === undefined ? '' : ` It has ${formatCount(plan.sweep.tasks.length, 'task')}.`
+  terminal.note(`Submitted job ${job} to ${host}.${tasks}`)
+  if (flags.detach !== true) return await attach(deps, connection, submitted, streams, flags)
+  terminal.note(`For its output and results, run: ${await formatJobCommand(deps, host, `logs ${job}`)}`)
+  terminal.print(job)
+  terminal.printJson({ cluster: host, job })
+  return EXIT.done
+}
+
+/** Repeats a run with the folder as it is now. A new command or option replaces the recorded one; lists add up. */
+async function planRetry(
+  deps: CliDeps,
+  connection: Connection,
+  argv: readonly string[],
+  flags: Flags,
+): Promise<JobRequest> {
+  const earlier = await findRun(deps, connection, flags.retry)
+  const { job, name } = earlier
+  const record = await readRecord(deps, name)
+  if (record?.folder !== deps.environment.workingFolder || earlier.isNotebook) {
+    throw new CliError('usage', `Job ${job} was not started by "muster run" in this folder`, {
+      hint: record
+        ? `It came from ${printable(record.folder)}.`
+        : `Its command and options are on the cluster, in ${RUNS_FOLDER}/${name}/run.json.`,
+    })
   }
-  terminal.note(`Submitted job ${job} to ${host}.`)
-  const status = await followJob(deps, connection, submitted).catch(async (error: unknown) => {
-    if (deps.signal.aborted && (await confirmCancel(deps, job))) return undefined
-    await reportDetached(deps, host, job)
-    throw error
-  })
+  const { options, sweep } = record
+  const lists = (['data', 'env', 'secret', 'copySecret'] as const).map(
+    (list) => [list, [...(options[list] ?? []), ...(flags[list] ?? [])]] as const,
+  )
+  const copy = options.copy !== false && flags.copy !== false
+  const request = {
+    argv: argv.length > 0 ? argv : record.command,
+    flags: { ...options, ...flags, ...Object.fromEntries(lists), copy },
+  }
+  if (sweep === undefined) return request
+  // Its results decide where those of the repeated tasks go.
+  if (endOf(earlier.status) === undefined || earlier.hasFiles) {
+    throw new CliError('usage', `The results of job ${job} have not been fetched yet`, {
+      hint: `First run: ${await formatJobCommand(deps, connection.host, `logs ${job}`)}`,
+    })
+  }
+  const failed = new Set((await readSummary(deps, connection, earlier)).failed.map(({ index }) => index))
+  const tasks = sweep.tasks.filter(({ index }) => failed.has(index))
+  if (tasks.length > 0) return { ...request, retry: { run: name, sweep: { ...sweep, tasks } } }
+  throw new CliError('usage', `All tasks of job ${job} have completed`, { hint: 'There is nothing to repeat.' })
+}
+
+/** Connects a job to this terminal until it ends, or the user leaves. */
+async function attach(
+  deps: CliDeps,
+  connection: Connection,
+  run: Run,
+  streams: JobStreams,
+  { yes }: Flags,
+): Promise<ExitCode> {
+  const isSession = streams.input === 'session'
+  const following = { seen: { setup: 0, stdout: 0, stderr: 0 }, hasInput: true }
+  const forwarding = forwardToJob(deps, connection, run, streams)
+
+  async function follow() {
+    const status = await followJob(deps, connection, run, { ...following, until: isSession ? 'session' : 'end' })
+    if (endOf(status) !== undefined || !isSession) return status
+    const folder = `${RUNS_FOLDER}/${run.name}`
+    await connection.session(`bash ${folder}/job.sh ${folder} attach`, deps.signal)
+    return await followJob(deps, connection, run, following)
+  }
+
+  const status = await follow()
+    .finally(forwarding.stop)
+    .catch(async (error: unknown) => {
+      if (deps.signal.aborted && (isSession || (await confirmCancel(deps, run.job)))) return undefined
+      await forwarding.detach()
+      await reportDetached(deps, connection.host, run.job)
+      throw error
+    })
   return status === undefined
-    ? await cancelAndFinish(deps, connection, submitted)
-    : await finishJob(deps, connection, submitted, status)
+    ? await cancelAndFinish(deps, connection, run, { ...following, yes, isInterrupting: !isSession })
+    : await finishJob(deps, connection, run, status, { yes, isAttended: isSession })
 }
 
-/** Whether the user has just pressed Ctrl-C. SIGTERM does not come from the person at the terminal. */
-function isAttended({ terminal, signal }: CliDeps): boolean {
-  return terminal.isInteractive && String(signal.reason).includes('Ctrl-C')
-}
+const isInterrupted = ({ signal }: CliDeps) => String(signal.reason).includes('Ctrl-C')
 
+/** SIGINT is meant for the command. SIGTERM is not: it also comes when the laptop shuts down. */
 async function confirmCancel(deps: CliDeps, job: string): Promise<boolean> {
   const { terminal } = deps
-  if (!isAttended(deps)) return false
+  if (!isInterrupted(deps) || !terminal.isInteractive) return isInterrupted(deps)
   terminal.note('')
   return await terminal
     .confirm(`Cancel job ${job}? Otherwise it keeps running.`, new AbortController().signal)
@@ -105,28 +177,28 @@ async function confirmCancel(deps: CliDeps, job: string): Promise<boolean> {
 }
 
 /** Cancels a job after Ctrl-C, and fetches what it has written. Another Ctrl-C ends the process. */
-export async function cancelAndFinish(interrupted: CliDeps, connection: Connection, run: Run): Promise<ExitCode> {
+export async function cancelAndFinish(
+  interrupted: CliDeps,
+  connection: Connection,
+  run: Run,
+  options: FollowOptions & { readonly yes: boolean | undefined; readonly isInterrupting?: boolean },
+): Promise<ExitCode> {
   const deps = { ...interrupted, signal: new AbortController().signal }
   deps.terminal.note(`Canceling job ${run.job}…`)
-  await connection.run(cancelScript(run.name), deps.signal)
-  const status = await followJob(deps, connection, run, { onOutput: () => undefined })
-  return await finishJob(deps, connection, run, status, { isAttended: isAttended(interrupted) })
+  await connection.run(
+    headScript(['cancel_run', run.name, options.isInterrupting ? INTERRUPT_SECONDS : '']),
+    deps.signal,
+  )
+  const status = await followJob(deps, connection, run, options)
+  const isAttended = deps.terminal.isInteractive && isInterrupted(interrupted)
+  return await finishJob(deps, connection, run, status, { isAttended, yes: options.yes })
 }
 
-async function reportDetached(deps: CliDeps, host: string, job: string): Promise<void> {
+/** Tells the user how to return to a job. */
+export async function reportDetached(deps: CliDeps, host: string, job: string): Promise<void> {
   const [follow, cancel] = await Promise.all(
     ['logs', 'cancel'].map((name) => formatJobCommand(deps, host, `${name} ${job}`)),
   )
   const message = `Job ${job} was not canceled. Continue with "${follow}", or end it with "${cancel}".`
   deps.terminal.report(message, { warning: message, job })
-}
-
-async function logs(deps: CliDeps, job: string | undefined, { cluster, follow, to }: LogsFlags): Promise<ExitCode> {
-  await using connection = await connectToCluster(deps, cluster)
-  const found = await findRun(deps, connection, job)
-  const status = await followJob(deps, connection, found, { isFollowing: follow }).catch(async (error: unknown) => {
-    await reportDetached(deps, connection.host, found.job)
-    throw error
-  })
-  return await finishJob(deps, connection, found, status, { to: to && resolve(deps.environment.workingFolder, to) })
 }

@@ -1,0 +1,136 @@
+#!/bin/bash -l
+# shellcheck disable=SC1091,SC2154
+# The batch script of every run: job.sh RUN_FOLDER [set-up | attach | session]. settings.sh comes from the CLI.
+
+SETUP_FAILED=125
+# Time in which the CLI must attach to an interactive job, which would otherwise hold its worker forever.
+ATTACH_TIMEOUT_SECONDS=120
+
+cd -P "$1" || exit
+run=$PWD runs=${PWD%/*}
+. ./common.sh && . ./slurm.sh && . ./task.sh && . ./s3.sh && . ./settings.sh || exit
+
+# Sets `scratch` to a private folder on this machine's own disk.
+find_scratch() {
+  local parent
+  for parent in ${MUSTER_SCRATCH:+"$MUSTER_SCRATCH"} /scratch /var/tmp /tmp; do
+    [[ -w $parent ]] || continue
+    case $(stat -f -c %T "$parent") in nfs* | lustre | gpfs | fhgfs | ceph | panfs | afs) continue ;; esac
+    scratch=$parent/muster-$UID
+    if claim_folder "$scratch"; then return; fi
+  done
+  scratch=$(mktemp -d)
+}
+
+# Enters the job's folder, with its variables, software and data.
+set_up() {
+  find_python || { echo "There is no python3 on $HOSTNAME, which Muster needs to run a job." >&2 && return 1; }
+  find_scratch || return
+  cache=$scratch
+  if [[ $install_on == login ]]; then cache=$runs/.cache && claim_folder "$cache" || return; fi
+  if [[ -n $has_files ]]; then cd "$run/files" || return; else cd || return; fi
+  export MUSTER_RUN=$run PYTHONUNBUFFERED=1
+  # The user's variables may have the names of this script's own, so those in lower case reach only her command.
+  local variable
+  if [[ -n $has_secrets ]]; then . "$run/.muster-secrets/variables" && variables+=("${secrets[@]}") || return; fi
+  for variable in "${variables[@]}"; do
+    if [[ $variable == [A-Z]* || ${variable%%=*} == *_proxy ]] && [[ $variable != PATH=* ]]; then export "${variable?}"; fi
+  done
+  . "$run/software/software.sh" && software_activate && download_buckets
+}
+
+# Like set_up, on all workers of the job. Its messages go to one file for the whole run.
+set_up_job() {
+  local flusher status
+  # NFS would keep the messages on this worker for up to 30 seconds.
+  (while sleep 1; do sync "$run/setup"; done) >/dev/null 2>&1 &
+  flusher=$!
+  { { ((node_count == 1)) || batch_on_each_node bash "$run/job.sh" "$run" set-up; } && set_up; } >>"$run/setup" 2>&1
+  status=$?
+  kill $flusher 2>/dev/null
+  [[ -z $is_terminated ]] || exit 143
+  ((status != 0)) || return 0
+  touch "$run/setup-failed"
+  # A sweep fails once.
+  [[ -z $task_index ]] || batch_cancel_pending "$job_id"
+  exit $SETUP_FAILED
+}
+
+# supervise USAGE_FILE MODE [PREFIX…]: replaces this process with the user's command, under supervise.py.
+supervise() {
+  # env accepts leading variables, and does not take the command for one of bash's own.
+  set -- "$system_python" -I -S "$run/supervise.py" "$run" "$1" "$job_cpus $job_mib" "$2" "$columns" "${@:3}" "${wrapper[@]}" env -- "${command[@]}"
+  batch_enter_folder
+  ((${#variables[@]} == 0)) || export "${variables[@]}"
+  exec "$@"
+}
+
+# Like supervise, but passes on the signals that this script gets, and sets `code`.
+run_command() {
+  local child signal is_interrupted=yes
+  supervise "$@" &
+  child=$!
+  # shellcheck disable=SC2064
+  for signal in INT HUP QUIT USR1 USR2; do trap "is_interrupted=yes; kill -$signal $child 2>/dev/null" $signal; done
+  trap 'is_interrupted=yes is_terminated=yes; kill -TERM $child 2>/dev/null' TERM
+  while [[ -n $is_interrupted ]]; do
+    is_interrupted=
+    wait $child
+    code=$?
+  done
+}
+
+# save_log PATTERN FILE…: writes the file that an #SBATCH --output or --error line names.
+save_log() {
+  [[ -n $1 ]] || return 0
+  local name
+  name=$(batch_expand_name "$1")
+  mkdir -p "$(dirname -- "$name")" && cat "${@:2}" >"$name"
+}
+
+# Waits for the end of the session that the CLI starts in this job, and sets `code`.
+await_session() {
+  local deadline=$((SECONDS + ATTACH_TIMEOUT_SECONDS))
+  mkdir -p "$run/session" && cd "$run/session" && touch ready || exit
+  while [[ ! -e pid && -z $is_terminated ]] && ((SECONDS < deadline)); do sleep 0.2; done
+  [[ ! -e pid ]] || tail --sleep-interval=0.2 "--pid=$(<pid)" -f /dev/null
+  code=$(cat exit 2>/dev/null) || code=129
+}
+
+run_job() {
+  rm -f exit usage setup-failed
+  write_line started "$node_name" || exit
+  set_up_job
+  if [[ $input == session ]]; then await_session; else run_command "$run/usage" "$input"; fi
+  if [[ -n $error_file && $error_file != "$output_file" ]]; then
+    save_log "$output_file" "$run/stdout"
+    save_log "$error_file" "$run/stderr"
+  else
+    save_log "$output_file" "$run/stdout" "$run/stderr"
+  fi
+  # After SIGTERM, the job may be requeued, and even an exit code of 0 does not mean that the work is done.
+  [[ -z $is_terminated ]] || exit "$code"
+  # A job that has failed may be requeued too, so await_end deletes its secrets.
+  write_line "$run/exit" "$code" && ((code == 0)) && rm -rf "$run/.muster-secrets"
+  exit "$code"
+}
+
+batch_describe_job
+is_terminated=
+case $2 in
+  set-up) set_up ;;
+  attach) batch_is_available && batch_attach "$(<job)" "$(<started)" bash -l "$run/job.sh" "$run" session ;;
+  session)
+    write_line session/pid $$ && set_up || exit
+    trap : INT QUIT TSTP
+    (supervise "$run/usage" session)
+    write_line "$run/session/exit" $?
+    ;;
+  *)
+    # The worker was lost after the command had completed.
+    [[ ! -s exit || $(<./exit) != 0 ]] || exit 0
+    trap is_terminated=yes TERM
+    trap : USR1 USR2
+    if [[ -e values ]]; then run_task; else run_job; fi
+    ;;
+esac

@@ -1,0 +1,58 @@
+import { resolve } from 'node:path'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { finishJob } from '../../jobs/finish.ts'
+import { followJob } from '../../jobs/follow.ts'
+import { findRun } from '../../jobs/runs.ts'
+import { connectToCluster } from '../../jobs/select-cluster.ts'
+import { addClusterOption, parseJobId } from './options.ts'
+import { reportDetached } from './run.ts'
+
+interface Flags {
+  readonly cluster?: string
+  readonly follow: boolean
+  readonly task?: string
+  readonly fetch?: boolean
+  readonly to?: string
+  readonly yes?: boolean
+}
+
+/** `muster logs` */
+export function addLogs(parent: Command, host: CommandHost): void {
+  const task = new Option('--task <name>', 'Show the log of one task of a sweep, by its name or number')
+  const command = addClusterOption(parent.command('logs'))
+    .description("Follow a job's output, and fetch its results when it ends")
+    .argument('[job]', 'Job ID (default: the latest one from this folder)', parseJobId)
+    .option('--no-follow', 'Print the output so far, without waiting for the job to end')
+    .addOption(task.argParser(parseTaskName).conflicts(['fetch', 'to']))
+    .option('--fetch', 'Only fetch the files that the job has written so far')
+    .option('--to <folder>', 'Folder for the results (default: the one that the job came from)')
+    .option('--yes', 'Download very large results without confirmation')
+  command.action((job: string | undefined, flags: Flags) => host.run(command, (deps) => logs(deps, job, flags)))
+}
+
+function parseTaskName(text: string): string {
+  if (/^[\w.=-]{1,100}$/.test(text)) return text
+  throw new InvalidArgumentError('Expected the name of a task, such as "a" for data/a.csv.')
+}
+
+async function logs(deps: CliDeps, job: string | undefined, flags: Flags): Promise<ExitCode> {
+  const { task, fetch, to, yes } = flags
+  await using connection = await connectToCluster(deps, flags.cluster)
+  const run = await findRun(deps, connection, job)
+  const until = flags.follow ? 'end' : 'once'
+  if (task !== undefined) {
+    await followJob(deps, connection, run, { until, task })
+    deps.terminal.printJson({ cluster: connection.host, job: run.job, task })
+    return EXIT.done
+  }
+  const following = fetch === true ? undefined : followJob(deps, connection, run, { until })
+  const status = await following?.catch(async (error: unknown) => {
+    await reportDetached(deps, connection.host, run.job)
+    throw error
+  })
+  const folder = to && resolve(deps.environment.workingFolder, to)
+  return await finishJob(deps, connection, run, status ?? run.status, { to: folder, fetch, yes })
+}

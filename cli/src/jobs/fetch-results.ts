@@ -1,0 +1,124 @@
+import { existsSync, lstatSync } from 'node:fs'
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { acceptResults, type Results } from './accept-results.ts'
+import { type Connection, reconnecting } from './connection.ts'
+import { projectOf, readUpload, removeUpload, saveUpload, type Upload, withFolderLock } from './local-state.ts'
+import { stampOf } from './project-files.ts'
+import type { Run } from './runs.ts'
+import { formatJobCommand } from './select-cluster.ts'
+import { encodeList, type HeadCall, headScript, RUNS_FOLDER } from './shell.ts'
+import { transfer } from './transfer.ts'
+
+/** Options of {@link fetchResults}. */
+export interface FetchOptions {
+  /** A folder for the results, instead of the one that the job came from. */
+  readonly to?: string | undefined
+  /** See {@link acceptResults}. */
+  readonly isAttended?: boolean
+  /** Whether a very large download needs no confirmation. */
+  readonly yes?: boolean | undefined
+}
+
+/** The results of a job that has written nothing. */
+export const NO_RESULTS: Results = { fetched: [], replaced: [], conflicts: [] }
+
+/** Above either limit, a download needs a confirmation. */
+const LARGE = { bytes: 2e9, fileCount: 500_000 } as const
+
+/** Fetches what a job has written so far. If it has ended, its files are then deleted on the cluster. @throws {CliError} */
+export async function fetchResults(
+  deps: CliDeps,
+  connection: Connection,
+  run: Run,
+  hasEnded: boolean,
+  options: FetchOptions,
+): Promise<Results> {
+  const { terminal, signal } = deps
+  const { to } = options
+  const logs = await formatJobCommand(deps, connection.host, `logs ${run.job}${hasEnded ? '' : ' --fetch'}`)
+  const call = (one: HeadCall) => reconnecting(deps, connection.host, () => connection.run(headScript(one), signal))
+  const origin = (await readUpload(deps, run.name))?.folder
+  const folder = to ?? origin
+  if (folder === undefined || (to === undefined && !existsSync(folder))) {
+    // Another command that follows this job may have just fetched them.
+    if ((await call(['list_runs', run.job])).some(([, name, , , files]) => name === run.name && files === 'files'))
+      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${logs} --to FOLDER`)
+    return NO_RESULTS
+  }
+
+  const fetchLocked = async (): Promise<Results> => {
+    // Read again, because an earlier fetch may have updated it meanwhile.
+    const recorded = folder === origin ? await readUpload(deps, run.name) : undefined
+    const stamps = new Map(recorded?.stamps)
+    const { results: [size] = [], link = [] } = Object.groupBy(await call(['collect', run.name]), ([tag]) => tag)
+    if (size === undefined) return NO_RESULTS
+    const links = printable(link.map(([, path]) => path).join(', '))
+    if (links !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${links}`)
+    const amount = { fileCount: Number(size[1]) || 0, bytes: Number(size[2]) || 0 }
+    const results = await download(deps, connection, run, { folder, stamps }, { ...options, ...amount })
+    const renamed = results.conflicts.flatMap(({ path, savedAs }) => [path, savedAs])
+    if (hasEnded) {
+      if (
+        (await call(['release', run.name, projectOf(deps, folder), encodeList(results.fetched), ...renamed])).length ===
+        0
+      ) {
+        await removeUpload(deps, run.name)
+        return results
+      }
+      terminal.warn(`Other jobs may still be writing to this job's folder. To fetch their results later, run: ${logs}`)
+    }
+    // The next fetch may replace what this one has brought.
+    for (const path of results.fetched) stamps.set(path, stampOf(lstatSync(join(folder, path), { bigint: true })))
+    if (recorded !== undefined) await saveUpload(deps, run.name, { folder, stamps })
+    return results
+  }
+
+  // The run has one folder of results on the cluster, whichever folder they go to.
+  const locked = () => withFolderLock(deps, folder, fetchLocked)
+  return await withFolderLock(deps, run.name, locked).catch((cause: unknown) => {
+    const isDeclined = cause instanceof CliError && cause.code === 'declined'
+    const hint = `The results are still on the cluster, in ${RUNS_FOLDER}/${run.name}/results. To fetch them, run: ${logs}${isDeclined ? ' --yes' : ''}`
+    if (signal.aborted) terminal.warn(hint)
+    if (signal.aborted || !(cause instanceof CliError || systemCode(cause) !== undefined)) throw cause
+    if (isDeclined) throw new CliError('declined', cause.message, { hint })
+    throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
+  })
+}
+
+async function download(
+  deps: CliDeps,
+  connection: Connection,
+  run: Run,
+  { folder, stamps }: Upload,
+  { fileCount, bytes, yes, isAttended }: FetchOptions & { readonly fileCount: number; readonly bytes: number },
+): Promise<Results> {
+  const { terminal, signal } = deps
+  if (fileCount === 0) return NO_RESULTS
+  if (yes !== true && (bytes > LARGE.bytes || fileCount > LARGE.fileCount)) {
+    const size = `The results have ${formatBytes(bytes)} in ${formatCount(fileCount, 'file')}`
+    if (!terminal.isInteractive || !(await terminal.confirm(`${size}. Download them?`, signal)))
+      throw new CliError('declined', `${size}, and were not downloaded`)
+  }
+  // It stays after an interruption, so that the next attempt continues.
+  const target = join(folder, `.muster-results-${run.name}`)
+  await mkdir(target, { recursive: true })
+  await transfer(deps, connection, {
+    label: 'Downloading',
+    // On a case-insensitive disk, a link `a` that leads outside would let rsync write there through a folder `A`.
+    args: ['-r', '--delete', '--safe-links', `${connection.host}:${RUNS_FOLDER}/${run.name}/results/`, '.'],
+    folder: target,
+    expectedBytes: bytes,
+    maxBytes: bytes + LARGE.bytes,
+  })
+  const results = await acceptResults(deps, { download: target, folder, stamps, job: run.job }, isAttended)
+  await rm(target, { recursive: true, force: true })
+  return results
+}

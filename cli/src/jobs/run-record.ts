@@ -1,0 +1,77 @@
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { type Static, Type } from 'typebox'
+import type { CliDeps } from '../deps.ts'
+import { withParents } from './inspect-file.ts'
+import { statePath } from './local-state.ts'
+import { Sweep } from './sweep.ts'
+
+const Texts = Type.Immutable(Type.Array(Type.String()))
+
+/** The options that describe a job. Of a secret, they have only the name. */
+export const JobOptions = Type.Partial(
+  Type.Object({
+    cpus: Type.Integer(),
+    mem: Type.Integer(),
+    gpus: Type.String(),
+    time: Type.Integer(),
+    nodes: Type.Integer(),
+    account: Type.String(),
+    partition: Type.String(),
+    installOn: Type.String(),
+    software: Type.String(),
+    image: Type.String(),
+    /** False for --no-copy. */
+    copy: Type.Boolean(),
+    copySecret: Texts,
+    data: Texts,
+    env: Texts,
+    secret: Texts,
+  }),
+)
+export type JobOptions = Readonly<Static<typeof JobOptions>>
+
+const RunRecord = Type.Object({
+  muster: Type.String(),
+  folder: Type.String(),
+  command: Texts,
+  options: JobOptions,
+  /** The file that the environment came from. */
+  software: Type.Optional(Type.String()),
+  /** The folder's git commit, with `-dirty` if files had changed. */
+  commit: Type.Optional(Type.String()),
+  sweep: Type.Optional(Sweep),
+})
+
+/**
+ * What it takes to repeat a run. The cluster has a copy for people to read, but `--retry` uses only this computer's:
+ * a record names the files and secrets to send.
+ */
+export type RunRecord = Static<typeof RunRecord>
+
+const GIT_TIMEOUT_MS = 2000
+
+/** Stores a run's record on this computer. */
+export async function saveRecord(deps: CliDeps, run: string, record: RunRecord): Promise<void> {
+  await replaceFile(statePath(deps, `${run}.record.json`), JSON.stringify(record))
+}
+
+/** Returns a run's record, or undefined if it came from another computer. */
+export async function readRecord(deps: CliDeps, run: string): Promise<RunRecord | undefined> {
+  return decodeJson(RunRecord, await readIfPresent(statePath(deps, `${run}.record.json`)))
+}
+
+/** Returns the working folder's commit, or undefined outside a repository. */
+export async function readCommit({ environment }: CliDeps): Promise<string | undefined> {
+  const { workingFolder: cwd, childEnv: env } = environment
+  // On a Mac without developer tools, git opens a dialog.
+  if (!withParents(cwd).some((folder) => existsSync(join(folder, '.git')))) return undefined
+  const args = ['-c', 'core.fsmonitor=', 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*']
+  const result = await promisify(execFile)('git', args, { cwd, env, timeout: GIT_TIMEOUT_MS }).catch(() => undefined)
+  return result?.stdout.trim()
+}

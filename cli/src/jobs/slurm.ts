@@ -1,0 +1,113 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { Resources } from './resources.ts'
+
+/* The laptop's half of the batch system: a script's directives, the options of a submission, and why one is rejected. */
+
+/** What the `#SBATCH` lines of a script request. */
+export interface Directives {
+  /** The options to pass on, by their long names. A flag has no value. */
+  readonly options: ReadonlyMap<string, string | undefined>
+  /** The options that Muster carries out itself. */
+  readonly array?: string | undefined
+  readonly outputFile?: string | undefined
+  readonly errorFile?: string | undefined
+  /** The options that cannot apply. */
+  readonly ignored: readonly string[]
+}
+
+/** A job, in the terms that every batch system has. */
+export interface BatchRequest extends Resources {
+  readonly name: string
+  readonly account?: string | undefined
+  readonly partition?: string | undefined
+  /** The indexes of a sweep's tasks, such as `1-5,8%2`. */
+  readonly array?: string | undefined
+  readonly isInteractive?: boolean
+}
+
+/** @see sbatch(1) */
+const SHORT_OPTIONS = new Map(
+  `A:account a:array B:extra-node-info b:begin C:constraint c:cpus-per-task D:chdir d:dependency e:error F:nodefile G:gpus
+  H:hold i:input J:job-name k:no-kill L:licenses M:clusters m:distribution N:nodes n:ntasks O:overcommit o:output p:partition
+  Q:quiet q:qos S:core-spec s:oversubscribe t:time v:verbose W:wait w:nodelist x:exclude`
+    .split(/\s+/)
+    .map((pair) => [pair.slice(0, 1), pair.slice(2)]),
+)
+/** These would take the job out of Muster's sight, or out of its folder. */
+const IGNORED = /^(chdir|workdir|clusters?|input|open-mode|quiet|test-only|verbose|wait|wrap|help|usage|version)$/
+
+/** Reads the `#SBATCH` lines that precede a script's first command, as sbatch does. */
+export function readDirectives(script: string): Directives {
+  const lines = script.split(/\r?\n/)
+  const end = lines.findIndex((line) => !/^\s*(#|$)/.test(line))
+  const options = new Map<string, string | undefined>()
+  const ignored: string[] = []
+  for (const line of lines.slice(0, end < 0 ? undefined : end).filter((one) => /^#SBATCH\s/.test(one))) {
+    const tokens = splitLine(line.slice('#SBATCH'.length))
+    for (let token = tokens.shift(); token !== undefined; token = tokens.shift()) {
+      const [, long, assigned, short = '', attached] = /^(?:--([\w-]+)(?:=(.*))?|-(\w)(.+)?)$/.exec(token) ?? []
+      const name = long ?? SHORT_OPTIONS.get(short)
+      const value = assigned ?? attached ?? (tokens[0]?.startsWith('-') ? undefined : tokens.shift())
+      if (name === undefined || IGNORED.test(name)) ignored.push(printable(token))
+      else options.set(name, value)
+    }
+  }
+  // sbatch also accepts abbreviations, and --out and --err are common.
+  const [array, outputFile, errorFile] = ['array', 'output', 'error'].map((full) => {
+    const [name = '', value] = [...options].find(([one]) => one.length > 2 && full.startsWith(one)) ?? []
+    options.delete(name)
+    return value
+  })
+  return { options, array, outputFile, errorFile, ignored }
+}
+
+function splitLine(line: string): string[] {
+  const tokens = line.match(/#.*|(?:"[^"]*"|'[^']*'|[^\s"'#])+/g) ?? []
+  return tokens.filter((token) => !token.startsWith('#')).map((token) => token.replaceAll(/(["'])(.*?)\1/g, '$2'))
+}
+
+/** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
+export function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
+  const { name, cpus, mem, gpus, time, nodes, account, partition, array } = request
+  const options = new Map([['job-name', name], ...directives.options])
+  const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {
+    if (value === undefined) return
+    for (const other of alternatives) options.delete(other)
+    options.set(option, String(value))
+  }
+  set('nodes', nodes)
+  if (nodes === undefined) set('cpus-per-task', cpus, 'cpus-per-gpu')
+  else set('ntasks-per-node', cpus, 'ntasks', 'cpus-per-task')
+  set('mem', mem && `${mem}M`, 'mem-per-cpu', 'mem-per-gpu')
+  set('gres', gpus && `gpu:${gpus}`, 'gpus', 'gpus-per-node', 'gpus-per-task')
+  for (const [option, value] of Object.entries({ time, account, partition, array })) set(option, value)
+  if (request.isInteractive === true) options.set('no-requeue', undefined)
+  return Array.from(options, ([option, value]) => (value === undefined ? `--${option}` : `--${option}=${value}`))
+}
+
+/** Explains a rejection. @param choices - the reports of `batch_report_choices` @param sizeHint - for too large a job */
+export function explainRejection(
+  message: string,
+  choices: ReadonlyMap<string, string>,
+  sizeHint: string | undefined,
+): { readonly reason: string; readonly hint: string | undefined } {
+  const reason = printable(message.replaceAll(/sbatch: (error: )?|Batch job submission failed: /g, '').trim())
+  const choose = (option: string) => {
+    const names = printable(choices.get(`${option}s`)?.slice(0, 500) ?? '').replaceAll(' ', ', ')
+    return `Choose one with --${option}${names === '' ? '' : `: ${names}`}.`
+  }
+  const lastIndex = Number(choices.get('array-size')) - 1
+  const hints: readonly (readonly [RegExp, string | undefined])[] = [
+    [/job array/i, `This cluster numbers tasks only up to ${lastIndex}. Split the sweep, or give each task more work.`],
+    [/MaxSubmit/, 'You may not queue that many jobs here. Wait for others to end, or split the sweep.'],
+    [/\baccount\b/i, choose('account')],
+    [/time limit/i, 'Set a --time that this partition allows.'],
+    [/(invalid|no|this) partition/i, choose('partition')],
+    [/option|constraint|feature|qos/i, "Check the script's #SBATCH lines, which may be meant for another cluster."],
+    [
+      /configuration|specification|CPU count/,
+      sizeHint ?? `Request less, or use another partition. ${choose('partition')}`,
+    ],
+  ]
+  return { reason, hint: hints.find(([pattern]) => pattern.test(reason))?.[1] }
+}

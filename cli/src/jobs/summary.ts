@@ -1,0 +1,90 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import type { CliDeps } from '../deps.ts'
+import { type Connection, type Report, reconnecting } from './connection.ts'
+import { endOf, parseStatus } from './job-status.ts'
+import { formatMemory, parseWorkerSize, type WorkerSize } from './resources.ts'
+import type { Run } from './runs.ts'
+import { headScript } from './shell.ts'
+
+/** What a job used. For a sweep: the longest and the largest task, and the CPU use of the average one. */
+export interface Usage {
+  readonly seconds: number
+  /** Undefined if the job started processes that nothing has measured. */
+  readonly used: { readonly cpus: number; readonly peakMiB: number } | undefined
+  /** The memory is 0 where the cluster does not allocate it. */
+  readonly requested: { readonly cpus: number; readonly memoryMiB: number }
+}
+
+/** A task of a sweep that has not completed. */
+export interface FailedTask {
+  readonly index: number
+  readonly name: string
+  readonly state: string
+  readonly exitCode: number | undefined
+  /** Completes "NAME …". */
+  readonly message: string
+}
+
+/** What the cluster knows about a run that has ended. All but the usage is reported only after a failure. */
+export interface Summary {
+  readonly usage: Usage | undefined
+  readonly failed: readonly FailedTask[]
+  /** The end of the output: the job's, or that of the first failed `task`. */
+  readonly log: { readonly text: string; readonly task: string }
+  readonly isManaged: boolean
+  readonly workers: readonly WorkerSize[]
+}
+
+/** Reads the summary of a run that has ended. */
+export async function readSummary(deps: CliDeps, connection: Connection, run: Run): Promise<Summary> {
+  const reports = await reconnecting(deps, connection.host, () =>
+    connection.run(headScript(['summarize', run.name]), deps.signal),
+  )
+  const { usage, failed = [], log, managed, node = [] } = Object.groupBy(reports, ([tag]) => tag)
+  const [, text = '', task = ''] = log?.[0] ?? []
+  return {
+    usage: usage?.[0] && parseUsage(usage[0]),
+    failed: failed.map(parseFailedTask),
+    log: { text: Buffer.from(text, 'base64').toString(), task: safeName(task) },
+    isManaged: managed !== undefined,
+    workers: node.map(([, ...fields]) => parseWorkerSize(fields)),
+  }
+}
+
+/** A name goes into commands that the user may paste. */
+const safeName = (name: string) => printable(name.slice(0, 100)).replaceAll(/[^\w.=-]/g, '_')
+
+function parseUsage([, ...fields]: Report): Usage {
+  const [seconds = 0, busy = 0, peakKiB = 0, cpus = 1, memoryMiB = 0] = fields.map((field) => Number(field) || 0)
+  const used = fields[5] === 'yes' ? undefined : { cpus: busy, peakMiB: Math.ceil(peakKiB / 1024) }
+  return { seconds, used, requested: { cpus, memoryMiB } }
+}
+
+function parseFailedTask([, index, name = '', state = '', code = '']: Report): FailedTask {
+  const status = parseStatus(`${state}|${code}`)
+  const end = state === 'FAILED' && code === '' ? undefined : endOf(status)
+  const message = end?.message ?? (state === 'NOT_STARTED' ? 'did not start' : 'was killed')
+  return { index: Number(index), name: safeName(name), state: status.state, exitCode: end?.exitCode, message }
+}
+
+/** Formats what was used against what was requested. @param limitMinutes - the --time */
+export function formatUsage({ seconds, used, requested }: Usage, isSweep: boolean, limitMinutes?: number): string {
+  const limit = limitMinutes === undefined ? '' : ` of ${formatDuration(limitMinutes * 60_000)}`
+  const time = `${isSweep ? 'Longest task' : 'Time'} ${seconds < 10 ? `${seconds.toFixed(1)} s` : formatDuration(seconds * 1000)}${limit}`
+  const cpus = formatCount(requested.cpus, 'CPU')
+  if (used === undefined) return `${time} on ${cpus}. Slurm has not recorded the memory and CPU use of its steps.`
+  const memory = `${formatMemory(used.peakMiB)}${requested.memoryMiB > 0 ? ` of ${formatMemory(requested.memoryMiB)}` : ''}`
+  return `${time}, peak memory ${memory}, ${used.cpus.toFixed(1)} of ${cpus} busy.`
+}
+
+/** Returns the next step for a job that needs more memory, within what the workers have. */
+export function memoryHint({ usage, workers }: Pick<Summary, 'usage' | 'workers'>): string {
+  const had = usage?.requested.memoryMiB ?? 0
+  const largest = workers.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...workers.map((one) => one.memoryMiB))
+  if (had > 0.9 * largest)
+    return `No worker has more than ${formatMemory(largest)}. Add a larger flavor to the cluster's definition, and run "muster up".`
+  const more = Math.min(largest, 2 * Math.max(had, usage?.used?.peakMiB ?? 0) || largest)
+  return `Run it again with more memory${Number.isFinite(more) ? `, such as --mem ${formatMemory(more)}` : ': see --mem'}.`
+}

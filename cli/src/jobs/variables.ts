@@ -1,0 +1,59 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+
+/** The variables of `--env` and `--secret`, by name. */
+export interface JobVariables {
+  readonly plain: ReadonlyMap<string, string>
+  readonly secrets: ReadonlyMap<string, Secret>
+}
+
+const SECRET_NAME = /(^|_)(SECRET|PASSWORD|PASSWD|TOKEN|(API|ACCESS|SECRET|PRIVATE)_?KEY)$/i
+
+/** Looks up the values. A secret that is not set is prompted for. @throws {CliError} usage */
+export async function readVariables(
+  { environment, terminal, signal }: CliDeps,
+  { env = [], secret = [] }: { readonly env?: readonly string[]; readonly secret?: readonly string[] },
+): Promise<JobVariables> {
+  const lookUp = (name: string) => {
+    const value = environment.variables[name]
+    if (value !== undefined) return value
+    throw new CliError('usage', `The variable ${name} is not set`, { hint: `Run "export ${name}=…" first.` })
+  }
+  const plain = new Map<string, string>()
+  for (const { name, value } of env.map(parseAssignment)) {
+    if (SECRET_NAME.test(name)) {
+      throw new CliError('usage', `${name} looks like a secret, and --env would record it with the job`, {
+        hint: `Use --secret ${name} instead.`,
+      })
+    }
+    plain.set(name, value ?? lookUp(name))
+  }
+  const secrets = new Map<string, Secret>()
+  for (const { name, value } of secret.map(parseAssignment)) {
+    if (value !== undefined) {
+      throw new CliError('usage', '--secret takes only a name, because other users can see arguments', {
+        hint: `Export ${name}, and use --secret ${name}.`,
+      })
+    }
+    const isPrompted = environment.variables[name] === undefined && terminal.isInteractive
+    secrets.set(name, isPrompted ? await terminal.promptHidden(`${name}: `, signal) : new Secret(lookUp(name)))
+  }
+  return { plain, secrets }
+}
+
+/** Returns a warning if a command starts by setting what looks like a secret. */
+export function warnAboutAssignments(argv: readonly string[]): readonly string[] {
+  const names = argv.flatMap((arg) => /^(\w+)=./.exec(arg)?.[1] ?? []).filter((name) => SECRET_NAME.test(name))
+  return names.map((name) => printable(`${name}=… is recorded with the job. To avoid that, use --secret ${name}.`))
+}
+
+function parseAssignment(text: string): { readonly name: string; readonly value: string | undefined } {
+  const [, name, value] = /^([A-Za-z_]\w{0,127})(?:=(.*))?$/s.exec(text) ?? []
+  if (name !== undefined) return { name, value }
+  // The text is not repeated: it may be a secret's value.
+  throw new CliError('usage', '--env and --secret need the name of a variable', {
+    hint: 'For example: --env SEED=7 --secret HF_TOKEN',
+  })
+}

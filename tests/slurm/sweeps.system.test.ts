@@ -1,0 +1,126 @@
+import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasProgram } from '../capabilities.ts'
+import { outputOf } from '../program.ts'
+import { until } from '../until.ts'
+import { awaitGate, type Laptop, printed, startLaptop } from './laptop.ts'
+import { slurmMissing } from './slurm-machine.ts'
+
+/** The text of all files below a folder, with job IDs replaced by N. */
+function contentOf(folder: string): Record<string, string> {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  const files = paths.filter((path) => statSync(join(folder, path)).isFile())
+  return Object.fromEntries(
+    files.map((path) => [path.replace(/job-\d+/, 'job-N'), readFileSync(join(folder, path), 'utf8')]),
+  )
+}
+
+describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('sweeps', { timeout: 300_000 }, () => {
+  let laptop: Laptop
+  beforeAll(async () => {
+    laptop = await startLaptop()
+  }, 180_000)
+  afterAll(() => laptop?.[Symbol.asyncDispose]())
+
+  const openGate = (name: string) => writeFileSync(join(laptop.clusterHome, name), '')
+  const reached = (name: string) => until(name, () => existsSync(join(laptop.clusterHome, name)) || undefined)
+
+  describe.each(['overlays', 'links'])('with %s', (layout) => {
+    beforeAll(async () => {
+      if (layout === 'overlays') return undefined
+      await laptop.worker.run('mount --bind /bin/false /usr/bin/unshare')
+      return () => laptop.worker.run('umount /usr/bin/unshare')
+    })
+
+    test('each task has its own folder, gets its name intact, and loses no result to another', async () => {
+      const [plain, quoted, broken] = ['in/a b.csv', `in/it's "$(x)" &.csv`, 'in/line\nbreak.csv']
+      const input = { [plain]: '1', [quoted]: '2', [broken]: '3', 'all.log': 'old', gone: '' }
+      const folder = laptop.project(input)
+      const script = `cat {} >>all.log; rm gone; cp "{}" "only-$(cat {}).dat"; id -un
+if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
+      await outputOf(laptop.muster(folder, ['run', '--each', 'in/*.csv', '--', 'sh', '-ec', script]))
+      const own = ['a_b', 'it_s_x_', 'line_break'].flatMap((name, at) => [
+        [`job-N/${name}/all.log`, `old${at + 1}`],
+        [`job-N/${name}.log`, 'emmy\n'],
+        [`only-${at + 1}.dat`, `${at + 1}`],
+      ])
+      expect(contentOf(folder)).toEqual({ ...input, ...Object.fromEntries(own), 'x/y': '', 'job-N/it_s_x_/X': '' })
+    })
+
+    test('a large input is on the disk once, and no task changes it for the others', async () => {
+      const name = `${layout}.dat`
+      const folder = laptop.project({ [name]: 'x'.repeat(3e6) })
+      const script = `${awaitGate(layout)}; wc -c <${name}; echo {} 2>/dev/null >${name}; true`
+      const run = laptop.muster(folder, ['run', '--array', '1-2%1', '--', 'sh', '-c', script])
+      await printed(run, /Submitted/)
+      const copies = globSync(`${laptop.clusterHome}/muster-runs/{.uploads/*,*/files}/${name}`)
+      expect([copies.length, new Set(copies.map((file) => statSync(file).ino)).size]).toEqual([2, 1])
+      openGate(layout)
+      await outputOf(run)
+      const content = contentOf(folder)
+      expect(content['job-N/2.log']).toBe('3000000\n')
+      expect(content[`job-N/2/${name}`]).toBe(layout === 'links' ? undefined : '2\n')
+      expect(run.stderr().includes('read-only links')).toBe(layout === 'links')
+    })
+  })
+
+  test('failed tasks are listed, and are repeated alone without replacing the results of others', async () => {
+    const folder = laptop.project({ 'job.sh': '[ $1 = good ] || { echo no $1; exit 4; }; echo $1 >out.csv' })
+    const args = ['run', '--values', 'good,-0.5', '--env', 'SEED=7', '--', 'sh', 'job.sh']
+    const { code, stderr } = await laptop.muster(folder, args).ended
+    expect(stderr).toMatch(/failed in 1 of 2 tasks.\n {2}_-0.5 failed with exit code 4\n.*\n {2}no -0.5\n/)
+    expect(code).toBe(1)
+    const [logs = [], retry = []] = [/muster (logs [^"]+)/, /muster (run --retry.*)/].map((hint) =>
+      hint.exec(stderr)?.[1]?.split(' '),
+    )
+    expect(await outputOf(laptop.muster(folder, logs))).toBe('no -0.5\n')
+    writeFileSync(join(folder, 'job.sh'), 'echo $1 $SEED | tee out.csv')
+    expect(JSON.parse(await outputOf(laptop.muster(folder, [...retry, '--json']))).tasks).toMatchObject({ total: 1 })
+    expect(readdirSync(folder)).toEqual([`job-${retry[2]}`, 'job.sh', 'out.csv'])
+    expect(contentOf(folder)).toMatchObject({
+      'out.csv': 'good\n',
+      'job-N/_-0.5/out.csv': '-0.5 7\n',
+      'job-N/_-0.5.log': '-0.5 7\n',
+    })
+  })
+
+  test('after a requeue and a killed CLI, only the last attempt of each task arrives', async () => {
+    const folder = laptop.project({})
+    const script = `trap 'exit 0' TERM; try={}-$SLURM_RESTART_COUNT; echo $try; touch $try.dat ~/$try; ${awaitGate('go')}`
+    const run = laptop.muster(folder, ['run', '--array', '1-2', '--', 'sh', '-c', script])
+    const [, job = ''] = await printed(run, /Job (\d+): 0 of 2 tasks done, 2 running/)
+    await reached('1-')
+    await run.stop('SIGKILL')
+    await laptop.requeue(`${job}_1`)
+    await reached('1-1')
+    openGate('go')
+    await outputOf(laptop.muster(folder, ['logs']))
+    expect(contentOf(folder)).toEqual({ '1-1.dat': '', '2-.dat': '', 'job-N/1.log': '1-1\n', 'job-N/2.log': '2-\n' })
+  })
+
+  test('the #SBATCH lines of a script are obeyed, unless an option overrides them', async () => {
+    const folder = laptop.project({
+      'job.sh': `#!/bin/bash
+#SBATCH --array=0-4:4 -c 2 # two tasks
+#SBATCH --mem-per-cpu=50M -J fit --output=logs/%x-%2a.out --chdir=/nowhere
+cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 'echo $SLURM_ARRAY_TASK_ID >id.csv'`,
+    })
+    const run = laptop.muster(folder, ['run', '--mem', '300M', '--', 'bash', 'job.sh'])
+    await outputOf(run)
+    expect(run.stderr()).toContain('#SBATCH --chdir=/nowhere does not apply')
+    expect(contentOf(folder)).toMatchObject({
+      'logs/fit-04.out': '2 300\n',
+      'job-N/0/id.csv': '0\n',
+      'job-N/4/id.csv': '4\n',
+    })
+  })
+
+  test('a sweep whose software cannot be installed fails once', async () => {
+    const folder = laptop.project({ 'requirements.txt': 'numpy\n' })
+    const { code, stderr } = await laptop.muster(folder, ['run', '--array', '1-900', '--', 'true']).ended
+    expect(code, stderr).toBe(125)
+    expect(stderr.split('\n').length, stderr).toBeLessThan(25)
+    expect(globSync(`${laptop.clusterHome}/muster-runs/*/logs/100`)).toEqual([])
+  })
+})
