@@ -1,0 +1,5 @@
+name: pi
+channels:
+  - conda-forge
+dependencies:
+  - openmpi
