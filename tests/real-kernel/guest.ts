@@ -17,6 +17,8 @@ export const DEFAULT_KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6
 export interface Guest {
   /** On the cloud's subnet. */
   readonly address: string
+  /** The port on this host's loopback interface that leads to its sshd. */
+  readonly sshPort: number
   start(): void
   /** Powers it off without a shutdown. */
   cutPower(): Promise<void>
@@ -73,7 +75,7 @@ const UNCONFIGURED = ['munge', 'slurmctld', 'slurmd', 'slurmdbd', 'nfs-server', 
 
 /** Creates a guest that is powered off. The test takes the part of cloud-init, which would need minutes. */
 export async function createGuest({ image, folder, name, number, subnetPort, userData }: GuestParts): Promise<Guest> {
-  const [address, shellPort] = [`10.0.0.${number}`, await freePort()]
+  const [address, shellPort, sshPort] = [`10.0.0.${number}`, await freePort(), await freePort()]
   const [subnetMac, hostMac] = [`52:54:00:00:01:${number}`, `52:54:00:00:02:${number}`]
   const card = (mac: string, lines: string) => `[Match]\nMACAddress=${mac}\n\n[Network]\n${lines}\n`
   const files = {
@@ -104,13 +106,17 @@ export async function createGuest({ image, folder, name, number, subnetPort, use
     ...['-device', 'nvme,serial=root,drive=root', '-device', 'virtio-rng-pci'],
     ...['-netdev', `socket,id=subnet,mcast=230.77.0.2:${subnetPort},localaddr=127.0.0.1`],
     ...['-device', `virtio-net-pci,netdev=subnet,mac=${subnetMac}`],
-    ...['-netdev', `user,id=host,hostfwd=tcp:127.0.0.1:${shellPort}-10.0.2.15:${SHELL_PORT}`],
+    ...[
+      '-netdev',
+      `user,id=host,hostfwd=tcp:127.0.0.1:${shellPort}-10.0.2.15:${SHELL_PORT},hostfwd=tcp:127.0.0.1:${sshPort}-10.0.2.15:22`,
+    ],
     ...['-device', `virtio-net-pci,netdev=host,mac=${hostMac}`],
   ]
   let program: RunningProgram | undefined
   const run = (script: string) => runShell(shellPort, script)
   return {
     address,
+    sshPort,
     run,
     start() {
       rmSync(socket, { force: true })

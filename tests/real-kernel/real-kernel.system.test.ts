@@ -1,5 +1,8 @@
+import { globSync, mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canBuildTrees, hasProgram } from '../capabilities.ts'
+import { runTool } from '../image/run-tool.ts'
 import { until } from '../until.ts'
 import { DEFAULT_KEY, type Guest } from './guest.ts'
 import { SLOW, startWorld, type World } from './world.ts'
@@ -54,6 +57,19 @@ const as = (user: string, script: string) =>
   `setpriv --reuid=${user} --regid=${user} --init-groups sh -c "$(cat <<'END'\ncd /home/${user} && ${script}\nEND\n)"`
 const succeeds = (guest: Guest, script: string) =>
   until(script, async () => (await guest.run(script)).code === 0 || undefined, SLOW)
+
+/** Sets up `ssh head` for Ada, with a new key. */
+async function setUpSsh({ cli }: World, head: Guest): Promise<void> {
+  const key = join(cli.folder, '.ssh/key')
+  mkdirSync(join(cli.folder, '.ssh'), { recursive: true })
+  await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+  await head.must(as('ada', `mkdir -p .ssh && echo '${readFileSync(`${key}.pub`, 'utf8')}' >>.ssh/authorized_keys`))
+  const login = ['Host head', 'HostName 127.0.0.1', `Port ${head.sshPort}`, 'User ada', `IdentityFile ${key}`]
+  cli.file(
+    '.ssh/config',
+    [...login, `UserKnownHostsFile ${key}.hosts`, 'StrictHostKeyChecking accept-new\n'].join('\n'),
+  )
+}
 
 const canRun = canBuildTrees() && hasProgram('qemu-system-x86_64')
 
@@ -117,6 +133,24 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
         head.run(as('ada', `srun --mem=100M python3 -S -c 'print(len(b"x" * (${mib} << 20)) >> 20)'`))
       expect(await job(20)).toEqual({ code: 0, output: '20' })
       expect((await job(400)).output).toMatch(/Out Of Memory|oom.kill/i)
+    })
+
+    test.runIf(hasSlurm)('each task of a sweep has its own folder over NFS, and its results come home', async () => {
+      const { cli } = world
+      await setUpSsh(world, head)
+      const cwd = join(cli.folder, 'study')
+      mkdirSync(cwd)
+      for (const name of ['a.in', 'b.in', 'c.in', 'log']) cli.file(`study/${name}`, `${name}\n`)
+      const task = 'tr a-z A-Z <{} >{}.out && cat {} >>log && rm *.in'
+      const args = ['run', '--cluster', 'head', '--each', '*.in', '--', 'sh', '-c', task]
+      const { code, stderr } = await cli.start(args, { cwd, env: { HOME: cli.folder } }).ended
+      expect(code, stderr).toBe(0)
+      const read = (pattern: string) =>
+        globSync(join(cwd, pattern))
+          .toSorted()
+          .map((path) => readFileSync(path, 'utf8'))
+      expect(read('*.out')).toEqual(['A.IN\n', 'B.IN\n', 'C.IN\n'])
+      expect(read('job-*/*/log')).toEqual(['log\na.in\n', 'log\nb.in\n', 'log\nc.in\n'])
     })
 
     test('a writing job stalls while its server is replaced, and keeps its lock and every line', async () => {
