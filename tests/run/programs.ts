@@ -82,6 +82,8 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'systemd-analyze', debianPackage: 'systemd', neededFor: "verifying an image's systemd units" },
   { program: 'rpmbuild', debianPackage: 'rpm', neededFor: 'building RPM packages' },
   { program: 'buildah', debianPackage: 'buildah', neededFor: 'building and running the container image' },
+  { program: 'docker-registry', debianPackage: 'docker-registry', neededFor: 'jobs that run in an image' },
+  { program: 'g++', debianPackage: 'build-essential', neededFor: 'compiling the MPI example' },
   { program: 'qemu-aarch64', debianPackage: 'qemu-user', neededFor: 'the arm64 release' },
   { program: 'aarch64-linux-gnu-strip', debianPackage: 'binutils-aarch64-linux-gnu', neededFor: 'the arm64 release' },
   {

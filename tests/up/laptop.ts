@@ -8,7 +8,7 @@ import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../pr
 import { inNamespace } from '../rig/namespaces.ts'
 import { SITE_URL, type Site } from './site.ts'
 
-/** The computer of Ada, an ordinary user. It has Node.js, ssh, rsync and the configuration of `lxc`. */
+/** The computer of Ada, an ordinary user. It has Node.js, ssh and rsync. */
 export interface Laptop extends Disposable {
   readonly home: string
   /** A script that runs its arguments as Ada, or else a shell. */
@@ -27,14 +27,21 @@ const UID = 1500
 const OFFLINE = 'table inet offline { chain output { type filter hook output priority 0; oifname eth0 drop; }; }'
 
 /** Creates the laptop in the site's control network. Each project is a remote of the same name. */
-export async function createLaptop(site: Site, hostname = 'laptop'): Promise<Laptop> {
+export async function createLaptop(site: Site, hostname?: string): Promise<Laptop> {
+  const laptop = await createBareLaptop(site.control.namespace, hostname)
+  await addRemotes(site, join(laptop.home, '.config/lxc'))
+  await runTool('chown', ['-R', `${UID}:${UID}`, laptop.home])
+  return laptop
+}
+
+/** Creates the laptop in a network namespace, with an empty home. */
+export async function createBareLaptop(namespace: string, hostname = 'laptop'): Promise<Laptop> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-laptop-'))
   const [home, prefix, shell] = [join(folder, 'home'), join(folder, 'usr'), join(folder, 'shell')]
-  const { namespace } = site.control
   chmodSync(folder, 0o755)
   mkdirSync(join(prefix, 'bin'), { recursive: true })
   copyFileSync(process.execPath, join(prefix, 'bin/node'))
-  await addRemotes(site, join(home, '.config/lxc'))
+  mkdirSync(home)
   await runTool('chown', ['-R', `${UID}:${UID}`, home])
   // OpenSSH takes the home folder from the account rather than from $HOME.
   writeFileSync(join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nada:x:${UID}:${UID}::${home}:/bin/bash\n`)

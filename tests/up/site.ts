@@ -1,7 +1,7 @@
 import { type LxdClouds, startLxdClouds } from '../clouds/lxd/lxd-clouds.ts'
 import { CLOUDS, CONTROL_GATEWAY, PORT } from '../clouds/lxd/networks.ts'
 import { gatewayOf } from '../cluster/bed.ts'
-import { startMirror } from '../image/mirror.ts'
+import { type Mirror, startMirror } from '../image/mirror.ts'
 import { BATCH_PACKAGES } from '../image/recipe.ts'
 import { testImage } from '../image/test-image.ts'
 import { inNamespace } from '../rig/namespaces.ts'
@@ -10,6 +10,7 @@ import { inNamespace } from '../rig/namespaces.ts'
 export interface Site extends Omit<LxdClouds, 'remove'>, AsyncDisposable {
   /** The network namespace of the host. */
   readonly host: string
+  readonly mirror: Mirror
   /** Lists what the server has, except images: `KIND PROJECT/NAME`, sorted. */
   inventory(): Promise<readonly string[]>
 }
@@ -37,8 +38,9 @@ export async function startSite(): Promise<Site> {
   const server = stack.adopt(await startLxdClouds(), (started) => started.remove())
   const host = gatewayOf(server)
   await server.addImage(archive, STOCK_IMAGE)
-  stack.adopt(await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack'] }), (mirror) =>
-    mirror.remove(),
+  const mirror = stack.adopt(
+    await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack'] }),
+    (started) => started.remove(),
   )
   for (const { name } of server.clouds) {
     await server.lxc(['network', 'set', name, 'ipv4.nat=true'])
@@ -46,7 +48,13 @@ export async function startSite(): Promise<Site> {
   }
   inNamespace(host, 'nft -f -', ONLY_THROUGH_HOST)
   const running = stack.move()
-  return { ...server, host, inventory: () => inventoryOf(server), [Symbol.asyncDispose]: () => running.disposeAsync() }
+  return {
+    ...server,
+    host,
+    mirror,
+    inventory: () => inventoryOf(server),
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  }
 }
 
 async function inventoryOf({ lxc, clouds }: LxdClouds): Promise<readonly string[]> {
