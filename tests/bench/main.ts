@@ -27,6 +27,7 @@ import { meshSimulation } from './mesh/mesh-simulation.ts'
 import { meshSoak } from './mesh/mesh-soak.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
+import { run } from './run.ts'
 import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
@@ -63,6 +64,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   realCluster,
   stockWorker,
   up,
+  run,
   vmRun,
   clusterNetwork,
   scaling,

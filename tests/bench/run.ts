@@ -1,0 +1,154 @@
+import { randomBytes } from 'node:crypto'
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { cachedBuild } from '@muster/packaging/cached-build.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
+import { cachedPackages, packagesMissing } from '../real-work/servers.ts'
+import { type Laptop, startLaptop } from '../slurm/laptop.ts'
+import { slurmMissing } from '../slurm/slurm-machine.ts'
+import { until } from '../until.ts'
+import type { Benchmark } from './report.ts'
+import { median } from './statistics.ts'
+
+/** Maximum number of installations on each side. Each takes about half a minute. */
+const MAX_INSTALLATIONS = 3
+const [TASKS, QUICK_TASKS] = [1000, 100]
+/** The size of the sweep's input, by which its copies are recognized. */
+const INPUT_BYTES = 50_000_017
+const MIRROR = 'http://127.0.0.1/conda'
+
+const ANALYZE = '~/by-hand/env/bin/python analyze.py'
+const INSTALL = `micromamba create --yes --quiet --channel-alias ${MIRROR} -r ~/by-hand -p ~/by-hand/env -f environment.yml`
+
+/** Durations in seconds. */
+type Comparison = Record<'muster' | 'byHand', number>
+
+interface Rig {
+  readonly laptop: Laptop
+  /** Runs commands in a folder of the laptop. @returns seconds */
+  time(folder: string, commands: string): Promise<number>
+}
+
+/** Measures what `muster run` adds to the commands that it replaces. */
+export const run: Benchmark = {
+  name: 'run',
+  title: 'muster run, compared with rsync, ssh, Slurm and micromamba by hand',
+  missing: () => slurmMissing() ?? packagesMissing(),
+  async run({ runs, report }) {
+    await using laptop = await startLaptop()
+    const rig = await prepare(laptop)
+    const tasks = runs < 10 ? QUICK_TASKS : TASKS
+    const first = await timeAnalysis(rig, Math.min(runs, MAX_INSTALLATIONS), 'first')
+    const warm = await timeAnalysis(rig, runs, 'warm')
+    report(`run: starting two sweeps of ${tasks} tasks`)
+    const sweep = await timeSweep(rig, tasks)
+    const atMost = (what: string, limit: number, measured: number) => ({
+      goal: `${what}, at most ${limit}`,
+      measured,
+      isMet: measured <= limit,
+    })
+    return {
+      name: run.name,
+      title: run.title,
+      rows: Object.entries({ 'warm run': warm, 'first environment': first, [`${tasks} tasks`]: sweep }).map(
+        ([what, { muster, byHand }]) => ({ what, numbers: { 'Muster s': muster, 'by hand s': byHand } }),
+      ),
+      targets: [
+        atMost('ratio of a warm run less one second', 1.3, (warm.muster - 1) / warm.byHand),
+        atMost('ratio of a first environment', 1.2, first.muster / first.byHand),
+        atMost('ratio of the sweep', 1.1, sweep.muster / sweep.byHand),
+        atMost("copies of the sweep's input on the cluster", 1, sweep.copies),
+      ],
+      notes: [
+        'both sides upload the folder, run on one idle worker with 4 slots, and download the results',
+        'the first two rows are medians for examples/analysis, with a local channel; only Muster must install micromamba too',
+        'each task copies 100 bytes of a 50 MB input, so the sweep consists of overhead; it is measured once',
+      ],
+    }
+  },
+}
+
+async function prepare(laptop: Laptop): Promise<Rig> {
+  const { file } = await cachedBuild({ name: 'muster' })
+  const server = join(PROJECT_ROOT, 'tests/image/mirror-server.ts')
+  await laptop.worker.run(`(${process.execPath} ${server} 127.0.0.1 ${await cachedPackages()} >/dev/null 2>&1 &)`)
+  await until('the channel', () => laptop.worker.output(['curl', MIRROR]))
+  const micromamba = await outputOf(startProgram('sh', ['-c', 'command -v micromamba']))
+  for (const name of ['.config/muster', 'scratch']) mkdirSync(join(laptop.clusterHome, name), { recursive: true })
+  writeFileSync(join(laptop.clusterHome, '.config/muster/mirrors'), `conda=${MIRROR}\n`)
+  writeFileSync(
+    join(laptop.clusterHome, '.bashrc'),
+    `export MUSTER_SCRATCH=~/scratch PATH=$PATH:${dirname(micromamba)}\n`,
+  )
+  const [program, ...enter] = laptop.enter
+  return {
+    laptop,
+    async time(cwd, commands) {
+      const startedAt = systemClock.monotonic()
+      await outputOf(
+        startProgram(program, [...enter, 'sh', '-ec', `muster() { '${file}' "$@"; }\n${commands}`], { cwd }),
+      )
+      return (systemClock.monotonic() - startedAt) / 1000
+    },
+  }
+}
+
+/** Returns the commands that run a script in a copy of the current folder, without Muster. */
+function byHand(script: string): string {
+  // OpenSSH takes the home folder from the account rather than from $HOME.
+  return `export RSYNC_RSH="ssh -F '$HOME/.ssh/config'"
+rsync -a --delete ./ lab:project/
+ssh -F "$HOME/.ssh/config" lab 'set -e; cd project; ${script}'
+rsync -a lab:project/ ./`
+}
+
+async function timeAnalysis({ laptop, time }: Rig, runs: number, kind: 'first' | 'warm'): Promise<Comparison> {
+  const folder = laptop.project({})
+  cpSync(join(PROJECT_ROOT, 'examples/analysis'), folder, { recursive: true })
+  const timePlot = async (commands: string) => {
+    rmSync(join(folder, 'pendulum.png'), { force: true })
+    // Neither side should wait for the other's writes.
+    await laptop.head.run(`sync --file-system ${laptop.clusterHome}`)
+    const seconds = await time(folder, commands)
+    if (!existsSync(join(folder, 'pendulum.png'))) throw new Error(`There is no plot after: ${commands}`)
+    return seconds
+  }
+  const [muster, manual]: [number[], number[]] = [[], []]
+  for (let round = 0; round < runs; round++) {
+    if (kind === 'first')
+      await laptop.head.run(`cd ${laptop.clusterHome} && rm -rf by-hand muster-runs scratch/* .cache .mamba`)
+    manual.push(await timePlot(byHand(kind === 'first' ? `srun sh -c "${INSTALL} && ${ANALYZE}"` : `srun ${ANALYZE}`)))
+    muster.push(await timePlot('muster run -- python analyze.py'))
+  }
+  return { muster: median(muster), byHand: median(manual) }
+}
+
+async function timeSweep({ laptop, time }: Rig, tasks: number): Promise<Comparison & { readonly copies: number }> {
+  const timeTasks = async (commands: string) => {
+    const folder = laptop.project({ 'task.sh': '#!/bin/sh\nhead -c 100 input > result-$SLURM_ARRAY_TASK_ID\n' })
+    writeFileSync(join(folder, 'input'), randomBytes(INPUT_BYTES))
+    const seconds = await time(folder, commands)
+    const count = readdirSync(folder).filter((name) => name.startsWith('result-')).length
+    if (count !== tasks) throw new Error(`${count} of ${tasks} results came back from: ${commands}`)
+    return seconds
+  }
+  // sbatch --wait would notice the end up to 32 seconds late.
+  const manual = await timeTasks(
+    byHand(`sbatch --array=1-${tasks} task.sh; while squeue -h | grep -q .; do sleep 1; done`),
+  )
+  let [copies, hasEnded] = [0, false]
+  const countCopies = async () => {
+    const find = `find muster-runs scratch -name software -prune -o -size ${INPUT_BYTES}c -printf '%i\\n' 2>/dev/null`
+    copies = Math.max(copies, Number(await laptop.worker.run(`cd ${laptop.clusterHome} && ${find} | sort -u | wc -l`)))
+    return hasEnded || undefined
+  }
+  const [muster] = await Promise.all([
+    timeTasks(`muster run --array 1-${tasks} -- sh task.sh`).finally(() => {
+      hasEnded = true
+    }),
+    until('the sweep', countCopies, { timeoutMs: 3_600_000, everyMs: 5000 }),
+  ])
+  if (copies === 0) throw new Error('The input was never seen on the cluster')
+  return { muster, byHand: manual, copies }
+}
