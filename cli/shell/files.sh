@@ -44,6 +44,8 @@ list_files() {
     -o \( -type f -o -type l \) -printf "$stamp %P\0" | sort -z
 }
 
+paths_of() { cut -z -d' ' -f2- | sort -z; }
+
 # Data is synced into .data/ID/next. Each state of it is then frozen as .data/ID/VERSION, so no run sees it change.
 
 # find_data ID VERSION COUNT [UPLOADED]: reports `present` if that version has all its entries; sites purge old files.
@@ -90,7 +92,8 @@ continue_sweep() {
 }
 
 # collect RUN: gathers the new and changed files in results/, as they are to arrive on the laptop. Reports the count
-# and bytes of the `results`, unless they were fetched already, and each `link` that cannot be fetched.
+# and bytes of the `results`, unless they were fetched already, and some of what is not passed on: a `link` that leads
+# outside, and a file that the job has `deleted`.
 collect() {
   enter_run "$1"
   [[ -d files ]] || return 0
@@ -99,10 +102,12 @@ collect() {
   touch collected
   detect_links
   # What the installation has generated is no result. A running job may delete a file at any time.
-  list_files | comm -z -13 manifest - | cut -z -d' ' -f2- | sort -z | comm -z -23 - <(sort -z software/generated 2>/dev/null) |
+  list_files >current || ! has_ended
+  comm -z -13 manifest current | paths_of | comm -z -23 - <(sort -z software/generated 2>/dev/null) |
     (cd files && xargs -0r cp -a "$share" --parents -t ../results --) || ! has_ended
   [[ ! -e values ]] || collect_tasks
-  find results -lname '/*' -printf 'muster\tlink\t%P\n' | sed -n 1,5p
+  find results -type l -printf '%d\t%l\t%P\n' | awk -F'\t' '($2 ~ /^\// || gsub(/\.\.(\/|$)/, "", $2) >= $1) && n++ < 5 { print "muster\tlink\t" $3 }'
+  comm -z -23 <(paths_of <manifest) <(paths_of <current) | tr '\n\0' ' \n' | sed -n '1,5s/^/muster\tdeleted\t/p'
   find results ! -type d -printf '%s\n' | awk '{ bytes += $1 } END { printf "muster\tresults\t%d\t%.0f\n", NR, bytes }'
 }
 
@@ -166,5 +171,5 @@ release() {
   fi
   keep_results "$@"
   mv files fetched
-  remove fetched results tasks work attempts collected runtime session data-versions
+  remove fetched results tasks work attempts current collected runtime session data-versions
 }

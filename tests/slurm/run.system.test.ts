@@ -60,7 +60,7 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
       'clouds.yaml': 'mine',
       notes: 'old',
       'job.sh': `ls -A >&2; printf '[%s]' "$@" "$SLURM_CPUS_PER_TASK" "$SLURM_MEM_PER_NODE"; mv in out; echo new >notes
-mkdir .git; touch .git/hook lab.yaml; exit 7`,
+mkdir .git; touch .git/hook lab.yaml; ln -s ../job up; exit 7`,
     })
     const args = ['a b', `'"$HOME\`x\``, '', '--json', '*\n']
     const ended = await laptop.muster(folder, ['run', '--cpus', '2', '--mem', '0.5G', '--', 'sh', 'job.sh', ...args])
@@ -69,6 +69,8 @@ mkdir .git; touch .git/hook lab.yaml; exit 7`,
     expect(ended.code).toBe(7)
     expect(ended.stderr).toContain('#top\n.musterignore\nin\njob.sh\nnotes\n')
     expect(ended.stderr).toContain('failed with exit code 7')
+    expect(ended.stderr).toContain('deleted files that are kept here, such as in/#1')
+    expect(ended.stderr).toContain('are not fetched: up\n')
     expect(ended.stderr).toContain('Credentials are not copied: clouds.yaml')
     expect(ended.stderr).toMatch(/\.muster-review-\d+: lab\.yaml, out\/-rf\n/)
     for (const name of names) expect(read(folder, 'in', name)).toBe(name)

@@ -31,6 +31,8 @@ export interface Connection extends AsyncDisposable {
   forward(ports: { local: string; node: string; remote: number }, signal: AbortSignal): Promise<void>
 }
 
+/** `bash -s` would read a pipe one byte at a time. */
+const READ_SCRIPT = `env LC_ALL=C bash --norc -c 'eval "$(cat)"'`
 const SSH_FAILED = 255
 /** rsync's exit codes for a broken connection: socket, data stream, signal, timeouts, and ssh's own. */
 const RSYNC_DISCONNECTED = [10, 12, 20, 30, 35, SSH_FAILED]
@@ -100,7 +102,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
   }
 
   const stream: Connection['stream'] = (script, signal, onReport) =>
-    execute('ssh', [...options, host, 'bash -s'], {
+    execute('ssh', [...options, host, READ_SCRIPT], {
       signal,
       // The braces make bash read the whole script first, so that a truncated one does nothing.
       input: `{\n${script}\n} </dev/null\n`,

@@ -9,7 +9,7 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { acceptResults, type Results } from './accept-results.ts'
-import { type Connection, reconnecting } from './connection.ts'
+import { type Connection, type Report, reconnecting } from './connection.ts'
 import { projectOf, readUpload, removeUpload, saveUpload, type Upload, withFolderLock } from './local-state.ts'
 import { stampOf } from './project-files.ts'
 import type { Run } from './runs.ts'
@@ -58,10 +58,10 @@ export async function fetchResults(
     // Read again, because an earlier fetch may have updated it meanwhile.
     const recorded = folder === origin ? await readUpload(deps, run.name) : undefined
     const stamps = new Map(recorded?.stamps)
-    const { results: [size] = [], link = [] } = Object.groupBy(await call(['collect', run.name]), ([tag]) => tag)
+    const reports = await call(['collect', run.name])
+    const size = reports.find(([tag]) => tag === 'results')
     if (size === undefined) return NO_RESULTS
-    const links = printable(link.map(([, path]) => path).join(', '))
-    if (links !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${links}`)
+    reportDifferences(deps, reports)
     const amount = { fileCount: Number(size[1]) || 0, bytes: Number(size[2]) || 0 }
     const results = await download(deps, connection, run, { folder, stamps }, { ...options, ...amount })
     const renamed = results.conflicts.flatMap(({ path, savedAs }) => [path, savedAs])
@@ -91,6 +91,13 @@ export async function fetchResults(
     if (isDeclined) throw new CliError('declined', cause.message, { hint })
     throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
   })
+}
+
+/** Names what the job has done to its folder that is not done to the user's. */
+function reportDifferences({ terminal }: CliDeps, reports: readonly Report[]): void {
+  const paths = (kind: string) => printable(reports.flatMap(([tag, path]) => (tag === kind ? path : [])).join(', '))
+  if (paths('link') !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${paths('link')}`)
+  if (paths('deleted') !== '') terminal.note(`The job deleted files that are kept here, such as ${paths('deleted')}`)
 }
 
 async function download(

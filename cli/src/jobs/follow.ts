@@ -30,6 +30,15 @@ export interface FollowOptions {
 /** A job on a free worker starts before the first delay has passed, and needs no explanation. */
 const EXPLAIN_MS = { first: 4000, next: 10_000 } as const
 
+const MAX_REMEMBERED_LINES = 1000
+
+/** Returns a filter that passes each line once. A sweep's tasks all report the same problem with its software. */
+function createRepeatFilter(): (bytes: Buffer) => Buffer {
+  const lines = new Set<string>()
+  const isNew = (line: string) => !lines.has(line) && (lines.size >= MAX_REMEMBERED_LINES || lines.add(line))
+  return (bytes) => Buffer.from(bytes.toString('latin1').split(/(?<=\n)/).filter(isNew).join(''), 'latin1')
+}
+
 /** Prints a job's output and progress. After a lost connection, it continues at the same byte. @returns its last status */
 export async function followJob(
   deps: CliDeps,
@@ -41,6 +50,7 @@ export async function followJob(
   const { until = 'end', task = '', onOutput = terminal.relay, onNotebook } = options
   const { seen = { setup: 0, stdout: 0, stderr: 0 } } = options
   using progress = createProgress(deps)
+  const dropRepeats = createRepeatFilter()
   const done = new AbortController()
   let status: JobStatus | undefined
   let explained: readonly string[] = []
@@ -78,7 +88,7 @@ export async function followJob(
     else if (tag === 'setup' || tag === 'stdout' || tag === 'stderr') {
       const bytes = Buffer.from(text, 'base64')
       seen[tag] += bytes.length
-      if (tag === 'setup') terminal.relay('stderr', bytes)
+      if (tag === 'setup') terminal.relay('stderr', status?.tasks === undefined ? bytes : dropRepeats(bytes))
       else onOutput(tag, bytes)
     } else if (tag === 'notebook' && status?.state === 'RUNNING') {
       const [, port, token] = /^(\d{1,5}) ([0-9a-f]{48})$/.exec(text) ?? []

@@ -1,0 +1,90 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { planJob, type SubmitFlags } from '../../src/jobs/plan-job.ts'
+import { explainRejection, readDirectives, submitOptions } from '../../src/jobs/slurm.ts'
+import { memoryHint } from '../../src/jobs/summary.ts'
+import { formatIndexes } from '../../src/jobs/sweep.ts'
+import { createLaptop } from './laptop.ts'
+
+function setUp(files: readonly string[] = []) {
+  const laptop = createLaptop({ HF_TOKEN: 'hush' })
+  laptop.write(Object.fromEntries(files.map((name) => [name, name])))
+  return { ...laptop, plan: (flags: SubmitFlags, argv = ['cat', '{}']) => planJob(laptop.deps, 'lab', { argv, flags }) }
+}
+
+test('tasks get unique and harmless names, and the paths that the job sees', async () => {
+  const { plan } = setUp(['local/-n.csv', 'local/a[1].csv', 'big/f10.csv', 'big/f2.csv'])
+  const { sweep } = await plan({ each: ['a[1].csv', '*.csv', '../big/*'], data: ['../big'] })
+  expect(sweep?.tasks.map(({ name, value }) => `${name} ${value}`)).toEqual([
+    'a_1_ a[1].csv',
+    '_-n ./-n.csv',
+    'f2 big/f2.csv',
+    'f10 big/f10.csv',
+  ])
+  const names = (await plan({ values: 'a,A,a.log,..,../é' })).sweep?.tasks.map(({ name }) => name)
+  expect(names).toEqual(['a', 'A-2', 'a_log', '_._', '_.._e'])
+})
+
+test.each(['1-100000', '0-100:10%3', '1-3,7'])('the array %s reaches Slurm as it is', async (array) => {
+  const { sweep } = await setUp().plan({ array })
+  expect(sweep && formatIndexes(sweep)).toBe(array)
+})
+
+test.each<[SubmitFlags, string]>([
+  [{ each: ['*.txt'] }, 'No file matches'],
+  [{ each: ['../big/*'] }, 'is not copied'],
+  [{ each: ['*.yaml'] }, 'is not copied'],
+  [{ array: '5-1' }, 'not a range'],
+  [{ array: '0-9999999' }, 'at most 100000'],
+  [{ values: ',' }, 'no values'],
+  [{ valuesFrom: 'none' }, 'Cannot read'],
+  [{ data: ['..'] }, 'contains this folder'],
+  [{ data: ['../big'] }, 'already has big'],
+  [{ data: ['big', 'big/a'] }, 'already has big'],
+  [{ data: ['s3://bucket/..'] }, 's3://BUCKET/PREFIX'],
+  [{ env: ['HF_TOKEN'] }, 'looks like a secret'],
+  [{ env: ['UNSET'] }, 'is not set'],
+  [{ secret: ['KEY=hush'] }, 'only a name'],
+])('%j is refused', async (flags, message) => {
+  await expect(setUp(['big/a', 'local/big/a', 'local/clouds.yaml']).plan(flags)).rejects.toThrow(message)
+})
+
+test('data replaces a link to it, and its credentials stay here', async () => {
+  const { plan, root, printed } = setUp(['big/a', 'big/clouds.yaml', '.aws/config'])
+  symlinkSync(join(root, 'big'), join(root, 'local/data'))
+  const { input } = await plan({ data: ['data', '../.aws'] }, ['cat', '../big/a'])
+  expect(input?.files.stamps.size).toBe(0)
+  expect(input?.datasets.map(({ files }) => [...files.stamps.keys()])).toEqual([['a'], []])
+  expect(printed()).toMatch(/not copied: data\/clouds.yaml, .aws\/config.*In the job, it is data\/a/s)
+})
+
+test('directives are read as sbatch reads them, and options override them', () => {
+  const directives = readDirectives(`#!/bin/sh\r
+##SBATCH --hold
+#SBATCH -N2 --exclusive -J "my #1" --mem-per-cpu 1G  # --gpus=1
+
+#SBATCH --out=a.log -W -a 1-3
+date
+#SBATCH --time=5`)
+  expect(directives).toMatchObject({ array: '1-3', outputFile: 'a.log', ignored: ['-W'] })
+  const options = submitOptions({ name: 'folder', mem: 512 }, directives)
+  expect(options).toEqual(['--job-name=my #1', '--nodes=2', '--exclusive', '--mem=512M'])
+})
+
+test('mpirun gets a slot for each CPU', async () => {
+  const { flags, directives } = await setUp().plan({ cpus: 4 }, ['sh', '-c', 'make && mpirun ./a'])
+  expect(submitOptions({ ...flags, name: 'a' }, directives)).toContain('--ntasks-per-node=4')
+})
+
+test('hints fit the cluster', () => {
+  const workers = [{ cpus: 2, memoryMiB: 850, gpus: 0, gpuModel: undefined }]
+  const after = (memoryMiB: number) =>
+    memoryHint({ workers, usage: { seconds: 1, used: undefined, requested: { cpus: 1, memoryMiB } } })
+  expect(after(500)).toContain('--mem 850M')
+  expect(after(850)).toContain('larger flavor')
+  const choices = new Map(Object.entries({ accounts: 'a b', 'array-size': '1001' }))
+  const hint = (message: string) => explainRejection(message, choices, undefined).hint
+  expect(hint('Invalid account or account/partition combination specified')).toContain('--account: a, b')
+  expect(hint('Invalid job array specification')).toContain('up to 1000')
+})

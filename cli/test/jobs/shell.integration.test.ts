@@ -1,0 +1,21 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { hasProgram } from '../../../tests/capabilities.ts'
+import { protectValues } from '../../src/jobs/sweep.ts'
+
+test.skipIf(!hasProgram('shellcheck'))('the code that runs on the cluster passes ShellCheck', () => {
+  const cwd = join(import.meta.dirname, '../../shell')
+  const { status, stdout } = spawnSync('shellcheck', globSync('*.sh', { cwd }), { cwd, encoding: 'utf8' })
+  expect(status, stdout).toBe(0)
+})
+
+test.each(['{}', '"{}"', "'{}'", '"$(printf %s {})"', `"$(: '"(' \\"; (printf %s "{}"))"`])(
+  'a value reaches %s in the script of sh -c intact',
+  (reference) => {
+    const value = `it's  "$(false)" *\n;`
+    const [, ...args] = protectValues(['sh', '-ec', `printf %s ${reference}`], { tasks: [{ index: 1, name: '', value }] })
+    expect(execFileSync('sh', args, { env: { MUSTER_VALUE: value }, encoding: 'utf8' })).toBe(value)
+  },
+)
