@@ -263,7 +263,7 @@ summarize() {
   enter_run "$1"
   [[ ! -e has-steps ]] || steps=$(batch_step_usage "$(<job)")
   # Each line has seconds, CPU seconds, peak KiB, and the CPUs and MiB that were allocated.
-  { find usage ended -type f -exec cat {} + 2>/dev/null || true; } |
+  { find usage ended work -maxdepth 1 -type f -exec cat {} + 2>/dev/null || true; } |
     awk -v steps="$steps" -v partial="$([[ ! -e has-steps || -n $steps ]] || echo yes)" '
       BEGIN { OFS = "\t"; split(steps, step, " "); cpu = step[1]; peak = step[2] + 0 }
       NF == 5 { all += $1; cpu += $2; if ($1 > longest) longest = $1; if ($3 > peak) peak = $3; cpus = $4; mib = $5 }

@@ -42,12 +42,12 @@ set_up() {
 # Like set_up, on all workers of the job. Its messages go to one file for the whole run.
 set_up_job() {
   local flusher status
-  # NFS would keep the messages on this worker for up to 30 seconds.
-  (while sleep 1; do sync "$run/setup"; done) >/dev/null 2>&1 &
-  flusher=$!
+  # NFS would keep the messages on this worker for up to 30 seconds. Closing the pipe ends this without a stray `sleep`,
+  # for which Slurm would wait at the end of a short task.
+  exec {flusher}> >(until read -r -t 1 || (($? < 128)); do sync "$run/setup"; done >/dev/null 2>&1)
   { { ((node_count == 1)) || batch_on_each_node bash "$run/job.sh" "$run" set-up; } && set_up; } >>"$run/setup" 2>&1
   status=$?
-  kill $flusher 2>/dev/null
+  exec {flusher}>&-
   [[ -z $is_terminated ]] || exit 143
   ((status != 0)) || return 0
   touch "$run/setup-failed"

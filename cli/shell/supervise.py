@@ -13,11 +13,14 @@ import time
 
 # Input ends after this long without a CLI attached, so that a prompt cannot hold a worker forever.
 ABANDONED_SECONDS = 3600
+SAVE_USAGE_SECONDS = 60
 FORWARDED = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGTERM)
 FROM_KEYBOARD = (signal.SIGINT, signal.SIGQUIT)
 
 run, usage_file, allocation, input_kind, columns, *command = sys.argv[1:]
+started = time.monotonic()
 peak_kib = 0
+usage_lock = _thread.allocate_lock()
 
 
 def read_text(path):
@@ -50,31 +53,45 @@ def in_background(work, *args):
     return ended
 
 
+def read_stat(pid):
+    """The fields of /proc/PID/stat that follow the name, or none if the process is gone."""
+    return read_text("/proc/%s/stat" % pid).rpartition(")")[2].split()
+
+
 def process_tree(root):
     children = {}
     for pid in filter(str.isdigit, os.listdir("/proc")):
-        fields = read_text("/proc/%s/stat" % pid).rpartition(")")[2].split()
-        if fields:
-            children.setdefault(int(fields[1]), []).append(int(pid))
+        for parent in read_stat(pid)[1:2]:
+            children.setdefault(int(parent), []).append(int(pid))
     tree = [root]
     for pid in tree:
         tree.extend(children.pop(pid, []))
     return tree
 
 
-def sample_memory(child):
-    """The kernel reports only the largest single process, which is far too little for a pool of them."""
+def write_usage(cpu_seconds, kib):
+    with open(usage_file, "w") as file:
+        file.write("%.3f %.3f %d %s\n" % (time.monotonic() - started, cpu_seconds, kib, allocation))
+
+
+def sample_usage(child):
+    """The kernel reports only the largest process of a pool, and nothing if this one is killed with the job."""
     global peak_kib
-    pause = 0.5
+    pause, saved_at, saved_kib = 0.5, 0, 0
     while True:
         time.sleep(pause)
-        start = time.monotonic()
+        now = time.monotonic()
         tree = process_tree(child)
         lines = "".join(read_text("/proc/%d/smaps_rollup" % pid) for pid in tree).splitlines()
         peak_kib = max(peak_kib, sum(int(line.split()[1]) for line in lines if line.startswith("Pss:")))
+        pause = max(1, 100 * (time.monotonic() - now))
         if any(read_text("/proc/%d/comm" % pid) == "srun\n" for pid in tree):
             open(run + "/has-steps", "a").close()
-        pause = max(1, 200 * (time.monotonic() - start))
+        if peak_kib > 1.2 * saved_kib or now > saved_at + SAVE_USAGE_SECONDS:
+            saved_at, saved_kib = now, peak_kib
+            ticks = sum(int(field) for pid in tree for field in read_stat(pid)[11:15])
+            with usage_lock:
+                write_usage(ticks / os.sysconf("SC_CLK_TCK"), peak_kib)
 
 
 def flush_output():
@@ -185,27 +202,24 @@ def main():
         # The CLI passes on only colors and what redraws the current line.
         os.environ.update(TERM="dumb", PAGER="cat")
 
-    started = time.monotonic()
     child = start(streams)
     relayed = in_background(relay_output, screen) if columns else None
     if 0 in streams:
         in_background(feed_input, keyboard)
     if input_kind == "terminal":
         in_background(warn_about_raw_mode, keyboard)
-    in_background(sample_memory, child)
+    in_background(sample_usage, child)
     in_background(keep_flushing)
     # Only now, so that the other threads never take a signal.
     signal.pthread_sigmask(signal.SIG_UNBLOCK, FORWARDED)
 
     _, status, used = os.wait4(child, 0)
-    seconds = time.monotonic() - started
+    usage_lock.acquire()
     if relayed:
         # A process in the background may keep the terminal open.
         relayed.acquire(timeout=5)
     try:
-        with open(usage_file, "w") as file:
-            peak = max(peak_kib, used.ru_maxrss)
-            file.write("%.3f %.3f %d %s\n" % (seconds, used.ru_utime + used.ru_stime, peak, allocation))
+        write_usage(used.ru_utime + used.ru_stime, max(peak_kib, used.ru_maxrss))
         flush_output()
     except OSError:
         pass

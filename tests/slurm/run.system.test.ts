@@ -13,6 +13,7 @@ import {
 import { homedir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { canUseConda, hasProgram } from '../capabilities.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
@@ -293,6 +294,41 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     expect(read(folder, 'at.log')).toContain(site)
     await outputOf(run('--runs-folder', '.'))
     expect(read(folder, 'at.log')).toContain(laptop.clusterHome)
+  })
+
+  test("another institution's Slurm is rarely queried", async () => {
+    const calls = join(laptop.clusterHome, 'calls')
+    const wrapper = `#!/bin/sh\necho >>${calls}; exec /usr/bin/squeue "$@"`
+    await laptop.head.run(`mount -t tmpfs tmpfs /usr/local/bin; cd /usr/local/bin; echo '${wrapper}' >squeue; chmod +x squeue
+sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
+    const run = laptop.muster(laptop.project({}), ['run', '--', 'sleep', '25'])
+    await outputOf(run).finally(() =>
+      laptop.head.run(`umount /usr/local/bin; sed -i 's/^clustername=/ClusterName=/' /etc/slurm/slurm.conf`),
+    )
+    expect(read(calls).length).toBeLessThan(10)
+  })
+
+  test('a worker is requested while an upload takes long', async () => {
+    const bin = laptop.project({})
+    writeFileSync(join(bin, 'rsync'), `#!/bin/sh\n${awaitGate('uplink')}; exec /usr/bin/rsync "$@"`, { mode: 0o755 })
+    const args = ['run', '--cpus', '3', '--', 'true']
+    const run = laptop.muster(laptop.project({ a: '' }), args, { PATH: `${bin}:${process.env['PATH']}` })
+    const queue = () => laptop.head.run('squeue -h -t all -o %j,%c,%k')
+    await expect.poll(queue, { timeout: 60_000, interval: 500 }).toMatch(/warm-up-\S+,3,muster-run/)
+    writeFileSync(join(laptop.home, 'uplink'), '')
+    await outputOf(run)
+  })
+
+  test('following a job outlasts a new head that does not have its host key yet', async () => {
+    const run = laptop.muster(laptop.project({}), ['run', '--', 'sh', '-c', `echo start; ${awaitGate('key')}`])
+    await printed(run, /start\n/)
+    const { knownHosts } = sshFilesOf(join(laptop.home, '.ssh/config'), 'lab')
+    const known = read(knownHosts)
+    writeFileSync(knownHosts, '')
+    await laptop.head.run('kill $(ps -o pid= --ppid $(cat /run/sshd.pid) | xargs -n1 ps -o pid= --ppid)')
+    await printed(run, /Still trying.*host key/).finally(() => writeFileSync(knownHosts, known))
+    openGate('key')
+    expect(await outputOf(run)).toBe('start\n')
   })
 
   test('a timeout, a lack of memory and a lost worker are explained', async () => {

@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises'
-import { relative } from 'node:path'
+import { dirname, extname, relative } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -36,7 +36,7 @@ export async function acceptResults(deps: CliDeps, input: MergeInput, isAttended
   )
   terminal.warn(
     printable(
-      `These results could configure or run something on this computer, so they are in ${from}: ${quarantine.paths.join(', ')}`,
+      `These results could configure or run something on this computer, so they are in ${from}: ${abbreviate(quarantine.paths).join(', ')}`,
     ),
   )
   const prompt = 'If these are your own changes, move them into your folder?'
@@ -57,15 +57,35 @@ async function mergeAndReport({ terminal, environment }: CliDeps, input: MergeIn
   const merged = await mergeResults(input)
   const { fetched, replaced, conflicts } = merged
   const others = fetched.filter((path) => !isPlainData(path))
-  const data = fetched.filter(isPlainData)
-  const names = [...others, ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(', ')
+  const data = abbreviate(fetched.filter(isPlainData))
+  const names = [...abbreviate(others), ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(', ')
   const where = input.folder === environment.workingFolder ? '' : ` into ${input.folder}`
   const summary = printable(`Fetched ${formatCount(fetched.length, 'file')}${where}: ${names}`)
   // Unlike a note, a report is also printed with --quiet.
   if (others.length > 0) terminal.report(summary, { fetched })
   else if (fetched.length > 0) terminal.note(summary)
-  if (replaced.length > 0) terminal.report(printable(`Replaced: ${replaced.join(', ')}`), { replaced })
-  for (const { path, savedAs } of conflicts)
+  if (replaced.length > 0) terminal.report(printable(`Replaced: ${abbreviate(replaced).join(', ')}`), { replaced })
+  for (const { path, savedAs } of conflicts.slice(0, MAX_NAMED))
     terminal.warn(printable(`Kept your ${path}, which differs from the job's. The job's version is ${savedAs}`))
+  const more = abbreviate(conflicts.slice(MAX_NAMED).map(({ savedAs }) => savedAs))
+  if (more.length > 0) terminal.warn(printable(`Kept more of your files. The job's versions are ${more.join(', ')}`))
   return merged
+}
+
+/** Replaces each series of like files, as a sweep writes them, by a pattern. A file that stands out keeps its name. */
+function abbreviate(paths: readonly string[]): readonly string[] {
+  const patterns: readonly ((path: string) => string)[] = [
+    (path) => path.replace(/^(job-\d+)\/[^/]+\//, '$1/*/'),
+    (path) => path.replaceAll(/(?<!^job-\d*)\d+/g, '*'),
+    // Tools look for their settings at the top of a project.
+    (path) => (dirname(path) === '.' || extname(path) === '' ? path : `${dirname(path)}/*${extname(path)}`),
+  ]
+  const series: string[] = []
+  let single = paths
+  for (const patternOf of patterns) {
+    const long = new Map([...Map.groupBy(single, patternOf)].filter(([, members]) => members.length > MAX_NAMED))
+    for (const [pattern, members] of long) series.push(`${pattern} (${members.length} files)`)
+    single = single.filter((path) => !long.has(patternOf(path)))
+  }
+  return [...series, ...single]
 }

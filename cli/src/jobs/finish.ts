@@ -96,6 +96,8 @@ function chooseHint({ environment }: CliDeps, { host, status, end, summary, reco
   const { exitCode, hint } = (task && endOf({ state, code: task.exitCode, node: '', reason: '' })) ?? end
   if (state === 'OUT_OF_MEMORY') return memoryHint(summary)
   if (exitCode === KILLED) return `It was killed, possibly for lack of memory. ${memoryHint(summary)}`
+  if (/Exec format error|cannot execute binary file|version `GLIBC/.test(log.text))
+    return "A program was built for another system. List it in .musterignore, and build it in the job: bash -c 'make && …'"
   if (record === undefined || state === 'TIMEOUT') return hint
   const { folder, software: source } = record
   const { variables } = environment

@@ -84,7 +84,7 @@ test('many pictures hide neither a replaced file nor one of an unknown kind', as
   write({ 'local/z.csv': 'old', 'job/z.csv': 'new', 'job/z.unknown': '' })
   write(Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`job/a${index}.png`, ''])))
   await merge(await upload())
-  expect(printed()).toMatch(/^Fetched 22 files: z\.unknown, a0\.png, .*…\nReplaced: z\.csv\n$/)
+  expect(printed()).toMatch(/^Fetched 22 files: z\.unknown, a\*\.png \(20 files\), z\.csv\nReplaced: z\.csv\n$/)
 })
 
 test.each([
@@ -103,4 +103,12 @@ test("a job's output keeps its colors, but cannot control the terminal or hide w
   for (const piece of ['\x1b[3', '1mred\x1b[0m\r\x1b', ']52;c;eA==\x07\x1b[2A\x1b[6n\u009b', '\x1b[8m'])
     deps.terminal.relay('stdout', Buffer.from(piece))
   expect(printed()).toBe('\x1b[31mred\x1b[0m\r]52;c;eA==\x1b[8m\x1b[0m')
+})
+
+test("a sweep's files are named by their pattern, and one that stands out by its name", async () => {
+  const { write, upload, merge, printed } = createLaptop()
+  const paths = [...'abcdefghij'].flatMap((name, at) => [`job-7/${name}/fit.json`, `run${at}.json`, `out/${name}.txt`])
+  write(Object.fromEntries([...paths, 'odd.json'].map((path) => [`job/${path}`, ''])))
+  await merge(await upload())
+  expect(printed()).toContain('job-7/*/fit.json (10 files), run*.json (10 files), out/*.txt (10 files), odd.json')
 })
