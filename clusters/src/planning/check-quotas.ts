@@ -2,7 +2,7 @@ import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/cl
 import { rootVolumeSize, type SizedMachine } from '../costs/machine-extras.ts'
 import { formatQuota, formatSize } from './format-catalog.ts'
 import { catalogIn, type DeploymentPlan, type PlannedMachines } from './plan-deployment.ts'
-import { type CloudSurvey, MORE_QUOTA } from './plan-gateways.ts'
+import { type CloudSurvey, MORE_QUOTA, newGatewayVolumes } from './plan-gateways.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import type { ChangeInputs } from './running-workers.ts'
 import { sumOf } from './spread-machines.ts'
@@ -91,14 +91,17 @@ function launchesIn(cloud: string, { definition, plan, steps, isRunning }: Quota
 }
 
 function rootVolumeProblems(cloud: string, inputs: QuotaInputs): readonly PlanProblem[] {
-  const catalog = catalogIn(inputs.catalogs, cloud)
+  // A new gateway counts as a need, so that the remaining quota is the one that the cloud's dashboard shows.
+  const survey = inputs.surveys.get(cloud)
+  const [catalog, gatewaySizes] =
+    survey?.hasAgent === false ? [survey.catalog, newGatewayVolumes(survey)] : [catalogIn(inputs.catalogs, cloud), []]
   if (catalog === undefined) return []
   const launches = launchesIn(cloud, inputs).filter((one) => rootVolumeSize(one, catalog) > 0)
   if (launches.length === 0) return []
   const created = (inputs.plan.volumes ?? []).filter((one) => one.cloud === cloud && one.action === 'create')
   const needs = [
     ...launches.map((one) => ({ ...one, each: rootVolumeSize(one, catalog) })),
-    ...created.map(({ sizeGiB }) => ({ least: 1, most: 1, each: sizeGiB })),
+    ...[...gatewaySizes, ...created.map(({ sizeGiB }) => sizeGiB)].map((each) => ({ least: 1, most: 1, each })),
   ]
   const { freeVolumes = Infinity, freeGiB = Infinity } = catalog.volumes ?? {}
   const subject = `${cloud}: Machines boot from volumes, and the remaining quota is`

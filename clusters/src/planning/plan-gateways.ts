@@ -125,14 +125,19 @@ export function needsSetup({ resources }: GatewayPlan): boolean {
   return resources.some(({ action }) => action !== 'keep' && action !== 'reuse')
 }
 
+/** The sizes in GiB of the volumes that a gateway does not have yet. */
+export function newGatewayVolumes({ catalog, gateway }: Pick<CloudSurvey, 'catalog' | 'gateway'>): readonly number[] {
+  if (gateway === undefined || 'refusal' in gateway.choice) return []
+  const { choice, diskGiB, hasInstance, hasVolume, stateVolumeGiB } = gateway
+  const root = hasInstance ? 0 : rootVolumeSize({ ...choice, diskGiB }, catalog)
+  return [root, hasVolume ? 0 : stateVolumeGiB].filter((size) => size > 0)
+}
+
 /** A cloud's catalog with the quota that its gateway leaves. A negative quota means that the gateway does not fit. */
 export function catalogAfterGateway({ catalog, gateway }: CloudSurvey): CloudCatalog {
   if (gateway === undefined || 'refusal' in gateway.choice) return catalog
-  const { choice, diskGiB, hasInstance, hasVolume, stateVolumeGiB } = gateway
-  const sizes = [
-    hasInstance ? 0 : rootVolumeSize({ ...choice, diskGiB }, catalog),
-    hasVolume ? 0 : stateVolumeGiB,
-  ].filter((size) => size > 0)
+  const { choice, hasInstance } = gateway
+  const sizes = newGatewayVolumes({ catalog, gateway })
   const minus = (left: number | undefined, used: number) => (left === undefined ? undefined : left - used)
   const { volumes } = catalog
   const storage = {
