@@ -339,7 +339,7 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
     await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
     expect(await hungry.ended).toMatchObject({
       code: 137,
-      stderr: expect.stringMatching(/ran out of memory.*--mem \d+M/),
+      stderr: expect.stringMatching(/ran out of memory.*--mem \d+M/s),
     })
     expect(await slow.ended).toMatchObject({ code: 124, stderr: expect.stringContaining('reached its time limit') })
 

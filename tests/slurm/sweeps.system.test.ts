@@ -69,7 +69,7 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
     const folder = laptop.project({ 'job.sh': '[ $1 = good ] || { echo no $1; exit 4; }; echo $1 >out.csv' })
     const args = ['run', '--values', 'good,-0.5', '--env', 'SEED=7', '--', 'sh', 'job.sh']
     const { code, stderr } = await laptop.muster(folder, args).ended
-    expect(stderr).toMatch(/failed in 1 of 2 tasks.\n {2}_-0.5 failed with exit code 4\n.*\n {2}no -0.5\n/)
+    expect(stderr).toMatch(/failed in 1 of 2 tasks.\n {2}Task _-0.5 failed with exit code 4\n.*\n {2}no -0.5\n/)
     expect(code).toBe(1)
     const [logs = [], retry = []] = [/muster (logs [^"]+)/, /muster (run --retry.*)/].map((hint) =>
       hint.exec(stderr)?.[1]?.split(' '),

@@ -69,11 +69,12 @@ async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
   const { host, job, status, end, summary } = ended
   const message = `Job ${job} ${end.message}`
   const hint = chooseHint(deps, ended)
-  const lines = [[`${message}.`, hint ?? []].flat().join(' ')]
+  const lines = [`${message}.`]
+  const steps = hint?.split('\n') ?? []
   if (status.tasks !== undefined && status.state !== 'SETUP_FAILED') {
     const { failed, log } = summary
     const listed = status.state === 'CANCELLED' ? [] : failed.slice(0, MAX_LISTED_TASKS)
-    lines.push(...listed.map((task) => `  ${task.name} ${task.message}`))
+    lines.push(...listed.map((task) => `  Task ${task.name} ${task.message}`))
     if (listed.length > 0 && failed.length > listed.length)
       lines.push(`  and ${failed.length - listed.length} more, which --json lists`)
     if (listed.length > 0 && log.text.trim() !== '') {
@@ -82,8 +83,9 @@ async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
       lines.push(...tail.map((line) => `  ${printable(line)}`))
     }
     const retry = await formatJobCommand(deps, host, `run --retry ${job}`)
-    lines.push(`To repeat only the ${formatCount(failed.length, 'task')} that did not complete, run: ${retry}`)
+    steps.push(`To repeat only the tasks that did not complete, run: ${retry}`)
   }
+  lines.push(...steps.map((step, at) => `${at === 0 ? '  next:' : '       '} ${step}`))
   deps.terminal.report(lines.join('\n'), { error: { code: 'job-failed', message, hint } })
 }
 
