@@ -131,13 +131,17 @@ test('what a stolen token has stored is shown with its origin and its users, and
   expect(agent.bundles).toEqual([])
 })
 
-test('the plan names added packages, and what a replaced machine loses', async () => {
+test('the plan names added packages and mirrors, and what a replaced machine loses', async () => {
   define()
   await succeed(tryUp())
   define('packages: [bc]', 'packages: [gcc, jq]')
   const added = await succeed(tryUp())
   expect(added).toContain('(installs gcc, jq, bc)')
   expect(added).not.toContain('loses everything')
+  define('packages: [bc]', 'mirrors: { conda: "https://example.org/conda" }')
+  const mirrored = await succeed(tryUp())
+  expect(mirrored).toContain('(changes the mirrors)')
+  expect(mirrored).toContain('conda https://example.org/conda')
   define('flavor: { cpus: 4 }')
   expect(await succeed(tryUp())).toContain('head is replaced, and loses everything that was installed')
   define('packages: [--allow-unauthenticated]')

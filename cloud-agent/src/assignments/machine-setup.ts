@@ -35,6 +35,7 @@ export function machineSetup(
       removedVolumes: removed.length === 0 ? undefined : [...removed],
       backups: backupSetup(service, deployment.bundle?.secrets),
       packages: packages.length === 0 ? undefined : packages,
+      mirrors: definition.mirrors,
       home,
     }),
   }

@@ -48,15 +48,17 @@ const SETUP_CONTEXT = { name: 'cluster', version: 1, text: '[amiconfig]\n' }
 /** Whether a service's machines are sure to get a context, if only for their setup. They are not ready without it. */
 export function hasContext({ definition, network, roster }: Deployment, service: ClusterService): boolean {
   const [firstPackage] = packagesFor(definition, service)
-  return [service.context, service.volumes, firstPackage, definition.home, network, roster].some(
+  return [service.context, service.volumes, firstPackage, definition.mirrors, definition.home, network, roster].some(
     (part) => part !== undefined,
   )
 }
 
 /** Adds one machine's setup to its service's assignment. */
 export function withSetup(service: ServiceAssignment, setup: MachineSetup): ServiceAssignment {
-  const { network, volumes, removedVolumes, home, users, gpus, packages } = setup
-  const isNeeded = [network, volumes, removedVolumes, home, users, gpus, packages].some((part) => part !== undefined)
+  const { network, volumes, removedVolumes, home, users, gpus, packages, mirrors } = setup
+  const isNeeded = [network, volumes, removedVolumes, home, users, gpus, packages, mirrors].some(
+    (part) => part !== undefined,
+  )
   const context = service.working.context ?? (service.isBare === true && isNeeded ? SETUP_CONTEXT : undefined)
   if (context === undefined) return service
   const text = JSON.stringify(setup)

@@ -1,5 +1,6 @@
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { type ClusterDefinition, ClusterSettings } from '@muster/protocol/wire/clusters/clusters.ts'
+import { listMirrors, type Mirrors } from '@muster/protocol/wire/clusters/mirrors.ts'
 import { formatBudget } from '../costs/budget.ts'
 import { overlaySettingsOf } from './address-blocks.ts'
 
@@ -33,6 +34,16 @@ const SETTINGS: { readonly [Key in SettingKey]: SettingInfo<SettingValues[Key]> 
   },
   packages: { label: 'Packages', format: (names) => names.join(', '), isOwnerOnly: false },
   secrets: { label: 'Secrets', format: (names) => names.join(', '), isOwnerOnly: false },
+  mirrors: { label: 'Mirrors', format: formatMirrors, isOwnerOnly: true },
+}
+
+/** Formats a cluster's mirrors on one line. */
+export function formatMirrors(mirrors: Mirrors | undefined): string {
+  return (
+    listMirrors(mirrors)
+      .map((entry) => entry.join(' '))
+      .join(', ') || 'none'
+  )
 }
 
 function formatNetwork(network: SettingValues['network']): string {

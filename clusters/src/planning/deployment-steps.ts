@@ -1,5 +1,6 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { formatMirrors } from '../definition/cluster-settings.ts'
 import { packagesFor } from '../definition/packages.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
 import type { RunningCluster } from './plan-deployment.ts'
@@ -146,7 +147,11 @@ function serviceChange(before: ClusterDefinition | undefined, after: ClusterDefi
     return from === to ? undefined : `${from} → ${to}`
   }
   const added = packagesFor(after, next).filter((one) => !packagesFor(before, old).includes(one))
-  const updates = [change('context', 'none') ?? [], added.length === 0 ? [] : `installs ${added.join(', ')}`].flat()
+  const updates = [
+    change('context', 'none') ?? [],
+    added.length === 0 ? [] : `installs ${added.join(', ')}`,
+    formatMirrors(before?.mirrors) === formatMirrors(after.mirrors) ? [] : 'changes the mirrors',
+  ].flat()
   return { context: updates.join('; ') || undefined, access: change('access', 'private') }
 }
 

@@ -1,3 +1,4 @@
+import { formatMirrors } from '../definition/cluster-settings.ts'
 import { formatKey, keyFingerprint } from '../definition/format-users.ts'
 import type { DeploymentDraft } from '../deploy/deploy-cluster.ts'
 import { formatUserPlan } from '../planning/plan-users.ts'
@@ -7,7 +8,7 @@ export function formatAccessReview({
   users,
   current,
 }: Pick<DeploymentDraft, 'definition' | 'users' | 'current'>): readonly string[] {
-  const { services, clouds, home, packages = [] } = definition
+  const { services, clouds, home, mirrors, packages = [] } = definition
   const known = current?.deployment?.state.roster?.users ?? []
   const newUsers = (users.roster?.users ?? []).filter(
     ({ name }) => name !== users.firstAdmin && !known.some((one) => one.name === name),
@@ -26,6 +27,7 @@ export function formatAccessReview({
       .flatMap(({ name, backup }) =>
         backup === undefined ? [] : `The volume ${name} is backed up to ${backup.repository}.`,
       ),
+    ...(mirrors === undefined ? [] : [`Mirrors for the jobs' software: ${formatMirrors(mirrors)}.`]),
     ...(packages.length === 0 ? [] : [`Packages on all machines: ${packages.join(', ')}.`]),
     ...services.flatMap(({ name, packages: own = [] }) =>
       own.length === 0 ? [] : `Packages on ${name}: ${own.join(', ')}.`,

@@ -16,6 +16,7 @@ const SETTINGS: Required<ClusterSettings> = {
   network: { range: '10.200.0.0/16', port: 4500 },
   formerUsers: [{ name: 'bob', uid: 2001 }],
   packages: ['jq'],
+  mirrors: { pypi: 'https://example.org/root/+simple/', proxy: 'http://[fd00::1]:3128', noProxy: ['.example.org'] },
   secrets: ['api-key'],
   home: { mounted: true },
   users: [{ name: 'ada', admin: true }],
@@ -62,4 +63,17 @@ test.each(Object.entries(SETTINGS))('a change of %s appears in a diff', (key, va
 test('the end time and the budget are not shared with other users', () => {
   const { endsAt, budget } = SETTINGS
   expect(withoutOwnerSettings({ ...BARE, endsAt, budget })).toStrictEqual(BARE)
+})
+
+test.each([
+  'https://ada:hunter2@example.org',
+  'https://example.org/?token=hunter2',
+  'https://example.org/t/hunter2',
+  'https://example.org/\nproxy=hunter2',
+  'example.org',
+])('the mirror %j is refused, and its secret is not repeated', (conda) => {
+  const { cluster, diagnostics } = decodeClusterFile(writeClusterFile('analysis', { ...BARE, mirrors: { conda } }))
+  expect(cluster).toBeUndefined()
+  expect(JSON.stringify(diagnostics)).toContain('without credentials')
+  expect(JSON.stringify(diagnostics)).not.toContain('hunter2')
 })

@@ -1,5 +1,6 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
-import { CLUSTER_ORIGIN } from '../resources/cluster-setup.ts'
+import { listMirrors } from '@muster/protocol/wire/clusters/mirrors.ts'
+import { CLUSTER_ORIGIN, MIRRORS_FILE, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { planBackups } from './backups.ts'
@@ -13,7 +14,7 @@ import { planVolumes } from './volumes.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, network, volumes, home, users, ssh, backups, packages. */
+/** In apply order: host name, network, volumes, home, users, ssh, backups, packages, mirrors. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
   planNetwork,
@@ -23,6 +24,7 @@ const PLANNERS: readonly SetupPlanner[] = [
   planSsh,
   planBackups,
   planPackages,
+  planMirrors,
 ]
 
 /** Plans what a cluster sets up on each of its machines. These resources precede the context's own. */
@@ -33,4 +35,9 @@ export function planSetup(facts: InstanceFacts): readonly Resource[] {
 
 function planPackages({ packages = [] }: MachineSetup): readonly Resource[] {
   return packages.map((name) => ({ kind: 'package', name, origin: CLUSTER_ORIGIN }))
+}
+
+function planMirrors({ mirrors }: MachineSetup): readonly Resource[] {
+  const lines = listMirrors(mirrors).map(([key, value]) => `${key === 'noProxy' ? 'no_proxy' : key}=${value}\n`)
+  return lines.length === 0 ? [] : [textFile(MIRRORS_FILE, lines.join(''))]
 }

@@ -35,6 +35,8 @@ export const HOME_PROBLEM_FILE = '/run/muster-home/problem'
 export const HOME_SERVER_FILE = '/run/muster/home-server'
 /** On a native network, the agent of the home's server writes the exports to this file. */
 export const HOME_EXPORTS_FILE = '/run/muster/home.exports'
+/** Has the cluster's mirrors, as lines of `KEY=VALUE`. The jobs of `muster run` read it. */
+export const MIRRORS_FILE = '/etc/muster-mirrors'
 /** The program that backs up and restores a volume. */
 export const BACKUP_PROGRAM = '/usr/local/sbin/muster-backup'
 /** Has a folder for each volume, with the files `success` (a time) and, while its backups fail, `problem`. */

@@ -5,6 +5,7 @@ import { DistributionName } from './clouds.ts'
 import { GpuCount, GpuModel } from './gpus.ts'
 import { HomeSpec } from './home.ts'
 import { ClusterLabel, MAX_PACKAGES, PackageName } from './labels.ts'
+import { Mirrors } from './mirrors.ts'
 import { NetworkSpec } from './network.ts'
 import { StatusSummary } from './status.ts'
 import { ClusterUser, MAX_USERS, Roster } from './users.ts'
@@ -251,6 +252,7 @@ export const ClusterSettings = Type.Object({
   packages: Type.Optional(Packages),
   /** The names of the secrets that the owner provides. They are never generated. */
   secrets: Type.Optional(Type.Array(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), { maxItems: 64 })),
+  mirrors: Type.Optional(Mirrors),
 })
 export type ClusterSettings = Static<typeof ClusterSettings>
 

@@ -2,6 +2,7 @@ import { type Static, Type } from 'typebox'
 import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
 import { ClusterLabel, MAX_PACKAGES, MachineName, PackageName } from './labels.ts'
+import { Mirrors } from './mirrors.ts'
 import { AddressRange, OverlayNetwork } from './network.ts'
 import { Roster } from './users.ts'
 import { AttachedVolume, MAX_MACHINE_VOLUMES, RemovedVolume, VolumeBackup } from './volumes.ts'
@@ -42,6 +43,7 @@ export const MachineSetup = Type.Object({
   backups: Type.Optional(Type.Array(MachineBackup, { maxItems: MAX_MACHINE_VOLUMES })),
   /** The cluster's packages and those of its service. */
   packages: Type.Optional(Type.Array(PackageName, { maxItems: 2 * MAX_PACKAGES })),
+  mirrors: Type.Optional(Mirrors),
   home: Type.Optional(MachineHome),
   users: Type.Optional(Roster.properties.users),
   formerUsers: Type.Optional(Roster.properties.former),
