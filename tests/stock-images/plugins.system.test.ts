@@ -189,8 +189,6 @@ describe('on stock Debian 13', { timeout: 10 * MINUTES }, () => {
   const { must, mustApply, eventually } = useMachine('trixie', [...SLURM, 'condor'])
 
   test('an HTCondor head is installed and has a queue', async () => {
-    // Its recommended packages are many times larger than HTCondor itself.
-    await must(`echo 'APT::Install-Recommends "false";' > /etc/apt/apt.conf.d/90small`)
     // This network has no DNS server, and each of HTCondor's daemons would wait a minute for its own name.
     await must('echo "127.0.1.1 $(hostname)" >> /etc/hosts')
     await mustApply('[amiconfig]\nplugins=condor\n[condor]\nsecret=0123456789abcdefghij\n')

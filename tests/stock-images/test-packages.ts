@@ -13,6 +13,7 @@ export interface TestPackage {
   /** @default 1.0 */
   readonly version?: string
   readonly depends?: readonly string[]
+  readonly recommends?: readonly string[]
   readonly conflicts?: readonly string[]
   /** By absolute path. Those under /etc are configuration files. */
   readonly files?: Readonly<Record<string, string | Uint8Array>>
@@ -68,11 +69,12 @@ function layFiles({ name, version = '1.0', files }: TestPackage, folder: string)
 }
 
 async function buildDeb(one: TestPackage, folder: string, pool: string): Promise<void> {
-  const { name, version = '1.0', depends = [], conflicts = [] } = one
+  const { name, version = '1.0', depends = [], recommends = [], conflicts = [] } = one
   const configuration = layFiles(one, folder).filter((path) => path.startsWith('/etc/'))
   const control = [
     `Package: ${name}\nVersion: ${version}\nArchitecture: all\nMaintainer: Test <test@example.org>`,
     ...(depends.length > 0 ? [`Depends: ${depends.join(', ')}`] : []),
+    ...(recommends.length > 0 ? [`Recommends: ${recommends.join(', ')}`] : []),
     ...(conflicts.length > 0 ? [`Conflicts: ${conflicts.join(', ')}`] : []),
     'Description: test package\n',
   ]
@@ -86,7 +88,7 @@ async function buildDeb(one: TestPackage, folder: string, pool: string): Promise
 }
 
 async function buildRpm(one: TestPackage, folder: string, pool: string): Promise<void> {
-  const { name, version = '1.0', depends = [], conflicts = [] } = one
+  const { name, version = '1.0', depends = [], recommends = [], conflicts = [] } = one
   const paths = layFiles(one, join(folder, 'files'))
   const scripts = { pre: one.beforeInstall, post: one.afterInstall, preun: one.beforeRemoval }
   const spec = [
@@ -94,6 +96,7 @@ async function buildRpm(one: TestPackage, folder: string, pool: string): Promise
     // The machine's shell comes from Debian, so rpm does not know it.
     ...(name === 'shell' ? ['Provides: /bin/sh'] : []),
     ...depends.map((other) => `Requires: ${other}`),
+    ...recommends.map((other) => `Recommends: ${other}`),
     ...conflicts.map((other) => `Conflicts: ${other}`),
     `%description\ntest\n%install\ncp -r ${folder}/files/. %{buildroot}`,
     ...Object.entries(scripts).flatMap(([section, text]) => (text === undefined ? [] : `%${section}\n${text}`)),

@@ -123,6 +123,7 @@ function planRemoteHome(home: MachineHome, setup: MachineSetup, facts: InstanceF
     kind: 'package',
     name: layoutOf(facts.os).nfsPackages.client,
     providedBy: 'mount.nfs',
+    isMinimal: true,
     origin,
   }
   const settings = Object.entries(mountSettings(home, setup)).map(([name, value]) => `${name}=${value}\n`)
@@ -178,6 +179,7 @@ function planServer(volume: AttachedVolume, setup: MachineSetup, facts: Instance
     kind: 'package',
     name: layoutOf(facts.os).nfsPackages.server,
     providedBy: 'rpc.nfsd',
+    isMinimal: true,
     origin,
   }
   const state = `${stateFolderOf(setup)}/nfs`

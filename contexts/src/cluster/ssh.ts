@@ -67,7 +67,7 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
   }
   return [
     server,
-    { kind: 'package', name: 'rsync', providedBy: 'rsync', origin },
+    { kind: 'package', name: 'rsync', providedBy: 'rsync', isMinimal: true, origin },
     {
       kind: 'file',
       path: SERVICE_KEY,

@@ -60,7 +60,7 @@ exit $code`
 export function planUsers(setup: MachineSetup): readonly Resource[] {
   const { users = [], formerUsers = [], createsHomes } = setup
   const group: Resource = { kind: 'group', ...USERS_GROUP, isSystem: false, origin }
-  const sudo: Resource = { kind: 'package', name: 'sudo', providedBy: 'sudo', origin }
+  const sudo: Resource = { kind: 'package', name: 'sudo', providedBy: 'sudo', isMinimal: true, origin }
   return [
     ...(users.some(({ admin }) => admin) ? [sudo] : []),
     ...(users.length === 0 ? [] : [group]),

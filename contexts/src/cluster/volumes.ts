@@ -11,7 +11,7 @@ export function planVolumes({ volumes = [] }: MachineSetup, facts: InstanceFacts
     if (isShared === true) return []
     if (volume.source.type !== 'device') return [{ kind: 'volume', ...volume, path, origin }]
     return [
-      { kind: 'package', name: 'e2fsprogs', providedBy: 'mkfs.ext4', origin },
+      { kind: 'package', name: 'e2fsprogs', providedBy: 'mkfs.ext4', isMinimal: true, origin },
       { kind: 'volume', ...volume, path, needs: ['package:e2fsprogs'], origin },
       // A new filesystem has no label, so no confined daemon could enter it.
       ...planSelinuxCommand(`volume-${volume.name}-label`, `restorecon ${quoteShell(path)}`, facts, [`mount:${path}`]),

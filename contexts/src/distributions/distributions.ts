@@ -71,7 +71,8 @@ function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
   return {
     'slurm-head': { packages: ['munge', 'slurmctld', 'slurm-client', ...pmix] },
     'slurm-accounting': { packages: ['slurmdbd', 'mariadb-server-core', 'mariadb-client-core'] },
-    'slurm-worker': { packages: ['munge', 'slurmd', 'slurm-client', ...pmix] },
+    // slurmd needs D-Bus for cgroups, but its library only recommends it.
+    'slurm-worker': { packages: ['munge', 'slurmd', 'slurm-client', 'dbus', ...pmix] },
     condor: { packages: ['condor'], repositories: [condorForApt(os, codename)] },
     squid: { packages: ['squid'] },
     // wireguard-go is for containers whose host has no WireGuard module.
@@ -105,7 +106,10 @@ const EL_9 = {
   layout: EL_LAYOUT,
   software: {
     'slurm-head': { packages: ['munge', 'slurm-slurmctld', 'slurm'], repositories: [CRB, EPEL_9] },
-    'slurm-accounting': { packages: ['slurm-slurmdbd', 'mariadb-server'], repositories: [CRB, EPEL_9] },
+    'slurm-accounting': {
+      packages: ['slurm-slurmdbd', 'mariadb-server', 'mariadb-server-utils'],
+      repositories: [CRB, EPEL_9],
+    },
     'slurm-worker': { packages: ['munge', 'slurm-slurmd', 'slurm'], repositories: [CRB, EPEL_9] },
     condor: { packages: ['condor'], repositories: [CRB, EPEL_9, CONDOR_FOR_EL_9] },
     squid: { packages: ['squid'] },
@@ -196,12 +200,14 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   cvmfs: 'cvmfs_config',
   iproute: 'ip',
   iproute2: 'ip',
-  // An image with its own Slurm decides by itself whether it has PMIx.
+  // An image with its own Slurm decides by itself whether it has D-Bus and PMIx.
+  dbus: 'sbatch',
   libpmix2: 'sbatch',
   libpmix2t64: 'sbatch',
   'mariadb-client-core': 'mariadb',
   'mariadb-server': 'mariadb-install-db',
   'mariadb-server-core': 'mariadbd',
+  'mariadb-server-utils': 'mariadb-upgrade',
   munge: 'munged',
   slurm: 'sbatch',
   'slurm-client': 'sbatch',

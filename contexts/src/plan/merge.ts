@@ -67,12 +67,16 @@ function canBeMerged(known: PackageResource, resource: PackageResource): boolean
 }
 
 /** The stricter request wins: a version over any version, and the package itself over a program that replaces it. */
-function mergePackages({ providedBy, ...known }: PackageResource, resource: PackageResource): PackageResource {
+function mergePackages(
+  { providedBy, isMinimal, ...known }: PackageResource,
+  resource: PackageResource,
+): PackageResource {
   const version = known.version ?? resource.version
   return {
     ...known,
     ...(version === undefined ? {} : { version }),
     ...(providedBy === undefined || resource.providedBy === undefined ? {} : { providedBy }),
+    ...(isMinimal === true && resource.isMinimal === true && { isMinimal }),
     ...mergeNeeds(known, resource),
   }
 }

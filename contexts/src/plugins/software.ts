@@ -13,6 +13,9 @@ import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { problem } from '../userdata/diagnostics/problem.ts'
 import type { Span } from '../userdata/text.ts'
 
+/** Software whose recommended packages have features that people expect, such as fonts or, in Apptainer, fakeroot. */
+const WITH_RECOMMENDED: readonly SoftwareName[] = ['desktop', 'jupyterlab', 'jupyter-notebook', 'apptainer']
+
 /** The resources that install one piece of software. */
 export interface SoftwarePlan {
   readonly resources: readonly Resource[]
@@ -39,6 +42,7 @@ export function planSoftware(name: SoftwareName, facts: InstanceFacts, origin: O
       kind: 'package',
       name: one,
       ...(providedBy === undefined ? {} : { providedBy }),
+      ...(WITH_RECOMMENDED.includes(name) ? {} : { isMinimal: true }),
       ...(repositories.length === 0 ? {} : { needs: repositories.map(addressOf) }),
       origin,
     }

@@ -388,6 +388,8 @@ export interface PackageResource extends Common {
   readonly version?: string
   /** A program's name. If the machine has that program, for example from its own build, nothing is installed. */
   readonly providedBy?: string
+  /** Whether the packages that it only recommends are left out. @default as the machine is configured */
+  readonly isMinimal?: boolean
 }
 
 /** A port, or a range of them, that the machine's firewall accepts connections on, if one is active. */

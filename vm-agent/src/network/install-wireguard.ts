@@ -23,7 +23,7 @@ export async function installWireguard(deps: ApplyDeps, signal: AbortSignal): Pr
   if (source === undefined || 'reason' in source || layout === undefined)
     return 'Muster has no packages for this distribution'
   const [driver, host] = [DRIVERS[layout.packageManager], packageHostOf(deps, signal)]
-  const requests = source.packages.map((name) => ({ name }))
+  const requests = source.packages.map((name) => ({ name, isMinimal: true }))
   const install = async () => {
     const locked = await waitForLocks(host)
     if (locked !== undefined) return locked

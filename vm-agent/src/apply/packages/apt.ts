@@ -8,6 +8,7 @@ import {
   type PackageFailure,
   type PackageHost,
   type PackageRequest,
+  splitTransactions,
 } from './package-manager.ts'
 import { failureFrom, type ManagerCall, type ManagerRun, runManager } from './run-manager.ts'
 
@@ -106,18 +107,8 @@ function failureOf({ isOk, lines }: ManagerRun, requests?: readonly PackageReque
   return isOk ? undefined : parseAptFailure(lines, requests)
 }
 
-/** Packages that are installed without what they recommend. In a container, wireguard-tools would bring a kernel. */
-const WITHOUT_RECOMMENDS: readonly string[] = ['wireguard-tools']
-
-/** Returns the arguments of each transaction. apt can only skip recommended packages for a whole one. */
 function transactionsOf(requests: readonly PackageRequest[]): readonly (readonly string[])[] {
-  const bare = requests.filter(({ name }) => WITHOUT_RECOMMENDS.includes(baseName(name)))
-  const others = requests.filter((request) => !bare.includes(request))
-  if (bare.length === 0) return [installArguments(others)]
-  return [
-    ['--no-install-recommends', ...installArguments(bare)],
-    ...(others.length === 0 ? [] : [installArguments(others)]),
-  ]
+  return splitTransactions(requests, '--no-install-recommends', installArguments)
 }
 
 function installArguments(requests: readonly PackageRequest[]): readonly string[] {

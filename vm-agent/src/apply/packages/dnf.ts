@@ -1,14 +1,15 @@
 import { readFile, rm } from 'node:fs/promises'
 import { ApplyError } from '../apply-error.ts'
 import { readOptionalText } from '../filesystem/read-text.ts'
-import type {
-  FailureKind,
-  InstalledPackage,
-  InstalledPackages,
-  PackageDriver,
-  PackageFailure,
-  PackageHost,
-  PackageRequest,
+import {
+  type FailureKind,
+  type InstalledPackage,
+  type InstalledPackages,
+  type PackageDriver,
+  type PackageFailure,
+  type PackageHost,
+  type PackageRequest,
+  splitTransactions,
 } from './package-manager.ts'
 import { failureFrom, type ManagerCall, type ManagerRun, runManager } from './run-manager.ts'
 import { DNF_PID_FILES } from './wait.ts'
@@ -65,6 +66,10 @@ export function parseDnfFailure(lines: readonly string[], requests: readonly Pac
 
 function failureOf({ isOk, lines }: ManagerRun, requests?: readonly PackageRequest[]): PackageFailure | undefined {
   return isOk ? undefined : parseDnfFailure(lines, requests)
+}
+
+function transactionsOf(requests: readonly PackageRequest[]): readonly (readonly string[])[] {
+  return splitTransactions(requests, '--setopt=install_weak_deps=0', (some) => ['install', ...some.map(specOf)])
 }
 
 function specOf({ name, version }: PackageRequest): string {
@@ -126,16 +131,23 @@ export const dnfDriver: PackageDriver = {
   // Only marks the metadata as expired; `download` fetches it.
   refresh: async (host) => failureOf(await runDnf(host, ['clean', 'expire-cache'])),
   async download(host, requests) {
-    // This also imports the repositories' keys and verifies the signatures.
-    const run = await runDnf(host, ['install', '--downloadonly', ...requests.map(specOf)])
-    const failure = failureOf(run, requests)
-    return failure === undefined ? { names: parseTransaction(run.lines) } : { failure }
+    const names = new Set<string>()
+    for (const args of transactionsOf(requests)) {
+      // This also imports the repositories' keys and verifies the signatures.
+      const run = await runDnf(host, ['--downloadonly', ...args])
+      const failure = failureOf(run, requests)
+      if (failure !== undefined) return { failure }
+      for (const name of parseTransaction(run.lines)) names.add(name)
+    }
+    return { names: [...names] }
   },
   async install(host, requests) {
-    const run = await runDnf(host, ['install', ...requests.map(specOf)], { isChanging: true })
+    let failure: PackageFailure | undefined
+    for (const args of transactionsOf(requests))
+      failure ??= failureOf(await runDnf(host, args, { isChanging: true }), requests)
     // rpm does not flush the files that it writes, and a power cut would leave them empty.
     await runManager(host, { argv: ['sync', '--file-system', '/usr', '/etc', '/var'], isChanging: true })
-    return failureOf(run, requests)
+    return failure
   },
   async repair(host, added) {
     await removeStaleLocks()

@@ -12,7 +12,25 @@ export interface PackageHost {
 }
 
 /** A package to install. */
-export type PackageRequest = Pick<PackageResource, 'name' | 'version'>
+export type PackageRequest = Pick<PackageResource, 'name' | 'version' | 'isMinimal'>
+
+/**
+ * Returns the arguments of each transaction, because recommended packages can only be left out of a whole one. The
+ * last one repeats all requests, so that it cannot remove what the first has installed.
+ *
+ * @param minimalOption - leaves out recommended packages
+ */
+export function splitTransactions(
+  requests: readonly PackageRequest[],
+  minimalOption: string,
+  argumentsOf: (requests: readonly PackageRequest[]) => readonly string[],
+): readonly (readonly string[])[] {
+  const full = requests.filter(({ isMinimal }) => isMinimal !== true)
+  return [
+    ...(full.length === 0 ? [] : [argumentsOf(full)]),
+    ...(full.length === requests.length ? [] : [[minimalOption, ...argumentsOf(requests)]]),
+  ]
+}
 
 /** A package in the machine's package database. */
 export interface InstalledPackage {
