@@ -1,5 +1,5 @@
 import { DATABASE_UNIT } from '../plugins/slurm/accounting.ts'
-import { BACKUP_RESULTS } from '../resources/cluster-setup.ts'
+import { BACKUP_RESULTS, JOB_SECRETS } from '../resources/cluster-setup.ts'
 
 /** Has the settings and secrets of each volume's backups, in `NAME.env`. */
 export const BACKUP_SETTINGS = '/etc/muster/backups'
@@ -60,7 +60,7 @@ open_repository() {
 back_up() {
   enter
   open_repository
-  set -- --exclude "$PWD/$staging" --exclude "$PWD/before-restore-*" --exclude "$PWD/lost+found"
+  set -- --exclude "$PWD/$staging" --exclude "$PWD/before-restore-*" --exclude "$PWD/lost+found" --exclude ${JOB_SECRETS}
   if [ -n "$HAS_STATE" ]; then
     # The host key and the list of NFS clients are of no use to another cluster.
     set -- "$@" --exclude "$PWD/state/ssh" --exclude "$PWD/state/nfs" --exclude "$PWD/$database"

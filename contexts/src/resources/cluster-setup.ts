@@ -37,6 +37,8 @@ export const HOME_SERVER_FILE = '/run/muster/home-server'
 export const HOME_EXPORTS_FILE = '/run/muster/home.exports'
 /** Has the cluster's mirrors, as lines of `KEY=VALUE`. The jobs of `muster run` read it. */
 export const MIRRORS_FILE = '/etc/muster-mirrors'
+/** The folder in which `muster run` keeps a job's secrets, inside the folder of its run. */
+export const JOB_SECRETS = '.muster-secrets'
 /** The program that backs up and restores a volume. */
 export const BACKUP_PROGRAM = '/usr/local/sbin/muster-backup'
 /** Has a folder for each volume, with the files `success` (a time) and, while its backups fail, `problem`. */

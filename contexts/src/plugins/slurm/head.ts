@@ -4,6 +4,7 @@ import type { Resource } from '../../resources/resource.ts'
 import { withSoftware } from '../software.ts'
 import { accountingLines, hasOwnDatabase, planAccounting } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
+import { planSecretCleanup } from './job-secrets.ts'
 import { JOB_SUBMIT_SCRIPT, jobSubmitScript } from './job-submit.ts'
 import {
   DEFAULTS_SCRIPT,
@@ -65,6 +66,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...(onVolume === undefined ? [local] : []),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
+    ...planSecretCleanup(),
     ...(hasOwnDatabase(ownLines)
       ? withSoftware('slurm-accounting', facts, ORIGIN, planAccounting(folder, facts.cluster))
       : []),

@@ -50,6 +50,12 @@ if { [ "$release" -ge 2302 ] || ! command -v automount >/dev/null; } &&
 fi`
 }
 
+/**
+ * Gives Ubuntu the default of the other distributions. An AppArmor profile would be no narrower, because it would have to
+ * cover `unshare` and programs in the users' own folders. In a container, the setting is the host's and cannot be changed.
+ */
+export const ALLOW_USER_NAMESPACES = 'sysctl -qw kernel.apparmor_restrict_unprivileged_userns=0 2>/dev/null || true'
+
 /** The part of the prolog that tells the epilog which jobs are running. */
 export const RECORD_JOB = `mkdir -p -m 700 ${JOBS_FOLDER}
 flock ${JOBS_FOLDER} touch "${JOBS_FOLDER}/$SLURM_JOB_UID.$SLURM_JOB_ID"`

@@ -1,4 +1,4 @@
-import type { FileResource, Ownership } from '../../resources/resource.ts'
+import type { FileResource, Ownership, Resource } from '../../resources/resource.ts'
 
 /** Folder in which a head without a volume stores its queue. */
 export const STATE_FOLDER = '/var/lib/slurm/slurmctld'
@@ -44,6 +44,22 @@ export function scriptFile(path: string, ...parts: readonly string[]): FileResou
     ['#!/bin/sh', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', ...parts],
     0o755,
   )
+}
+
+/**
+ * Plans a command that runs soon after the apply and after every boot, and then repeatedly. No apply waits for it.
+ * @param service - the lines of its `[Service]` section
+ */
+export function planTimer(unit: string, pauseSeconds: number, service: readonly string[]): readonly Resource[] {
+  const path = `/etc/systemd/system/${unit}`
+  const timer = ['[Timer]', 'OnActiveSec=5', `OnUnitInactiveSec=${pauseSeconds}`, 'AccuracySec=1']
+  // The journal gets the command's output, but not every start and end.
+  const quiet = ['SyslogLevel=notice', 'LogLevelMax=notice']
+  return [
+    textFile(`${path}.service`, ['[Service]', 'Type=oneshot', ...quiet, ...service]),
+    textFile(`${path}.timer`, [...timer, '[Install]', 'WantedBy=timers.target']),
+    { kind: 'service', unit: `${unit}.timer`, restartOn: [`${path}.timer`], stage: 'late', origin: ORIGIN },
+  ]
 }
 
 /** Path of the file with our additions to a packaged unit. */

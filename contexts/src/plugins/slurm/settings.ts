@@ -1,5 +1,5 @@
 import { Secret } from '@muster/protocol/secret.ts'
-import { optionFinder, splitEntries } from '../../sections/option-values.ts'
+import { optionFinder, parseBoolean, splitEntries } from '../../sections/option-values.ts'
 import type { PluginSchema } from '../../sections/schema.ts'
 import { createProblemList } from '../../userdata/diagnostics/problem.ts'
 import type { Section } from '../../userdata/ini/ini.ts'
@@ -47,6 +47,20 @@ export const schema: PluginSchema = {
       example: '{{self.cloud}},fast',
     },
     {
+      key: 'build_tools',
+      type: 'boolean',
+      description:
+        'Whether to install `cc`, `c++`, `make`, `git` and `python3 -m venv` in the background. It is on by default in a cluster with users.',
+      example: 'off',
+    },
+    {
+      key: 'user_namespaces',
+      type: 'boolean',
+      description:
+        "Whether a worker lifts Ubuntu's restriction of user namespaces, which jobs need for containers. It is on by default in a cluster with users.",
+      example: 'off',
+    },
+    {
       key: 'settings',
       reviewAs: 'Slurm settings, which can run programs as root',
       type: 'text',
@@ -63,6 +77,9 @@ export interface SlurmSettings {
   readonly mungeKey: Secret
   readonly head: string | undefined
   readonly features: readonly string[]
+  /** These two are undefined unless the owner has set them. */
+  readonly hasBuildTools: boolean | undefined
+  readonly hasUserNamespaces: boolean | undefined
   /** The owner's lines for `slurm.conf`. */
   readonly ownLines: readonly string[]
 }
@@ -97,6 +114,8 @@ export function decodeSettings(section: Section | undefined): Decoded<SlurmSetti
     mungeKey: new Secret(key?.value ?? ''),
     head: head?.value || undefined,
     features: [...new Set(features.map(({ text }) => text))],
+    hasBuildTools: parseBoolean(find('build_tools')?.value ?? ''),
+    hasUserNamespaces: parseBoolean(find('user_namespaces')?.value ?? ''),
     ownLines,
   }
   return { settings: diagnostics.length > 0 ? undefined : settings, diagnostics }

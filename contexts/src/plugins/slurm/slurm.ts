@@ -3,6 +3,7 @@ import { planPorts } from '../../resources/cluster-setup.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { defineContextPlugin } from '../plugin.ts'
 import { checkSoftware, withSoftware } from '../software.ts'
+import { planBuildTools } from './build-tools.ts'
 import { planHead } from './head.ts'
 import { ORIGIN, PORTS, SPOOL_FOLDER, SRUN_PORTS } from './layout.ts'
 import { planMunge } from './munge.ts'
@@ -23,6 +24,7 @@ export const slurmPlugin = defineContextPlugin<SlurmSettings>({
   plan: ({ settings, facts }) => [
     ...(findLayout(facts.os)?.hasSlurmAccount === false ? SLURM_ACCOUNT : []),
     ...withSoftware(`slurm-${settings.role}`, facts, ORIGIN, [
+      ...((settings.hasBuildTools ?? facts.cluster?.users !== undefined) ? planBuildTools(facts) : []),
       ...planMunge(settings),
       ...planPorts(facts.cluster, ORIGIN, { port: PORTS[settings.role] }, SRUN_PORTS),
       ...(settings.role === 'head' ? planHead(settings, facts) : planWorker(settings, facts)),

@@ -6,7 +6,7 @@ import { shellAssignment } from '../../resources/shell-assignment.ts'
 import { accountingLines } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
 import { planGpus } from './gpus.ts'
-import { CLEAN_UP, detectIsolation, RECORD_JOB } from './isolation.ts'
+import { ALLOW_USER_NAMESPACES, CLEAN_UP, detectIsolation, RECORD_JOB } from './isolation.ts'
 import {
   DETECTED_CONFIG,
   dropInOf,
@@ -32,7 +32,7 @@ const JOB_TMP_FOLDER = '/var/lib/slurm/tmp'
 
 /** Plans slurmd. */
 export function planWorker(
-  { head = '', features, ownLines }: SlurmSettings,
+  { head = '', features, ownLines, hasUserNamespaces }: SlurmSettings,
   facts: InstanceFacts,
 ): readonly Resource[] {
   const { cluster } = facts
@@ -52,6 +52,7 @@ export function planWorker(
   // Jobs are kept in one cloud by its feature, which must start with a letter.
   const cloud = cluster !== undefined && /^[a-z]/.test(cluster.cloud) ? [cluster.cloud] : []
   const optionsWith = (more: readonly string[]) => workerOptions(facts, [...new Set([...cloud, ...features])], more)
+  const liftsRestriction = facts.os.id === 'ubuntu' && (hasUserNamespaces ?? cluster?.users !== undefined)
   const files = [
     ...planGpus(cluster?.gpus, optionsWith),
     // The comment makes the file change when the head moves, so slurmd restarts and registers with the new head. The
@@ -60,7 +61,12 @@ export function planWorker(
       `# The head is at ${head}.`,
       ...slurmConfig({ name: 'head', address, roleLines, ownLines: otherLines }),
     ]),
-    scriptFile(PREPARE_SCRIPT, prepareScript(otherLines), REMOVE_PREDECESSOR),
+    scriptFile(
+      PREPARE_SCRIPT,
+      prepareScript(otherLines),
+      REMOVE_PREDECESSOR,
+      ...(liftsRestriction ? [ALLOW_USER_NAMESPACES] : []),
+    ),
     textFile(dropInOf('slurmd'), [
       '[Unit]',
       'StartLimitIntervalSec=0',

@@ -1,0 +1,47 @@
+import { HOME, JOB_SECRETS } from '../../resources/cluster-setup.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { planTimer, SCRIPT_FOLDER, scriptFile } from './layout.ts'
+
+const SCRIPT = `${SCRIPT_FOLDER}/delete-job-secrets`
+const PAUSE_SECONDS = 45
+/** Age at which a run without a job counts as an abandoned submission. */
+const ABANDONED_MINUTES = 60
+
+const DELETE_SECRETS = `if [ $# = 0 ]; then
+  for home in ${HOME}/*; do
+    # Root may be unable to look into a home on NFS.
+    [ -d "$home/muster-runs" ] || [ ! -x "$home" ] || continue
+    owner=$(stat -Lc %u:%g "$home" 2>/dev/null) || continue
+    # As the user, so that no link can redirect it to another user's files. The user could stop it, hence the timeout.
+    [ "\${owner%:*}" = 0 ] ||
+      timeout --signal=KILL 30 setpriv --reuid="\${owner%:*}" --regid="\${owner#*:}" --clear-groups sh "$0" "$home"
+  done
+  exit 0
+fi
+
+# The runs are listed before the jobs, or one that is submitted in between would seem to have ended.
+home=$1
+shift
+for secrets in "$home"/muster-runs/*/${JOB_SECRETS}; do
+  [ -e "$secrets" ] || continue
+  job=
+  [ ! -f "\${secrets%/*}/job" ] || job=$(head -c 20 "\${secrets%/*}/job") || continue
+  [ -n "$job" ] || [ -n "$(find "$secrets" -maxdepth 0 -mmin +${ABANDONED_MINUTES})" ] || continue
+  set -- "$@" "\${job:-none}" "$secrets"
+done
+[ $# -gt 0 ] || exit 0
+# A new head has no accounts for former users, and Slurm cannot filter by those.
+if id -un >/dev/null 2>&1; then filter=--me; else filter=--all; fi
+jobs=$(squeue --noheader --all $filter --format=,%F,) || exit
+while [ $# -gt 0 ]; do
+  case $jobs in *",$1,"*) ;; *) rm -rf "$2" ;; esac
+  shift 2
+done`
+
+/** Plans the deletion of the secrets that jobs of `muster run` have left behind, as when the head was replaced. */
+export function planSecretCleanup(): readonly Resource[] {
+  return [
+    scriptFile(SCRIPT, DELETE_SECRETS),
+    ...planTimer('muster-job-secrets', PAUSE_SECONDS, [`ExecStart=/usr/bin/env sh ${SCRIPT}`]),
+  ]
+}
