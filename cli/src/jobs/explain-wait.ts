@@ -1,4 +1,6 @@
 import { join } from 'node:path'
+import { NO_DEMAND } from '@muster/clusters/autoscaler/scale-up.ts'
+import { isAboutUnschedulableJobs, TOO_LARGE } from '@muster/clusters/autoscaler/unschedulable-jobs.ts'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -32,10 +34,25 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
   }
 }
 
+/**
+ * Leaves out the obstacles of other jobs. The reports name no jobs, but a waiting job is known to be unschedulable if no
+ * service has any demand. It is never too large, because Slurm has accepted it.
+ */
+function findObstacles(workers: readonly ServiceExplanation[]): readonly string[] {
+  const needed = workers.filter(({ why: [demand = ''] }) => !demand.toLowerCase().startsWith(NO_DEMAND))
+  if (needed.length === 0)
+    return workers.flatMap(({ obstacles }) => obstacles).filter((text) => !text.startsWith(TOO_LARGE))
+  return needed.flatMap(({ service, obstacles }) =>
+    obstacles
+      .filter((text) => !isAboutUnschedulableJobs(text))
+      .map((text) => (needed.length > 1 ? `${text} (for ${service})` : text)),
+  )
+}
+
 /** Formats the workers that are starting, and what keeps more from starting. */
 export function formatWait(workers: readonly ServiceExplanation[], cluster: string): readonly string[] {
   const starting = workers.reduce((sum, { counts }) => sum + (counts.starting ?? 0), 0)
-  const obstacles = [...new Set(workers.flatMap((service) => service.obstacles))]
+  const obstacles = [...new Set(findObstacles(workers))]
   return [
     ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting. This usually takes a few minutes.`]),
     ...obstacles.map((obstacle) => `Limited by: ${printable(obstacle)}`),

@@ -1,3 +1,4 @@
+import { formatUnschedulableJobs } from '@muster/clusters/autoscaler/unschedulable-jobs.ts'
 import { expect, test } from 'vitest'
 import { formatWait } from '../../src/jobs/explain-wait.ts'
 import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.ts'
@@ -15,4 +16,24 @@ test('a wait is explained by the workers that are starting, and by what limits t
     'Limited by: cern: quota',
     expect.stringContaining('muster status lab'),
   ])
+})
+
+test("a job is not given other jobs' obstacles", () => {
+  const service = { name: 'worker', min: 0, max: 2, slots: 1, idleMs: 1 }
+  const jobs = [{ slots: 64 }, { slots: 1, machines: 5 }, { slots: 1, gpus: { count: 1 } }].map((job) => ({
+    ...job,
+    jobs: 1,
+  }))
+  const obstacles = formatUnschedulableJobs(
+    jobs,
+    1,
+    [service],
+    [{ service, cloud: 'a', maxCount: 2, memoryMiB: 1, features: [] }],
+  )
+  const idle = { service: 'worker', desired: 0, counts: {}, why: ['No jobs are pending.'], ways: [], obstacles }
+  const gpu = { ...idle, service: 'gpu', obstacles: ['a: quota'] }
+  expect(formatWait([{ ...idle, why: ['Pending jobs need 1 slot.'] }, gpu], 'lab')).toEqual([])
+  // Without any demand, the job must be one of these.
+  expect(formatWait([idle], 'lab').join()).toContain('more machines needed')
+  expect(formatWait([idle], 'lab').join()).not.toContain('too large')
 })

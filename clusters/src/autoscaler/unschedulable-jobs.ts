@@ -6,6 +6,8 @@ import { canRun, isLargeEnough, matchesGpus, maxConcurrentWorkers } from './assi
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
+/** Starts the message about jobs that need more CPUs or memory than any worker has. */
+export const TOO_LARGE = 'too large for every worker'
 const LARGER_FLAVOR_HINT = 'Give a service a larger flavor, or request fewer resources'
 
 /**
@@ -48,6 +50,13 @@ export function formatUnschedulableJobs(
   ]
 }
 
+/** Whether a message comes from `formatUnschedulableJobs`, and so concerns only some of the pending jobs. */
+export function isAboutUnschedulableJobs(message: string): boolean {
+  return /^(no worker (has|meets) |only workers with GPUs |too large for every worker|more machines needed )/.test(
+    message,
+  )
+}
+
 /** Finds out whether no service has the right GPUs for the jobs, or enough job slots among those that do. */
 function findMismatch(jobs: WaitingJobs, services: readonly ScalableService[], shapes: readonly WorkerShape[]) {
   if (jobs.gpus === undefined) {
@@ -76,7 +85,7 @@ function formatTooManySlots(jobs: readonly WaitingJobs[], services: readonly Sca
     0,
     ...services.filter(({ gpus }) => (gpus === undefined) === (jobs[0]?.gpus === undefined)).map(({ slots }) => slots),
   )
-  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (up to ${largestRequest}; a worker has ${maxSlots}). ${LARGER_FLAVOR_HINT}`
+  return `${TOO_LARGE}: ${formatCount(countOf(jobs), 'job')} (up to ${largestRequest}; a worker has ${maxSlots}). ${LARGER_FLAVOR_HINT}`
 }
 
 function formatTooManyMachines(jobs: readonly WaitingJobs[]): string {
@@ -110,7 +119,7 @@ function formatTooMuchMemory(jobs: readonly WaitingJobs[], shapes: readonly Work
     ),
   )
   const sizes = `up to ${memoryMiB} MiB of memory; a worker with enough slots has ${maxMemoryMiB} MiB for jobs`
-  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${LARGER_FLAVOR_HINT}`
+  return `${TOO_LARGE}: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${LARGER_FLAVOR_HINT}`
 }
 
 function countOf(waiting: readonly WaitingJobs[]): number {

@@ -1,9 +1,13 @@
 import type { ServiceResource } from '../../resources/resource.ts'
-import { DETECTED_CONFIG, SLURM_CONFIG, SPOOL_FOLDER, SRUN_PORTS } from './layout.ts'
+import { DETECTED_CONFIG, MAX_WORKERS, SLURM_CONFIG, SPOOL_FOLDER, SRUN_PORTS } from './layout.ts'
 import { withOwnLines } from './own-lines.ts'
 
-/** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
-const MAX_WORKERS = 10_000
+/** Highest index of an array task. */
+const MAX_ARRAY_INDEX = 100_000
+/** `MaxJobCount`. Every task counts, also for five minutes after it has ended, and one full array must not block others. */
+const MAX_JOBS = 250_000
+/** By default, Slurm collects batch jobs for 3 s before it tries to start them. */
+const START_AT_ONCE = 'batch_sched_delay=0'
 /**
  * Time after which an unresponsive worker's jobs are requeued. It exceeds the boot timeout of a new machine (15
  * minutes), so that jobs survive a replacement of the head.
@@ -56,7 +60,9 @@ export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts)
     '# Workers in different clouds may not reach each other, so the head contacts each one directly.',
     'TreeWidth=65533',
     'DebugFlags=NO_CONF_HASH',
-    `SchedulerParameters=sched_interval=${SCHEDULER_INTERVAL_SECONDS},${QUEUE_AFTER_FAILED_LAUNCH}`,
+    `SchedulerParameters=sched_interval=${SCHEDULER_INTERVAL_SECONDS},${START_AT_ONCE},${QUEUE_AFTER_FAILED_LAUNCH}`,
+    `MaxArraySize=${MAX_ARRAY_INDEX + 1}`,
+    `MaxJobCount=${MAX_JOBS}`,
     'SelectType=select/cons_tres',
     'SelectTypeParameters=CR_CPU_Memory',
     'GresTypes=gpu',

@@ -138,7 +138,7 @@ store() {
 name=$1
 shift
 case $name in
-  clouds | workers) store $name "$*" ;;
+  clouds | workers | limits) store $name "$*" ;;
   memory)
     ${hasOwnMemory ? ':' : setMemory} ;;
 esac`

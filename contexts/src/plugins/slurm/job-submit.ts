@@ -26,11 +26,14 @@ local function is_several(count, unset)
   return count ~= nil and count > 1 and count < (unset or slurm.NO_VAL)
 end
 
+${CHECK_SIZE}
+
 ${KEEP_IN_ONE_CLOUD}
 
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
+  if not check_size(job) then return slurm.ERROR end
   keep_in_one_cloud(job)
   set_memory(job)
   return slurm.SUCCESS
@@ -40,6 +43,30 @@ function slurm_job_modify(request, job, partitions, uid)
   return slurm.SUCCESS
 end`
 }
+
+/**
+ * Refuses a task that is too large for every worker, and warns of a job that needs more workers than can be launched.
+ * Slurm would let both wait without a word. Its own `EnforcePartLimits` counts only the workers that are running.
+ */
+const CHECK_SIZE = `local function check_size(job)
+  local limits = read_words("limits")
+  if #limits < 2 or (job.partition or "main") ~= "main" then return true end
+  local cpus, nodes = tonumber(limits[1]), tonumber(limits[2])
+  local per_task = is_several(job.cpus_per_task, slurm.NO_VAL16) and job.cpus_per_task or 1
+  if per_task > cpus then
+    slurm.log_user("A task needs %d CPUs, but the largest worker has %d. Request fewer, or give the workers a larger flavor.", per_task, cpus)
+    return false
+  end
+  local tasks = is_several(job.num_tasks) and job.num_tasks or 1
+  local least = is_several(job.min_nodes) and job.min_nodes or 1
+  local most = math.min(nodes, (job.max_nodes or 0) > 0 and job.max_nodes or nodes)
+  local per_node = is_several(job.pn_min_cpus, slurm.NO_VAL16) and job.pn_min_cpus or 1
+  -- With --overcommit, a job needs fewer CPUs than it has tasks.
+  if least > nodes or per_node > cpus or math.min(tasks * per_task, job.min_cpus or math.huge) > most * cpus then
+    slurm.log_user("This job does not fit the cluster (workers: at most %d, CPUs on each: %d). Request less, or raise the workers' max or flavor.", nodes, cpus)
+  end
+  return true
+end`
 
 /**
  * Keeps a job that may need several nodes in one cloud, unless it has the constraint `any-cloud`, or names clouds or

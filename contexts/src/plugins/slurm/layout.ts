@@ -13,12 +13,15 @@ export const DETECTED_CONFIG = `${SCRIPT_FOLDER}/detected.conf`
 /** Runs before slurmctld or slurmd starts, and writes `DETECTED_CONFIG`. */
 export const PREPARE_SCRIPT = `${SCRIPT_FOLDER}/prepare`
 /**
- * On the head: sets the defaults that depend on the workers. Usage: `memory MIB`, `clouds NAME…` or
+ * On the head: sets the defaults that depend on the workers. Usage: `memory MIB`, `clouds NAME…`,
+ * `limits CPUS_PER_NODE NODES` or
  * `workers NAME_PREFIX:CPUS:MIB_PER_CPU:GPUS:GPU_MODEL:FEATURE,… …`.
  */
 export const DEFAULTS_SCRIPT = `${SCRIPT_FOLDER}/set-default`
 /** Starts the line of `DETECTED_CONFIG` that says why the kernel enforces no limits on a worker. */
 export const NO_LIMITS_COMMENT = '# No limits: '
+/** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
+export const MAX_WORKERS = 10_000
 /** Ports of slurmctld, slurmd and slurmdbd. */
 export const PORTS = { head: 6817, worker: 6818, accounting: 6819 }
 /** Ports on which `srun` listens for its tasks. By default they are random, so no firewall could allow them. */

@@ -66,7 +66,7 @@ export const schema: PluginSchema = {
       type: 'text',
       description:
         'Your own lines for `slurm.conf`, separated by semicolons. Each replaces the line of the same name that Muster would write.',
-      example: 'MaxArraySize=10000; PartitionName=short Nodes=ALL MaxTime=60',
+      example: 'OverTimeLimit=10; PartitionName=short Nodes=ALL MaxTime=60',
     },
   ],
 }

@@ -1,6 +1,7 @@
+import { maxConcurrentWorkers } from '@muster/clusters/autoscaler/assign-jobs.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
-import { DEFAULTS_SCRIPT } from '@muster/contexts/plugins/slurm/layout.ts'
+import { DEFAULTS_SCRIPT, MAX_WORKERS } from '@muster/contexts/plugins/slurm/layout.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { QueueDeps } from '../batch-system.ts'
 import { QueueError } from '../queue-program.ts'
@@ -15,6 +16,8 @@ export interface KnownWorkers {
 export interface JobDefaults {
   /** Sets the memory of a job without `--mem`. */
   updateMemory(workers: KnownWorkers, signal: AbortSignal): Promise<void>
+  /** Sets the size beyond which `sbatch` refuses a job or warns. */
+  updateLimits(workers: KnownWorkers, signal: AbortSignal): Promise<void>
   /** Sets the clouds of which a multi-node job gets one. Slurm must already have a node in each. */
   updateClouds(workers: KnownWorkers, signal: AbortSignal): Promise<void>
 }
@@ -55,8 +58,16 @@ export function createJobDefaults({ clock, log, run }: QueueDeps): JobDefaults {
       await set('memory', sizes.length === 0 ? [] : [`${least}`], signal)
       await set('workers', [...new Set(sizes.map(formatSize))].sort().slice(0, MAX_SIZES), signal)
     },
+    updateLimits: (workers, signal) => set('limits', limitsOf(workers).map(String), signal),
     updateClouds: (workers, signal) => set('clouds', cloudsOf(workers), signal),
   }
+}
+
+/** Returns the most CPUs per node and the most nodes that a job can get, or nothing while they are unknown. */
+function limitsOf({ machines, shapes }: KnownWorkers): readonly number[] {
+  if (shapes.length === 0) return []
+  const cpus = Math.max(...machines.map(({ slots }) => slots), ...shapes.map(({ service }) => service.slots))
+  return [cpus, Math.min(MAX_WORKERS, Math.max(machines.length, maxConcurrentWorkers(shapes, 'maxCount')))]
 }
 
 /** Lists the sizes of the workers whose memory is known. */

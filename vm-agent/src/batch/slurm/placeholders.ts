@@ -20,7 +20,8 @@ interface Placeholders {
 /** Command that lists all nodes, including FUTURE nodes, which `sinfo` hides. */
 const ALL_NODES = ['scontrol', '--future', '--oneliner', 'show', 'nodes'] as const
 const PLACEHOLDER = /^NodeName=((placeholder-\S+-)\d+) .* State=FUTURE/gm
-const PENDING_JOBS = ['squeue', '--noheader', '--all', '--states=PENDING', '--format=%F|%r'] as const
+/** Reasons are cut to the length of `BadConstraints`, so that a full queue stays within the output limit. */
+const PENDING_JOBS = ['squeue', '--noheader', '--all', '--states=PENDING', '--format=%F|%14r'] as const
 /** Maximum number of placeholders per group. Slurm accepts a multi-node job only if enough nodes could run it. */
 const MAX_PER_GROUP = 64
 /**

@@ -41,6 +41,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       workers = { ...workers, shapes }
       // First, because Slurm holds a job whose default memory exceeds that of every node.
       await defaults.updateMemory(workers, signal)
+      await defaults.updateLimits(workers, signal)
       await reconcilePlaceholders(shapes, signal)
       await defaults.updateClouds(workers, signal)
     },
