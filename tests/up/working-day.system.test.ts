@@ -97,6 +97,8 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     await laptop.run(`mkdir project; printf '3\\n10\\n2\\n' > project/input`)
     expect(await laptop.run(`cd project; muster run -- sh -c 'sort -n input > result; hostname'`)).toBe(NEAR)
     expect(await laptop.run('cat project/result')).toBe('2\n3\n10')
+    const isWarm = async () => (await laptop.run('muster status')).includes(`${NEAR} stays for 15 minutes`) || undefined
+    await until('status to say why the worker stays', isWarm, LONG)
   })
 
   test("a colleague is added without a restart, and has neither sudo nor the head's state", async () => {

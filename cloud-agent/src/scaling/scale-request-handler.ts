@@ -286,8 +286,9 @@ function stateOf(
   const flavor = machinesHere(deployment, service)?.flavor
   const catalogFlavor = catalog?.flavors.find(({ id }) => id === flavor)
   const price = meanPrice(catalogFlavor, spot)
+  const suspension = context.whySuspended(service, price)
   const blockedReason =
-    context.whySuspended(service, price) ??
+    suspension ??
     (backoff !== undefined && isBlocked(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
     pendingReasons.find((message) => message !== undefined) ??
     (flavor === undefined ? 'the deployment has no flavor and image for this service in this cloud' : undefined)
@@ -311,6 +312,7 @@ function stateOf(
   if (installing.length > 0) state.installing = installing
   if (price !== undefined) state.price = price.amount
   if (catalogFlavor !== undefined) Object.assign(state, sizeOf(catalogFlavor))
+  if (suspension !== undefined) state.isSuspended = true
   if (blockedReason !== undefined) state.refusal = blockedReason.slice(0, MAX_MESSAGE_LENGTH)
   return state
 }

@@ -42,6 +42,7 @@ import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
 import type { CloudView, QueueView, ScalingView } from './scaling-view.ts'
 import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
 import { unlistedToRemove, withoutUnusableWorkers } from './unusable-workers.ts'
+import { findWarmWorker, formatWarmWorker } from './warm-worker.ts'
 import { trackSince, type WorkerId } from './worker-id.ts'
 import { nextObservedShapes, type ObservedShapes, workerShapes } from './worker-shapes.ts'
 
@@ -61,6 +62,8 @@ export interface QueueWorker extends WorkerId {
    */
   readonly ended?: number | undefined
   readonly failed?: number | undefined
+  /** When a job of `muster run` last ended on this worker, in epoch milliseconds. */
+  readonly lastRunAt?: number | undefined
 }
 
 /** A cluster member that accepts no jobs. */
@@ -187,11 +190,12 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
   // workers.
   const servicesInDemand = new Set([...scaleUp.requests, ...drainingMigrations].map(({ service }) => service))
+  const warm = findWarmWorker(input)
   const idleWorkersToRemove = services.flatMap((service) =>
     servicesInDemand.has(service.name)
       ? []
       : idleWorkers(service, {
-          workers: workersWithoutJobs,
+          workers: workersWithoutJobs.filter((worker) => worker !== warm),
           clouds,
           idleSince,
           recentlyRemoved: removedLastMinute,
@@ -200,7 +204,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   )
   const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleWorkersToRemove])]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
-  const removals = { toRemove, unregistered, drainingMigrations, waiting, notes }
+  const removals = { toRemove, unregistered, drainingMigrations, waiting, notes, warm }
   const byService = services.map((service) => {
     const desired = new Map(responsiveClouds.map((cloud) => [cloud, scaleTargetOf(service, cloud, scaleUp, removals)]))
     return limitTargets(service, clouds, desired, surges.has(service.name))
@@ -278,10 +282,12 @@ function scaleTargetOf(
     drainingMigrations,
     waiting,
     notes,
+    warm,
   }: Record<'toRemove' | 'unregistered', readonly WorkerId[]> & {
     readonly drainingMigrations: readonly DrainingMigration[]
     readonly waiting: readonly PendingMigration[]
     readonly notes: readonly string[]
+    readonly warm: QueueWorker | undefined
   },
 ): ScaleTarget {
   const { live = 0, provisioning = 0, drained = 0 } = cloud.services.get(service) ?? {}
@@ -303,6 +309,7 @@ function scaleTargetOf(
       ? []
       : [`${cloud.name}: deleting machines that are not registered with the queue: ${unregisteredInCloud.length}`]
   const { need = '', obstacles = [] } = reasons.find((reason) => reason.service === service) ?? {}
+  const demand = warm?.service === service && warm.usedSlots === 0 ? `${need}; ${formatWarmWorker(warm)}` : need
   return {
     service,
     count: Math.max(
@@ -321,7 +328,7 @@ function scaleTargetOf(
       },
     }),
     ...migrationStatus(waiting.filter(isMatchingWorker)),
-    why: [need, ...messages, ...notes, ...obstacles]
+    why: [demand, ...messages, ...notes, ...obstacles]
       .slice(0, MAX_REASONS)
       .map((text) => text.slice(0, MAX_REASON_LENGTH)),
   }

@@ -61,6 +61,12 @@ const QueueMachine = Type.Object({
   gpus: gpus('GPUs available to jobs. Omit for a machine without GPUs.'),
   usedGpus: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'GPUs in use by jobs.' })),
   features: Type.Optional(features('Features that jobs can require, including the name of the cloud.')),
+  lastRunAt: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      description: 'When a job of "muster run" last ended on this machine, in epoch milliseconds.',
+    }),
+  ),
   ended: Type.Optional(
     Type.Integer({ minimum: 0, description: 'Jobs that finished on this machine in the last few minutes.' }),
   ),

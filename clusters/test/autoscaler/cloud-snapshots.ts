@@ -29,6 +29,10 @@ interface Situation {
   /** Slots in use on each worker. @default 1 */
   readonly usedSlots?: number
   readonly service?: Partial<ClusterService>
+  /** When a run ended on the worker in each slot, in milliseconds after the start. */
+  readonly runs?: readonly number[]
+  /** Whether the service leaves `idleSeconds` unset. */
+  readonly hasDefaultTimeout?: boolean
   readonly afterMs?: number
   readonly state?: AutoscalerState
 }
@@ -40,14 +44,28 @@ export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation:
   const services: ClusterService[] = [
     { name: 'squid', kind: 'per-cloud' },
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
-    { name: 'worker', kind: 'scalable', max: 20, slotsPerVm: 1, idleSeconds: 60, ...service },
+    {
+      name: 'worker',
+      kind: 'scalable',
+      max: 20,
+      slotsPerVm: 1,
+      ...(!situation.hasDefaultTimeout && { idleSeconds: 60 }),
+      ...service,
+    },
   ]
   const all = Object.entries(scene)
   const definition = { services, clouds: all.map(([name, { response, workers, ...cloud }]) => ({ name, ...cloud })) }
   const workers = all.flatMap(([cloud, one]) =>
     Array.from(
       { length: one.workers?.live ?? 0 },
-      (_, slot): QueueWorker => ({ service: 'worker', cloud, slot, slots: 1, usedSlots }),
+      (_, slot): QueueWorker => ({
+        service: 'worker',
+        cloud,
+        slot,
+        slots: 1,
+        usedSlots,
+        lastRunAt: situation.runs?.map((ms) => START + ms)[slot],
+      }),
     ),
   )
   const queue = { readAt: now, waiting: [{ slots: 1, jobs, ...situation.job }], workers, unlisted: [] }

@@ -280,7 +280,7 @@ function decisionKeyOf(
   const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
   const unused = reading?.workers
     .filter(({ usedSlots }) => usedSlots === 0)
-    .map(({ service, cloud }) => [service, cloud])
+    .map(({ service, cloud, lastRunAt }) => [service, cloud, lastRunAt !== undefined])
   // A spot worker that stops accepting jobs may have an eviction notice, which only its cloud agent knows about.
   const onSpot = services.flatMap(({ name, spot }) =>
     spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,

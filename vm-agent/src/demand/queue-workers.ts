@@ -66,6 +66,7 @@ export function queueReading(
     features,
     ended,
     failed,
+    lastRunAt,
   } of machines) {
     const member = memberOf(address, name)
     // A batch system may list a machine along with its predecessor, which had the same name and another address.
@@ -84,6 +85,7 @@ export function queueReading(
       features,
       ended,
       failed,
+      lastRunAt,
     })
   }
   return {

@@ -200,6 +200,8 @@ export const ScaleState = Type.Object({
   maxCount: Type.Optional(Count),
   /** Set while the cloud rejects launches for lack of capacity: the number of machines that it did create. */
   countWhenFull: Type.Optional(Count),
+  /** True while launches are suspended, as by a pause or a budget. */
+  isSuspended: Type.Optional(Type.Boolean()),
   /** Why no machine can be launched now. */
   refusal: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
 })

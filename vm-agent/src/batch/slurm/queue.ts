@@ -6,7 +6,7 @@ import type { RunQueueProgram } from '../queue-program.ts'
 import type { Unexplained } from '../used-slots.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createJobDefaults, type KnownWorkers } from './defaults.ts'
-import { decodeSlurmEnded, SLURM_ENDED } from './parse-history.ts'
+import { createRunTracker, decodeSlurmEnded, SLURM_ENDED, SLURM_ENDED_ENVIRONMENT } from './parse-history.ts'
 import { decodeSlurmQueue, SLURM_JOB_COMMANDS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
 import { createPlaceholderReconciler } from './placeholders.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
@@ -16,6 +16,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const { run } = deps
   const guardNodes = createUnreachableNodeGuard(deps)
   const decodeEnded = withoutPredecessors(decodeSlurmEnded)
+  const withLastRuns = createRunTracker()
   const lister = createJobLister(deps, SLURM_JOB_COMMANDS)
   const defaults = createJobDefaults(deps)
   const reconcilePlaceholders = createPlaceholderReconciler(deps)
@@ -29,8 +30,9 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       const snapshot = decodeSlurmQueue(jobs, nodes, unexplained)
       unexplained = snapshot.unexplained
       if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
-      const ended = decodeEnded(await run(SLURM_ENDED, signal, ENDED_OPTIONS), snapshot.report)
-      const report = await guardNodes(snapshot.report, nodes, signal)
+      const history = await run(SLURM_ENDED, signal, { ...ENDED_OPTIONS, environment: SLURM_ENDED_ENVIRONMENT })
+      const ended = decodeEnded(history, snapshot.report)
+      const report = await guardNodes(withLastRuns(snapshot.report, history), nodes, signal)
       workers = { ...workers, machines: snapshot.report.machines }
       await defaults.updateMemory(workers, signal)
       await defaults.updateClouds(workers, signal)
