@@ -62,7 +62,7 @@ async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = C
   onTestFinished(() => host.stop())
   const [origin = ''] = originsOf(host.addresses())
   const userData = async (addresses = host.addresses(), name = 'own-0') =>
-    (await server.userDataFor(name, new Secret(JOIN), addresses)).reveal()
+    (await server.userDataFor(name, new Secret(JOIN), addresses, true)).reveal()
   const pathOf = (name: string) => `${server.pathOf(name)}/sha256/${sha256}`
   const open = () => connect(Number(new URL(origin).port), '127.0.0.1').on('error', () => undefined)
   return {

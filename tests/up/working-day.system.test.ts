@@ -149,8 +149,9 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     await ssh('emmy', `${waitFor('[ -s long ]')}; scontrol update JobId=${job} Comment=has-started`)
     await ssh('lab', `sudo ${waitFor('grep -qa has-started /srv/home/state/slurm/slurmctld/job_state')}`)
     await inCloud('delete', '--force', await instanceOf('head-0'))
-    // Failed logins would make sshd refuse the gateway's address for a while.
     const isReplaced = async () => {
+      const { stderr } = await laptop.start('ssh -o BatchMode=yes -o ConnectTimeout=2 lab true').ended
+      expect(stderr).not.toMatch(/host key|permission denied/i)
       const { status } = JSON.parse(await laptop.run('muster status --json'))
       return (
         (status.machines[0]?.name === 'head-0' && status.machines[0].generation > 1 && status.state === 'ready') ||

@@ -26,7 +26,7 @@ export interface BootstrapServer {
    * @param addresses - this agent's multiaddrs
    * @throws {CloudError} invalid - the VM agent is not available
    */
-  userDataFor(name: string, join: Secret, addresses: readonly string[]): Promise<Secret>
+  userDataFor(name: string, join: Secret, addresses: readonly string[], delaysSsh?: boolean): Promise<Secret>
   /** The response to a machine's latest download request. Undefined if it has sent none since this agent started. */
   downloadOf(name: string): Download['state'] | undefined
   /** Forgets the machines that are no longer booting, and ends their downloads. */
@@ -133,9 +133,9 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
       admissions.set(socket, admit)
       server.emit('connection', socket)
     },
-    async userDataFor(name, join, addresses) {
+    async userDataFor(name, join, addresses, delaysSsh = false) {
       const { current: files } = await deps.files()
-      return renderLaunchScript({ name, join, sources: originsOf(addresses), path: pathOf(name), files })
+      return renderLaunchScript({ name, join, sources: originsOf(addresses), path: pathOf(name), files, delaysSsh })
     },
     downloadOf: (name) => downloads.get(name)?.state,
     sweep() {

@@ -21,7 +21,10 @@ export interface JoinEndpoint {
 }
 
 /** The parts of a deployment that a launch needs. */
-export type LaunchDeployment = Pick<Deployment, 'definition' | 'signedDefinition' | 'machines' | 'cloud' | 'network'>
+export type LaunchDeployment = Pick<
+  Deployment,
+  'definition' | 'signedDefinition' | 'machines' | 'cloud' | 'network' | 'roster'
+>
 
 /**
  * Builds the launch spec for a record and issues its join token. The user-data contains only the `[muster]` section
@@ -57,7 +60,9 @@ export async function buildLaunchSpec(
   // Other clouds dial a public machine, so firewalls must know its port.
   const port = service?.access === 'public' && deployment.network !== undefined ? PUBLIC_MESH_PORT : undefined
   const join = renderAdmission({ cluster: record.cluster, owner, issuer: node.mesh.self, addresses, token, port })
-  const userData = (await bootstrap?.userDataFor(record.name, join, addresses)) ?? join
+  // Clients reconnect to a replaced head at once, often at the same address.
+  const delaysSsh = deployment.roster !== undefined && (service?.access === 'public' || service?.demand !== undefined)
+  const userData = (await bootstrap?.userDataFor(record.name, join, addresses, delaysSsh)) ?? join
   const bytes = Buffer.byteLength(userData.reveal())
   if (bytes > maxUserDataBytes) {
     throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {

@@ -1,6 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { JOIN_FILE } from '../join/join-section.ts'
-import { folderOf, UNIT_NAME, UNIT_TEXT } from './layout.ts'
+import { folderOf, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
 import { IS_PRESENT, type PinnedFile, renderProgram } from './program.ts'
 import { RUN_DIRECTLY, writeLines, writeProgram } from './script.ts'
 import { quoteShell } from './shell-quote.ts'
@@ -17,6 +17,8 @@ export interface LaunchScriptInput {
   readonly path: string
   /** The gzipped agent for each architecture. */
   readonly files: readonly PinnedFile[]
+  /** Whether ssh clients expect a host key that the machine gets only with its setup. @default false */
+  readonly delaysSsh?: boolean
 }
 
 /**
@@ -26,12 +28,25 @@ export interface LaunchScriptInput {
 export const BOOTHOOK = '#cloud-boothook\n'
 /** Names the launch whose join settings were written, so that a reboot does not undo later changes to them. */
 const LAUNCH_FILE = '/etc/muster/launch'
+/** Time after which ssh responds even without the setup, so that a failed machine can be inspected. */
+const MAX_SSH_DELAY_SECONDS = 600
+
+/**
+ * Drops the responses of port 22, so that clients keep trying instead of seeing the image's host key. A routing rule needs
+ * no firewall package, and leaves sshd and the boot alone. systemd-networkd would delete one of any other protocol.
+ */
+const DELAY_SSH = `  rule='priority 22 iif lo ipproto 6 sport 22 protocol kernel blackhole'
+  if [ -z "$root" ] && systemd-run --quiet --no-block --unit=${SSH_DELAY_UNIT} -p DefaultDependencies=no \\
+    -p "ExecStopPost=-/bin/sh -c 'ip rule del $rule'" sleep ${MAX_SSH_DELAY_SECONDS}; then
+    sh -c "ip rule add $rule" || true
+  fi
+`
 
 /**
  * Renders the user-data of a machine that a cloud agent launches: a script, `sh FILE [ROOT]`, that writes the join
  * settings and, unless the image has the agent, starts the bootstrap. It is safe to run at every boot.
  */
-export function renderLaunchScript({ name, join, sources, path, files }: LaunchScriptInput): Secret {
+export function renderLaunchScript({ name, join, sources, path, files, delaysSsh }: LaunchScriptInput): Secret {
   const program = renderProgram({ sources, files, server: { kind: 'cloud-agent', path } })
   // No line may start with the section's header, or the agent would also read this text as a context.
   return new Secret(`${BOOTHOOK}#!/bin/sh
@@ -47,7 +62,7 @@ if ! grep -qsxF ${quoteShell(name)} "$root${LAUNCH_FILE}"; then
   sync "$root${JOIN_FILE}.new"
   mv -f "$root${JOIN_FILE}.new" "$root${JOIN_FILE}"
   echo ${quoteShell(name)} >"$root${LAUNCH_FILE}"
-fi
+${delaysSsh === true ? DELAY_SSH : ''}fi
 ${IS_PRESENT}
 if present; then exit 0; fi
 ${writeProgram(program)}

@@ -35,3 +35,6 @@ Wants=${UNIT_NAME}
 export function folderOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'))
 }
+
+/** The transient unit that keeps a new machine's ssh port silent until it is stopped. */
+export const SSH_DELAY_UNIT = 'muster-ssh-delay'

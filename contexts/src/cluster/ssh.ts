@@ -1,6 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { USERS_GROUP } from '@muster/protocol/wire/clusters/users.ts'
+import { SSH_DELAY_UNIT } from '../bootstrap/layout.ts'
 import { layoutOf } from '../distributions/distributions.ts'
 import { CLUSTER_ORIGIN as origin, stateFolderOf, stateNeeds, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
@@ -21,6 +22,8 @@ const HOST_KEY = `${FOLDER}/host_key`
 const CERTIFICATE = `${HOST_KEY}-cert.pub`
 /** Where the host key is kept. A change runs the installation again. */
 const SOURCE_FILE = `${FOLDER}/host_key.source`
+/** Exists once the delay that the launch script starts has been ended. */
+const OPENED_FILE = `${FOLDER}/opened`
 /** sshd uses the first value that it reads, and reads this folder first. */
 const CONFIG = '/etc/ssh/sshd_config.d/10-muster.conf'
 
@@ -91,6 +94,17 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
       reloadOn: [CONFIG, SERVICE_KEY, SOURCE_FILE],
       stage: 'late',
       needs: [addressOf(server)],
+      origin,
+    },
+    {
+      kind: 'command',
+      name: 'ssh-open',
+      argv: ['/bin/sh', '-c', `systemctl stop ${SSH_DELAY_UNIT} 2>/dev/null; touch ${OPENED_FILE}`],
+      completion: { creates: OPENED_FILE },
+      rerunOn: [SERVICE_KEY],
+      timeoutSeconds: 60,
+      onFailure: 'continue',
+      stage: 'late',
       origin,
     },
     {
