@@ -79,6 +79,8 @@ export interface SoftwareSource {
   readonly packages: readonly string[]
   /** @default none */
   readonly repositories?: readonly VendorRepository[]
+  /** Whether conda-forge's build is installed, for lack of a package. Only Apptainer has one. @default false */
+  readonly isFromConda?: boolean
 }
 
 /** Software that cannot be installed on a distribution. */

@@ -86,10 +86,7 @@ function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
     apptainer:
       os === 'ubuntu'
         ? { packages: ['apptainer'], repositories: [apptainerForUbuntu(codename)] }
-        : {
-            reason: 'neither Debian nor Apptainer has a repository with it',
-            hint: 'Use ubuntu-24.04 or almalinux-9, or install the .deb from https://github.com/apptainer/apptainer/releases in the image or in the leading script.',
-          },
+        : { packages: [], isFromConda: true },
   }
 }
 

@@ -12,6 +12,7 @@ import { addressOf, type Origin, type RepositoryResource, type Resource } from '
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { problem } from '../userdata/diagnostics/problem.ts'
 import type { Span } from '../userdata/text.ts'
+import { planCondaApptainer } from './conda-apptainer.ts'
 
 /** Software whose recommended packages have features that people expect, such as fonts or, in Apptainer, fakeroot. */
 const WITH_RECOMMENDED: readonly SoftwareName[] = ['desktop', 'jupyterlab', 'jupyter-notebook', 'apptainer']
@@ -30,8 +31,12 @@ export interface SoftwarePlan {
 export function planSoftware(name: SoftwareName, facts: InstanceFacts, origin: Origin): SoftwarePlan {
   const { os } = facts
   const source = findSoftware(name, os)
-  if (source === undefined || 'reason' in source)
-    return { resources: [], needs: ownPackagesOf(name, facts).map((one) => `package:${one}`) }
+  const own = { resources: [], needs: ownPackagesOf(name, facts).map((one) => `package:${one}`) }
+  if (source === undefined || 'reason' in source) return own
+  if (source.isFromConda === true) {
+    const resources = planCondaApptainer(facts, origin)
+    return own.needs.length > 0 ? own : { resources, needs: resources.map(addressOf) }
+  }
   const repositories = (source.repositories ?? []).map((one) => ({
     ...planVendorRepository(one, layoutOf(os).packageManager, origin),
     isOnDemand: true,

@@ -23,7 +23,7 @@ describe.each(DISTRIBUTION_IDS)('all plugins together on %s', (id) => {
   const planned = planText(ALL, { ...factsOf(id), accounts: ['root'] })
 
   it('only warn about the software that the distribution lacks', () => {
-    const lacking = id === 'ubuntu-22.04' ? 'Slurm' : id.startsWith('debian') ? 'Apptainer' : undefined
+    const lacking = id === 'ubuntu-22.04' ? 'Slurm' : undefined
     const messages = planned.diagnostics.filter(({ code }) => code !== 'account-missing').map(({ message }) => message)
     expect(messages).toEqual(lacking === undefined ? [] : [expect.stringContaining(`cannot install ${lacking} on`)])
   })

@@ -122,7 +122,7 @@ describe.runIf(hasChromium())('the market', () => {
     // The list's headings remain visible until the detail page has loaded.
     await there.getByRole('heading', { level: 1, name: 'Slurm cluster for LHC jobs' }).waitFor()
     await there.getByText('official', { exact: true }).waitFor()
-    await there.getByText(/^On Debian, Apptainer must/).waitFor()
+    await there.getByText(/^On Debian, Apptainer comes/).waitFor()
     await there.getByText(/^Not tested: .*the real CernVM-FS client/).waitFor()
     expect(await findViolations(there)).toEqual([])
     expect(consoleErrors).toEqual([])
