@@ -203,12 +203,14 @@ function defineTests(product: Product): void {
     await steps.delete(id)
   })
 
-  test('a container can create a TUN interface, and a project that forbids the device still works', async () => {
+  test('a container can create a TUN interface and containers, and a project that forbids both still works', async () => {
     const [, cloud] = bed.clouds
     const driver = openCloud(cloud)
     const order = newOrder({ flavor: 'tiny', image })
     const id = await driver.create(order, signal)
     await bed.lxc(['exec', id, '--project', cloud.name, '--', 'ip', 'tuntap', 'add', 'muster0', 'mode', 'tun'])
+    await bed.lxc(['exec', id, '--project', cloud.name, '--', 'unshare', '-rpf', '--mount-proc', 'true'])
+    expect(await bed.lxc(['config', 'get', id, '--project', cloud.name, 'security.nesting'])).toContain('true')
     await driver.release(order.tags, undefined, signal)
     await bed.lxc(['project', 'set', cloud.name, 'restricted=true'])
     const steps = volumeSteps({ cloud: driver, flavor: 'tiny', image }, signal)

@@ -11,7 +11,7 @@ import {
 } from '../../cloud/volumes.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { volumePriceOf } from '../settings/volume-settings.ts'
-import { AGENT_KEY, ProfileRow, ProjectState, parseBytes, remainingOf } from './decode.ts'
+import { AGENT_KEY, isTrue, ProfileRow, ProjectState, parseBytes, remainingOf } from './decode.ts'
 import type { RemoteImage } from './image-servers.ts'
 import { type IncusClient, instancePath } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -227,9 +227,4 @@ export function decodeVolume(
     createdAt: createdAt > 0 ? createdAt : undefined,
     device: { [deviceName]: { type: 'disk', pool: pool.name, source: name, ...(isFolder ? { path } : {}) } },
   }
-}
-
-/** Whether a configuration value is one of the server's spellings of true. */
-function isTrue(value = ''): boolean {
-  return /^(true|1|yes|on)$/i.test(value)
 }

@@ -179,3 +179,8 @@ export function parseBytes(text: string): number {
   const power = prefix === undefined ? 0 : 'KMGTPE'.indexOf(prefix.toUpperCase()) + 1
   return Number(amount) * (binary === undefined ? 1000 : 1024) ** power
 }
+
+/** Whether a configuration value is one of the server's spellings of true. */
+export function isTrue(value = ''): boolean {
+  return /^(true|1|yes|on)$/i.test(value)
+}

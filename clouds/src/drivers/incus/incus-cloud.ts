@@ -130,17 +130,27 @@ export function createIncusCloud(
     const query = request.zone === undefined ? {} : { target: request.zone }
     const secrets = [request.userData.reveal()]
     const gpus = await gpuPool.reserve(request, signal)
-    const send = async (hasTun: boolean) => {
-      const body = await instanceRequest(client, request, settings, { remote, volumes: shared, hasTun, gpus }, signal)
-      await client.run({ method: 'POST', path: '/instances', query, body, isRepeatable: false, secrets }, signal)
-    }
     const mentions = (error: unknown, text: RegExp) => error instanceof CloudError && text.test(error.message)
+    const send = async (extras: { readonly hasTun: boolean; readonly mayNest: boolean }): Promise<void> => {
+      const body = await instanceRequest(
+        client,
+        request,
+        settings,
+        { remote, volumes: shared, gpus, ...extras },
+        signal,
+      )
+      try {
+        await client.run({ method: 'POST', path: '/instances', query, body, isRepeatable: false, secrets }, signal)
+      } catch (error) {
+        // Only the refusal shows that a project is restricted. The container still gets the host's TUN device.
+        if (extras.hasTun && mentions(error, /character devices are forbidden/i))
+          return send({ ...extras, hasTun: false })
+        if (extras.mayNest && mentions(error, /nesting is forbidden/i)) return send({ ...extras, mayNest: false })
+        throw error
+      }
+    }
     try {
-      await send(true).catch((error: unknown) => {
-        // Only the refusal shows that a project is restricted. The container still gets the host's device.
-        if (!mentions(error, /character devices are forbidden/i)) throw error
-        return send(false)
-      })
+      await send({ hasTun: true, mayNest: true })
     } catch (error) {
       // Image servers keep only their latest builds.
       if (remote !== undefined && mentions(error, /image/i)) imageServers.expire()

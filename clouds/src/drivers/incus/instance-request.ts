@@ -1,7 +1,7 @@
 import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { AGENT_KEY, ImageRow, ProfileRow, parseBytes } from './decode.ts'
+import { AGENT_KEY, ImageRow, isTrue, ProfileRow, parseBytes } from './decode.ts'
 import type { RemoteImage } from './image-servers.ts'
 import type { IncusClient } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -24,6 +24,8 @@ interface InstanceParts {
   readonly volumes: Devices
   /** Whether a container gets a TUN device of its own. */
   readonly hasTun: boolean
+  /** Whether the project may allow containers inside a container. */
+  readonly mayNest: boolean
   /** PCI addresses of its GPUs. */
   readonly gpus: readonly string[]
 }
@@ -47,7 +49,7 @@ export async function instanceRequest(
     IncusSettings,
     'profiles' | 'guest_profiles' | 'network' | 'public_network' | 'flavors' | 'nvidia_runtime'
   >,
-  { remote, volumes, hasTun, gpus }: InstanceParts,
+  { remote, volumes, hasTun, mayNest, gpus }: InstanceParts,
   signal: AbortSignal,
 ): Promise<object> {
   const flavor = settings.flavors.find(({ id }) => id === requested)
@@ -60,6 +62,8 @@ export async function instanceRequest(
   const isMinimum = flavor.diskGiB === undefined
   const disk = sizeGiB === undefined ? {} : diskOf(await readProfiles(client, profiles, signal), sizeGiB, isMinimum)
   const tun = type === 'container' && hasTun ? TUN_DEVICE : {}
+  const isNesting =
+    type === 'container' && mayNest && isGuest !== true && isNestingSafe(await readProfiles(client, profiles, signal))
   return {
     name: tags.name,
     type,
@@ -72,6 +76,7 @@ export async function instanceRequest(
       'limits.memory': `${flavor.memoryMiB}MiB`,
       'cloud-init.user-data': userData.reveal(),
       ...(gpus.length > 0 && type === 'container' && settings.nvidia_runtime && { 'nvidia.runtime': 'true' }),
+      ...(isNesting && { 'security.nesting': 'true' }),
       [AGENT_KEY]: tags.agent,
     },
     devices: {
@@ -82,6 +87,11 @@ export async function instanceRequest(
       ...(network === undefined ? {} : { eth0: { type: 'nic', name: 'eth0', network } }),
     },
   }
+}
+
+/** Jobs need nesting for Apptainer, but it would open the host to a privileged container. A profile's own choice wins. */
+function isNestingSafe({ config }: Profiles): boolean {
+  return config['security.nesting'] === undefined && !isTrue(config['security.privileged'])
 }
 
 /** Returns an image's type, and the `source` of an instance that uses it. @throws {CloudError} invalid */
