@@ -73,6 +73,12 @@ describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined).each(['
       expect(sizes).toEqual([{ slots: 1, ...needs }])
     })
 
+    test('sbatch knows the largest worker and the most workers', async () => {
+      await expect(submit('-c64')).rejects.toThrow('the largest worker has 8')
+      expect(await submit('-N5 --constraint=any-cloud 2>&1')).toContain('at most 4')
+      await head.must('scancel --user=root')
+    })
+
     // Jobs get 85% of a flavor's memory, and a share that is above the smallest has a margin of 1%.
     test.each([
       ['', 425],

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
-import { STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
+import { DEFAULTS_SCRIPT, STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { ClusterDefinition, FlavorSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
@@ -247,6 +247,27 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
       { slots: 1, jobs: 1, memoryMiB: 1800, needs: [['west']] },
       { slots: 8, machines: 3, jobs: 1, memoryMiB: 8192, needs: [['fast', 'west']] },
     ])
+    await head.run('scancel --user=root')
+  })
+
+  test('refuses or warns of jobs that can never fit, also without memory or features to go by', async () => {
+    await head.run(`sh ${DEFAULTS_SCRIPT} limits 8 3`)
+    expect(await submit('-c64 --mem=1')).toMatch(/the largest worker has 8.*submission failed/s)
+    for (const options of ['-N5', '-n25', '-N1 -n9'])
+      expect(await submit(`--mem=1 ${options}`), options).toContain('does not fit the cluster')
+    for (const options of ['-N3 -c8', '-n24', '-n99 --overcommit'])
+      expect(await submit(`--mem=1 ${options}`), options).toMatch(/^Submitted/)
+    await head.run('scancel --user=root')
+  })
+
+  test('counts an array of 100,000 tasks, and notices a run that was too short to be seen running', async () => {
+    expect(await submit('--array=1-100000 --constraint=west')).toContain('Submitted')
+    const before = Date.now() - 1000
+    await head.run('srun --nodelist=far --comment=muster-run true; srun --nodelist=near --comment=muster-runner true')
+    await until('their end', async () => (await head.run('squeue --noheader --name=true')) === '' || undefined)
+    const { waiting, machines } = await read()
+    expect(waiting).toMatchObject([{ jobs: 100_000 }])
+    expect(machines.filter(({ lastRunAt = 0 }) => lastRunAt >= before)).toMatchObject([{ name: 'far' }])
     await head.run('scancel --user=root')
   })
 

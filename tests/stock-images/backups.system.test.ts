@@ -102,7 +102,8 @@ describe.runIf(canBuildTrees() && canUseConda())('backups of a volume', () => {
       chown -hR ada: . && touch other && chown 4711:4712 other && echo shared >/srv/lab/extra
       muster-backup home restic backup --host muster-vol-${'a'.repeat(18)} --time '2020-01-01 00:00:00' /etc/hostname`)
     files = await first.must(LIST_FILES)
-    await first.must('muster-backup home now')
+    await first.must(`mkdir '/home/ada/.my notes/.muster-secrets'; muster-backup home now`)
+    expect(await first.must('muster-backup home restic ls latest')).not.toContain('.muster-secrets')
     const years = (await listSnapshots(deps, volumeOn(first))).map(({ time }) => time.startsWith('2020'))
     expect(years).toEqual([false, false])
     await succeeds(first, 'sacctmgr -n show account physics | grep physics')

@@ -1,5 +1,5 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, join } from 'node:path'
 import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canUseConda } from '../capabilities.ts'
@@ -8,6 +8,7 @@ import { imageMissing } from '../image/test-image.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
 import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { PROJECT_ROOT } from '../program.ts'
+import { cachedPackages, MIRRORS } from '../real-work/servers.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { WITH_APPTAINER } from '../trees/recipe.ts'
 import { until } from '../until.ts'
@@ -83,13 +84,11 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
     return { ...stock, [Symbol.asyncDispose]: () => stock.machine.cutPower() }
   }
 
-  /** Debian has no package for Apptainer, so the image gets conda-forge's build, and a container to run. */
+  /** Gives a machine a conda mirror with Apptainer, and a container to run. */
   async function addApptainer(stock: StockMachine): Promise<void> {
     await stock.must(`set -e
       test -e /etc/resolv.conf || { rm -f /etc/resolv.conf; touch /etc/resolv.conf; }
-      cp -a /mnt/apptainer/opt/apptainer /opt/
-      ln -s /opt/apptainer/etc/apptainer /etc/apptainer
-      ln -s /opt/apptainer/bin/apptainer /usr/bin/apptainer
+      echo conda=${MIRRORS.conda} >/etc/muster-mirrors
       mkdir -p ${IMAGE}/bin ${IMAGE}/etc ${IMAGE}/.singularity.d/actions
       cd ${IMAGE}
       cp /mnt/apptainer/bin/busybox bin/
@@ -101,6 +100,7 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
   beforeAll(async () => {
     const binds: StockOptions['binds'] = canUseConda() ? { '/mnt/apptainer': await debianTree(WITH_APPTAINER) } : {}
     first = await startStockMachine({ release, packages: mirrored(release), binds })
+    if (canUseConda()) symlinkSync(join(await cachedPackages(), 'conda'), join(first.mirror.folder, 'conda'))
     me = await createResearcher(first)
     key = me.publicKey
     cvmfs = await publishCvmfsStandIn(first.mirror)
@@ -201,16 +201,18 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
     await stock.must('busybox wget -q -O - http://127.0.0.1:8080/busybox | cmp - /bin/busybox')
   })
 
-  test.runIf(canUseConda())('apptainer: a container runs without root, once the image has Apptainer', async () => {
+  test.runIf(canUseConda())('apptainer: a container runs without root, once conda-forge can be reached', async () => {
     await using stock = await fresh('apptainer')
     const values = { parameters: { key, folders: '/data:/mnt/data' } }
     const without = await me.tryApply(stock, 'apptainer', values)
     expect(without.code).not.toBe(0)
-    expect(without.stdout + without.stderr).toContain('Muster cannot install Apptainer on Debian')
+    expect(without.stdout + without.stderr).toContain('Cannot download micromamba')
     await addApptainer(stock)
     await stock.must('mkdir /data; touch /data/events')
     const login = usageLine(await me.apply(stock, 'apptainer', values), LOGIN)
     expect(await me.inShell(login, `apptainer exec ${IMAGE} ls /mnt/data`)).toBe('events')
+    const packed = `apptainer --silent build image.sif ${IMAGE} && apptainer --silent exec --unsquash image.sif ls /mnt/data`
+    expect(await me.inShell(login, packed)).toBe('events')
   })
 
   test('desktops: Xfce runs over VNC and on the screen, with the settings and each experiment’s commands', async () => {

@@ -35,6 +35,8 @@ const PACKAGES: readonly TestPackage[] = [
   { name: 'shared' },
   { name: 'one', depends: ['shared'] },
   { name: 'two', depends: ['shared'] },
+  { name: 'squid', recommends: ['two'] },
+  { name: 'suite', recommends: ['one'] },
   { name: 'addon', depends: ['one'] },
   { name: 'anti', conflicts: ['one'] },
   { name: 'pinned', version: '1.0' },
@@ -75,6 +77,11 @@ describe.skipIf(nspawnMaker.missing() !== undefined).each(RELEASES)('apt on %s',
       userdel --remove alice`)
     expect(audit.stdout).toBe('')
   }, 120_000)
+
+  test("installs what a named package recommends, but not what a plugin's does", async () => {
+    await apply(`${withVendor('suite')}[packages]\nsoftware = squid\n`)
+    expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
+  })
 
   test('installs with progress, then needs neither apt nor the network, and is rolled back', async () => {
     const context = withVendor('one, two, pinned=1.0')

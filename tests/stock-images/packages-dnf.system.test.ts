@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { hasProgram } from '../capabilities.ts'
 import { nspawnMaker } from '../machines/nspawn-machine.ts'
@@ -21,6 +22,8 @@ const PACKAGES: readonly TestPackage[] = [
   { name: LONG_NAME },
   { name: 'one', depends: [LONG_NAME], files: { '/etc/one.conf': 'packaged\n' } },
   { name: 'two', depends: [LONG_NAME] },
+  { name: 'squid', recommends: ['two'] },
+  { name: 'suite', recommends: ['one'] },
   { name: 'addon', depends: ['one'] },
   { name: 'pinned', version: '1.0' },
   { name: 'pinned', version: '2.0' },
@@ -58,6 +61,11 @@ describe.skipIf(nspawnMaker.missing() !== undefined || !hasProgram('createrepo_c
     await stock.run(`rm -f /root/block /run/blocked; rpm --query --all | xargs -r rpm --erase --nodeps --noscripts
       rm -rf /var/lib/muster /var/cache/dnf/* /etc/yum.repos.d/* /etc/one.conf*; userdel --remove alice`)
   }, 120_000)
+
+  test("installs what a named package recommends, but not what a plugin's does", async () => {
+    await apply(`${withVendor('suite')}[packages]\nsoftware = squid\n`)
+    expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
+  })
 
   test('installs with progress, then needs neither dnf nor the network, and is rolled back', async () => {
     const context = withVendor('one, two, pinned=1.0')
@@ -144,5 +152,22 @@ describe.skipIf(nspawnMaker.missing() !== undefined || !hasProgram('createrepo_c
     await stock.must('rm /root/block; printf 1 > /var/lib/dnf/rpmdb_lock.pid')
     expect((await apply(withVendor('slow, one'))).summary).toMatchObject({ outcome: 'applied' })
     await stock.must('test -e /root/configured && rpm --verify --all')
+  })
+
+  test("Slurm's build tools are installed in the background, also after an interruption", async () => {
+    const afterInstall = `${BLOCK}; for one in cc gcc c++ g++ make git; do ln -sf echo /usr/bin/$one; done`
+    const names = [...BUILD_PACKAGES.dnf, 'shell']
+    const packages = names.map((name) => ({ name, ...(name === 'gcc' && { afterInstall }) }))
+    const tools = await publishPackages(stock, { name: 'tools', format: 'rpm' }, packages)
+    await stock.must(
+      'touch /root/block; for one in munged slurmd sbatch; do ln -s /bin/true /usr/local/bin/$one; done; useradd munge',
+    )
+    const slurm = 'role=worker\nhead=head\nmunge_key=0123456789abcdef\nbuild_tools=on\n'
+    await apply(`[amiconfig]\nplugins=slurm\n[slurm]\n${slurm}[repositories]\n${repositoryLines('tools', tools)}`)
+    await untilTrue(stock, 'test -e /run/blocked')
+    await stock.must(
+      'systemctl kill --signal=KILL muster-build-tools; systemctl stop muster-build-tools; rm /root/block',
+    )
+    expect(await stock.must('systemctl start --no-block muster-build-tools; runuser -u nobody cc works')).toBe('works')
   })
 })

@@ -20,7 +20,23 @@ describe('slurm', () => {
       'muster-slurm-database',
       'slurmdbd',
       'slurmctld',
+      'muster-job-secrets.timer',
     ])
+  })
+
+  it('adds build tools and user namespaces only for users, and unless they are turned off', () => {
+    const cluster = { cluster: 'lab', name: 'worker-a-0', service: 'worker', cloud: 'a' }
+    const added = (text: string, more = {}) => {
+      const { file } = planText(text, { ...factsOf('ubuntu-24.04'), cluster: { ...cluster, ...more } })
+      return [
+        file('/etc/slurm/muster/build-tools') !== undefined,
+        file('/etc/slurm/muster/prepare')?.includes('userns=0'),
+      ]
+    }
+    expect(added(WORKER, { users: [] })).toEqual([true, true])
+    expect(added(HEAD, { users: [] })).toEqual([true, false])
+    expect(added(WORKER)).toEqual([false, false])
+    expect(added(`${WORKER}build_tools=off\nuser_namespaces=off\n`, { users: [] })).toEqual([false, false])
   })
 
   it('configures workers to report their resources to the head', () => {

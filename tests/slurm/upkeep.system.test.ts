@@ -1,0 +1,86 @@
+import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { imageMissing } from '../image/test-image.ts'
+import { nspawnMaker } from '../machines/nspawn-machine.ts'
+import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
+import { untilTrue } from '../stock-images/test-packages.ts'
+import { slurmPackages } from './packages.ts'
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
+
+const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\n'
+const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north' }
+
+describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined)('the timers of a Slurm head', () => {
+  let head: StockMachine
+  const asAda = (script: string) => head.run('runuser -l ada -c "bash -e"', { stdin: script })
+  const apply = async (tools: 'on' | 'off', packages: string[]) =>
+    expect(await head.applySetup(`${CONTEXT}build_tools=${tools}\n`, { ...SETUP, packages })).toEqual({
+      outcome: 'applied',
+      reasons: [],
+    })
+
+  beforeAll(async () => {
+    head = await startStockMachine({
+      release: 'trixie',
+      packages: [...slurmPackages('trixie'), ...BUILD_PACKAGES.apt, 'bc'],
+    })
+    await head.must(`useradd --create-home ada; echo '127.0.1.1 head-0' >>/etc/hosts`)
+    await apply('off', ['make'])
+  })
+  afterAll(() => head?.remove())
+
+  test("secrets are deleted once Slurm confirms that their job is gone, with their owner's rights", async () => {
+    await head.must(
+      'systemctl stop muster-job-secrets.timer; mkdir -p /srv/other/.muster-secrets; echo 9 >/srv/other/job',
+    )
+    const created =
+      await asAda(`mkdir -p muster-runs/{queued,ended,forgotten,new,abandoned}/.muster-secrets; cd muster-runs
+      sbatch --parsable --hold --array=1-100000 --wrap true >queued/job
+      sbatch --parsable --hold --wrap true >ended/job; scancel $(<ended/job)
+      echo 11 >forgotten/job; touch -d '61 minutes ago' abandoned/.muster-secrets; ln -s /srv/other link`)
+    expect(created.code, created.stderr).toBe(0)
+    const list = 'cd /home/ada/muster-runs; dirname */.muster-secrets | xargs'
+    await head.must('systemctl stop slurmctld; systemctl start muster-job-secrets')
+    expect(await head.must(list)).toBe('abandoned ended forgotten link new queued')
+    await head.must('systemctl start slurmctld muster-job-secrets.timer')
+    await untilTrue(head, '! test -e /home/ada/muster-runs/forgotten/.muster-secrets')
+    await head.must('systemctl start muster-job-secrets')
+    expect(await head.must(list)).toBe('link new queued')
+  })
+
+  test('without a mirror, the apply succeeds, and each missing tool says why it is missing', async () => {
+    await head.mirror.stop()
+    await apply('on', ['make'])
+    for (const command of ['cc --version', 'python3 -m venv env'])
+      expect(await asAda(command)).toMatchObject({
+        code: 127,
+        stderr: expect.stringMatching(/installation failed.*Failed to fetch.*next:/s),
+      })
+    expect(await asAda('make --version; python3 -c pass')).toMatchObject({ code: 0, stderr: '' })
+  })
+
+  test('after a power cut during their installation, callers wait for them, while other packages are added', async () => {
+    await head.mirror.start()
+    await head.must('systemctl start --no-block muster-build-tools')
+    await untilTrue(head, 'test -e /usr/bin/as')
+    await head.machine.POWEROFF()
+    await head.machine.start()
+    await head.booted()
+    const [compiled, python] = await Promise.all([
+      asAda(`echo 'int main() {}' | tee a.c >b.cc; cc a.c; cc a.c; make b; ./a.out; ./b; git init -q repository`),
+      asAda('python3 -m venv env; env/bin/pip --version'),
+      apply('on', ['make', 'bc']),
+    ])
+    for (const ended of [compiled, python])
+      expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('Waiting for') })
+    expect(await head.must('dpkg --audit; find /usr/local/lib -name "*.pth"; readlink /usr/local/bin/cc')).toBe(
+      '/usr/bin/cc',
+    )
+  })
+
+  test("a tool that is removed with the owner's packages comes back", async () => {
+    await apply('on', [])
+    await head.must('systemctl start muster-build-tools; make --version')
+  })
+})
