@@ -1,3 +1,4 @@
+import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { imageMissing } from '../image/test-image.ts'
@@ -21,7 +22,7 @@ describe.skipIf(missing)('real work on the default cluster', { timeout: 300_000 
   const stack = new AsyncDisposableStack()
   let target: Target
   beforeAll(async () => {
-    const site = stack.use(await startSite())
+    const site = stack.use(await startSite(BUILD_PACKAGES.apt))
     await startServers(stack, site.host, site.mirror)
     const laptop = stack.use(await createLaptop(site))
     target = { laptop, mirror: site.mirror, host: 'lab', options: '' }

@@ -64,7 +64,7 @@ describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined)('the ti
     await head.mirror.start()
     await head.must('systemctl start --no-block muster-build-tools')
     await untilTrue(head, 'test -e /usr/bin/as')
-    await head.machine.POWEROFF()
+    await head.machine.cutPower()
     await head.machine.start()
     await head.booted()
     const [compiled, python] = await Promise.all([

@@ -1,5 +1,5 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join, join } from 'node:path'
+import { join } from 'node:path'
 import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canUseConda } from '../capabilities.ts'

@@ -117,7 +117,7 @@ describe('choosing an image', () => {
     const withoutDebian13 = catalogOf(ALL.filter(({ os }) => os !== 'debian-13'))
     expect(new Set(imagesOf(plan({ a: catalogOf(ALL), b: withoutDebian13 })))).toEqual(new Set(['debian-12']))
     const workerText = '[amiconfig]\nplugins=slurm apptainer\n[slurm]\nrole=worker\n[apptainer]\n'
-    expect(imagesOf(plan({ a: catalogOf(ALL) }, { workerText }))).toEqual(['ubuntu-24.04', 'ubuntu-24.04'])
+    expect(imagesOf(plan({ a: catalogOf(ALL) }, { workerText }))).toEqual(['debian-13', 'debian-13'])
     expect(imagesOf(plan({ a: catalogOf(ALL) }, { head: { image: { os: 'debian-12' } } }))).toEqual([
       'debian-12',
       'debian-12',

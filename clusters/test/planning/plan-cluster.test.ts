@@ -61,7 +61,7 @@ function draft(surveys: readonly CloudSurvey[], worker: Partial<ClusterService> 
     services: [HEAD, { ...WORKER, ...worker }],
     clouds: surveys.map(({ cloud }) => ({ name: cloud })),
   }
-  const builtIn = new Map([['muster/apptainer', library('apptainer')]])
+  const builtIn = new Map(['apptainer', 'slurm-head'].map((name) => [`muster/${name}`, library(name)]))
   return draftDeployment(undefined, { name: 'lab', definition, local: { surveys, builtIn } }, { now: 0 })
 }
 
@@ -111,10 +111,11 @@ test('a kept volume needs no quota, and returns with its data', async () => {
   expect((await draft([kept])).plan).toMatchObject({ volumes: [{ action: 'attach' }], problems: [] })
 })
 
-test("the image is chosen for the context's software", async () => {
-  const imageOf = async (worker = {}) => (await draft([survey('a', 10)], worker)).machines.at(-1)?.image
-  expect(await imageOf()).toBe('debian-13')
-  expect(await imageOf({ context: 'muster/apptainer' })).toBe('ubuntu-24.04')
+test("the image is checked against the context's software", async () => {
+  const surveys = [survey('a', 10, { images: [stock('ubuntu-22.04')] })]
+  const problemsOf = async (context: string) => JSON.stringify((await draft(surveys, { context })).plan.problems)
+  expect(await problemsOf('muster/apptainer')).not.toContain('Slurm 21.08')
+  expect(await problemsOf('muster/slurm-head')).toContain('Slurm 21.08')
 })
 
 test('unknown contexts and parameters are refused', async () => {

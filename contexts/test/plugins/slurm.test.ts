@@ -75,7 +75,7 @@ describe('slurm', () => {
       'PartitionName=short',
       'AccountingStorageHost=db.example.org',
     ])
-    expect(planned.of('service').map(({ unit }) => unit)).toEqual(['munge', 'slurmctld'])
+    expect(planned.of('service').map(({ unit }) => unit)).toEqual(['munge', 'slurmctld', 'muster-job-secrets.timer'])
   })
 
   it('reports a missing account only if no package will create it', () => {
