@@ -32,7 +32,7 @@ sw_build_image() {
       sw_next="The image is not built for $HOSTTYPE. Build it with: docker build --platform linux/$([[ $HOSTTYPE == aarch64 ]] && echo arm64 || echo amd64)" ;;
     *namespace* | *setgroups* | *id_map* | *'mount propagation'*)
       sw_next='This machine does not let users start containers. Its administrator must allow user namespaces, or install Apptainer with its AppArmor profile.' ;;
-    *unauthorized* | *denied* | *manifest?unknown* | *name?unknown*)
+    *unauthorized* | *denied* | *manifest?unknown* | *name?unknown* | *'reading manifest'*)
       sw_next="Check the image's name and tag. For a private image, add --secret APPTAINER_DOCKER_USERNAME --secret APPTAINER_DOCKER_PASSWORD." ;;
     *) sw_is_unreachable || sw_next='Check the value of --image.' ;;
   esac

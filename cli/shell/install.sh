@@ -92,22 +92,48 @@ sw_list_conda() {
 
 # Tries the lists in turn. Each is less strict than the one before, and its first line says how.
 sw_resolve_conda() {
-  local list channel options=() code
-  for channel in "${sw_channels[@]}"; do
-    [[ -z $sw_conda ]] || channel=${channel#http*://*/}
-    options+=("$channel")
-  done
-  # A channel's address may contain a token, so it is not an argument.
-  { echo channels: && printf -- '- "%s"\n' "${options[@]}"; } >"$TMPDIR/channels" || return
+  local list code
+  sw_choose_python || return
   for list in "$sw_here"/conda-?.txt; do
     sed -n 's/^# //p' "$list"
-    { cat "$TMPDIR/channels" && echo dependencies: && sed 's/^"/- "/' "$list"; } >"$TMPDIR/environment.yml" || return
-    sw_create --channel-priority flexible --file "$TMPDIR/environment.yml" && return
+    sed "/^#/d; s/@PYTHON@/$sw_python/" "$list" >"$TMPDIR/specs" && sw_solve
     code=$?
-    [[ $sw_output == *'Could not solve'* ]] || break
-    sw_remove "$sw_entry"
+    [[ $code != 0 && $sw_output == *'Could not solve'* ]] || return "$code"
   done
+  [[ $sw_is_export && $sw_output != *__cuda* ]] || return "$code"
+  for _ in 1 2 3 4; do
+    sw_loosen || break
+    sw_solve
+    code=$?
+    [[ $code != 0 && $sw_output == *'Could not solve'* ]] || return "$code"
+  done
+  sw_next='This export does not fit the workers. List only what you installed yourself: conda env export --from-history > environment.yml'
   return "$code"
+}
+
+sw_solve() {
+  local channels=("${sw_channels[@]}")
+  [[ -z $sw_conda ]] || channels=("${channels[@]#http*://*/}")
+  sw_remove "$sw_entry"
+  # A channel's address may contain a token, so it is not an argument.
+  { echo channels: && printf -- '- "%s"\n' "${channels[@]}" && echo dependencies: && sed 's/^/- /' "$TMPDIR/specs"; } \
+    >"$TMPDIR/environment.yml" && sw_create --channel-priority flexible --file "$TMPDIR/environment.yml"
+}
+
+# Unpins the packages that the solver has blamed, and drops those that exist in no version. Fails if there are none.
+sw_loosen() {
+  local name problem unpinned=() dropped=()
+  while read -r _ name problem; do
+    [[ $name != python && $name =~ ^[a-z0-9_.-]+$ ]] || continue
+    if grep -q "^\"$name=" "$TMPDIR/specs"; then
+      sed -i "s/^\"$name=.*/\"$name\"/" "$TMPDIR/specs" && unpinned+=("$name")
+    elif [[ $problem == *'does not exist'* ]]; then
+      sed -i "/^\"$name\"/d" "$TMPDIR/specs" && dropped+=("$name")
+    fi
+  done < <(grep -E '^ {0,4}(├|└)─ ' <<<"$sw_output")
+  [[ -z ${unpinned[*]} ]] || echo "Trying any version of: ${unpinned[*]}"
+  [[ -z ${dropped[*]} ]] || echo "Skipping what these channels do not have for Linux: ${dropped[*]}"
+  [[ ${unpinned[*]}${dropped[*]} ]]
 }
 
 # Pixi checks or makes the lock file in a private copy. Installing it like any other list lets the mirror cover it.

@@ -122,7 +122,7 @@ sw_build_entry() {
   return "$code"
 }
 
-sw_is_disk_full() { [[ ${sw_output,,} =~ no\ space\ left|quota\ exceeded ]]; }
+sw_is_disk_full() { [[ ${sw_output,,} =~ no\ space\ left|quota\ exceeded|libmamba\ write\ failed ]]; }
 
 sw_free_space() { df -Pk "$cache" | awk 'END { print $4 }'; }
 
@@ -218,7 +218,8 @@ except OSError as error:
 # Creates $sw_entry with micromamba.
 sw_create() {
   sw_tool micromamba || return
-  sw_try "$sw_program" create --yes --quiet --override-channels --prefix "$sw_entry" "$@"
+  # --quiet would hide the errors too.
+  sw_output=$("$sw_program" create --yes --override-channels --prefix "$sw_entry" "$@" 2>&1 >/dev/null)
 }
 
 # Installs a list of CHANNEL/SUBDIR/FILE#SHA256, or of whole addresses, into $sw_entry.
@@ -239,7 +240,7 @@ sw_install_explicit() {
 # Prints the message of the tool that failed, and the next step. $1 is its exit code.
 sw_explain() {
   local text=${sw_output,,} next
-  echo "$sw_output" | tail -n 60 | cut -c 1-500 | sed -E 's|://[^/@ ]+@|://***@|g'
+  echo "$sw_output" | grep -Ev 'does not contain any dependencies|^Using Python' | tail -n 60 | cut -c 1-500 | sed -E 's|://[^/@ ]+@|://***@|g'
   if sw_is_disk_full; then
     next="The disk is full. Free some space in $cache or $runs, or use workers with a larger disk."
   elif [[ $1 == 137 ]]; then

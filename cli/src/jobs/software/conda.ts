@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { usualPythons } from './python-project.ts'
 import { badFile, listOf, noteRepair, type Project, parseTable, type Recipe, stringsOf, tableAt } from './recipe.ts'
 import { addRequirements, NOT_FOR_LINUX, packageName } from './requirements.ts'
 
@@ -8,12 +9,12 @@ const ANACONDA_CHANNEL = /^(defaults?|anaconda|main|free|r|msys2)$|(^|\/)pkgs\/(
 const OTHER_PLATFORMS =
   /^(vc(\d+-runtime)?|vcomp\d+|vs\d{4}-.*|ucrt|icc-rt|m2(w64)?-.*|msys2-.*|libwinpthread|pthreads-win32|(console|powershell)-shortcut|libcxx.*|cctools|ld64|tapi|sigtool|.*-(osx|win)-(arm)?64)$/
 const ANACONDA_ONLY =
-  /^-?(anaconda(-(depends|navigator|anon-usage))?|navigator-updater|ipyw-jlab-nb-ext-conf|conda-env)$/
+  /^-?(anaconda(-(depends|navigator|anon-usage))?|navigator-updater|ipyw-jlab-nb-ext-conf|conda-(env|token|repo-cli))$/
 /** Libraries that an export lists only as dependencies. Their names and versions differ by platform and channel. */
 const SYSTEM_LIBRARY =
   /^(-.*|lib(?!rosa|pysal|sass).*|ld-impl.*|ca-certificates|certifi|openssl|ncurses|readline|sqlite|tk|tzdata|xz|zlib|zstd|bzip2|lz4-c|blas|mkl(-.*)?|(intel|llvm)-openmp|tbb|icu|jpeg|freetype|fontconfig|expat|glib|dbus|gettext|gst.*|pcre2?|krb5|qt(-main)?|sip|zeromq|xorg-.*|numpy-base|python-abi)$/
 const EXPORTED = /^([^=<>!~ ]+)==?([^=<>, ]+)=([^=* ]+)$/
-/** A file that pins these was written by `conda env export`, and not by a person. */
+/** A file that pins several of these was written by `conda env export`, and not by a person. */
 const SIGN_OF_EXPORT = /^(ca-certificates|openssl|libffi|sqlite|libsqlite|vc)=/
 
 /** Reads an environment.yml. */
@@ -77,10 +78,15 @@ function addSpecs(recipe: Recipe, written: readonly string[], channels: readonly
   const names = kept.map(nameOf)
   if (!names.includes('pip') && (names.includes('python') || recipe.requirements.length > 0)) kept.push('pip')
 
-  const attempts = listAttempts(
-    kept,
-    specs.some((spec) => SIGN_OF_EXPORT.test(spec)),
-  )
+  recipe.settings.isExport = specs.filter((spec) => SIGN_OF_EXPORT.test(spec)).length > 1
+  const attempts = listAttempts(kept, recipe.settings.isExport)
+  // Conda would take the newest Python, for which pip's packages may have no wheels.
+  const range = kept.find((spec) => nameOf(spec) === 'python') ?? ''
+  const pythons = recipe.requirements.length > 0 && !/^python +\d/.test(range) ? usualPythons(range) : []
+  if (pythons.length > 1) {
+    recipe.settings.pythons = pythons
+    attempts.unshift({ message: '', list: [...kept.filter((spec) => spec !== range), 'python=@PYTHON@'] })
+  }
   for (const [index, { message, list }] of attempts.entries())
     recipe.files.set(
       `conda-${index + 1}.txt`,

@@ -212,13 +212,15 @@ function choosePythons(project: Project, recipe: Recipe, required: unknown): voi
     ...['.venv', 'venv'].map((name) => /^version.*/m.exec(read(`${name}/pyvenv.cfg`))?.[0]),
   ].flatMap((text) => /[23]\.\d+/.exec(text ?? '') ?? [])
   const exact = /(?:^|,)\s*==\s*(\d\.\d+\.\d+)\s*$/.exec(range)?.[1] ?? named.find((one) => allows(range, one))
-  const candidates = new Set([
-    ...MINORS.map((minor) => `3.${minor}`),
-    ...(range.match(/\b3\.\d\d|(?<===)[23]\.\d\b/g) ?? []),
-  ])
+  const candidates = new Set([...usualPythons(range), ...(range.match(/\b3\.\d\d|(?<===)[23]\.\d\b/g) ?? [])])
   recipe.settings.pythons = exact === undefined ? [...candidates].filter((one) => allows(range, one)) : [exact]
   if (recipe.settings.pythons.length === 0)
     throw badFile(`No usual Python matches "${range}"`, 'Name one in .python-version')
+}
+
+/** Lists the usual versions of Python in a range, best first. */
+export function usualPythons(range: string): readonly string[] {
+  return MINORS.map((minor) => `3.${minor}`).filter((one) => allows(range, one))
 }
 
 /** Whether the newest release of a minor version is in a range. */

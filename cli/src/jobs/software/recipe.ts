@@ -42,6 +42,8 @@ export interface Recipe {
     export: readonly string[]
     /** The name of pixi's environment. */
     environment: string
+    /** Whether conda wrote the file, so that nobody has chosen its versions. */
+    isExport: boolean
     isScript: boolean
     /** Whether `root` is a package that no requirement lists. */
     isPackage: boolean
@@ -53,7 +55,15 @@ export interface Recipe {
 /** Returns a recipe that installs nothing. */
 export function emptyRecipe(): Recipe {
   const lists = { commands: [], channels: [], pythons: [], arguments: [], export: [] }
-  const settings = { ...lists, root: '.', environment: '', isScript: false, isPackage: false, needsVersion: false }
+  const settings = {
+    ...lists,
+    root: '.',
+    environment: '',
+    isExport: false,
+    isScript: false,
+    isPackage: false,
+    needsVersion: false,
+  }
   return { notes: [], inputs: [], files: new Map(), requirements: [], constraints: [], declared: [], settings }
 }
 

@@ -14,6 +14,8 @@ const RENAMED = new Map([
 ])
 const METADATA_FILE =
   /(^|\/)(pyproject\.toml|uv\.toml|setup\.(py|cfg)|[^/]*requirements[^/]*(\/[^/]*)?\.(txt|in))$|\.whl$/
+/** Where conda, Poetry and Apple have built or stored a package that `pip freeze` then lists with that path. */
+const BUILD_FOLDER = /_\d+\/work(\/|$)|\/(conda-bld|croot|build_artifacts|pypoetry|AppleInternal)\//
 const LONG_OPTIONS: Readonly<Record<string, string>> = {
   '-r': '--requirement',
   '-c': '--constraint',
@@ -47,6 +49,16 @@ export function addRequirements(project: Project, recipe: Recipe, text: string, 
   }
   add(text, path, recipe.requirements)
   for (const [what, names] of repairs) noteRepair(recipe, what, names)
+  addTorchIndex(recipe)
+}
+
+/** `pip freeze` lists PyTorch's special builds, but not the index that they came from. */
+function addTorchIndex({ requirements, notes }: Recipe): void {
+  const text = requirements.join('\n')
+  const build = /^torch\w*==[\d.]+\+(cpu|cu\d+|rocm[\d.]+)/m.exec(text)?.[1]
+  if (build === undefined || /^--(.*index|find-links)/m.test(text)) return
+  requirements.push(`--extra-index-url https://download.pytorch.org/whl/${build}`)
+  notes.push(`Adding PyTorch's index, which has the +${build} builds.`)
 }
 
 type Report = (what: string, name: string) => void
@@ -110,12 +122,8 @@ function repairPath(project: Project, recipe: Recipe, { option, value }: Line, r
   }
   // A folder of wheels may be on the cluster.
   if (option === '--find-links') return [`${option} ${value}`]
-  // Only for conda's build folders: the name of a private package may belong to a stranger in the index.
-  if (
-    name === undefined ||
-    existsSync(target) ||
-    !/[/_]work(\/|$)|conda-bld|croot|\/pypoetry\/|AppleInternal/.test(location)
-  )
+  // Any other path may be a private package, whose name could belong to a stranger in the index.
+  if (name === undefined || existsSync(target) || !BUILD_FOLDER.test(location))
     throw badFile(`The requirement ${value} is not among the uploaded files`, 'Move it into this folder or remove it')
   const repaired = repairPackage(name + suffix, report)
   if (repaired.length > 0) report('Using any version of packages that are listed with a build folder', name)
