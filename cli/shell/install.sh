@@ -195,7 +195,7 @@ sw_in_project() {
   [[ ! -d $sw_root ]] || cd "$sw_root" || return
   if grep -q '^--index-url' "$sw_here/replay.txt"; then unset UV_DEFAULT_INDEX; fi
   # Files that are written for pip expect the best version of all indexes.
-  if [[ $* == *--no-deps* ]] || ((${#sw_arguments[@]} == 0)); then
+  if [[ $* == *--no-deps* || -z ${sw_arguments[*]} ]] && sw_has_extra_index; then
     export UV_INDEX_STRATEGY=${UV_INDEX_STRATEGY:-unsafe-best-match}
   fi
   [[ -z $sw_needs_version ]] || export {SETUPTOOLS_SCM_PRETEND_VERSION,PDM_BUILD_SCM_VERSION}="${SETUPTOOLS_SCM_PRETEND_VERSION:-0.0.0}"
@@ -203,6 +203,8 @@ sw_in_project() {
   [[ ! -d $sw_entry ]] || sw_activate_prefix "$sw_entry"
   "$@"
 }
+
+sw_has_extra_index() { grep -qs '^--extra-index-url' "$sw_here/indexes.txt"; }
 
 # Runs a pip command on $sw_entry.
 sw_pip() {

@@ -95,7 +95,7 @@ sw_save_plan() {
 
 # Provides JupyterLab. It is installed beside the environment, so that a notebook has the same versions as a job.
 sw_add_jupyter() {
-  local python=3.12 site
+  local python=3.12 borrow
   if [[ $sw_key ]]; then
     [[ ! -x $CONDA_PREFIX/bin/jupyter-lab ]] || return 0
     export JUPYTER_PATH=$CONDA_PREFIX/share/jupyter${JUPYTER_PATH:+:$JUPYTER_PATH}
@@ -109,11 +109,13 @@ sw_add_jupyter() {
     sw_enter "$sw_entry"
   elif [[ -x $CONDA_PREFIX/bin/python ]]; then
     # The kernel is the environment's Python. It borrows only what it lacks, such as ipykernel.
-    site=$sw_entry/lib/python$python/site-packages
+    borrow="sys.path.append('$sw_entry/lib/python$python/site-packages')"
+    # pyzmq looks for this library only beside the running Python.
+    [[ -e $CONDA_PREFIX/lib/libzmq.so ]] || borrow+="; ctypes.CDLL('$sw_entry/lib/libzmq.so')"
     mkdir -p "$sw_here/jupyter/kernels/python3" || return
     cat >"$sw_here/jupyter/kernels/python3/kernel.json" <<EOF || return
 {"display_name": "Python $python", "language": "python", "argv": ["$CONDA_PREFIX/bin/python", "-c",
-  "import runpy, sys; sys.path.append('$site'); runpy.run_module('ipykernel_launcher', run_name='__main__')",
+  "import ctypes, runpy, sys; $borrow; runpy.run_module('ipykernel_launcher', run_name='__main__')",
   "-f", "{connection_file}"]}
 EOF
     JUPYTER_PATH=$sw_here/jupyter:$JUPYTER_PATH

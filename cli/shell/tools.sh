@@ -77,7 +77,7 @@ sw_configure_tools() {
 # Usage: sw_ensure NAME BUILDER…
 # Sets sw_entry to a folder of the cache, and builds it if necessary. It is not evicted while this shell lives.
 sw_ensure() {
-  local use
+  local use boot
   sw_entry=$cache/software/$1
   if [[ $sw_is_building ]]; then
     [[ -e $sw_entry/.complete ]] || sw_build_entry "${@:2}" || return
@@ -85,12 +85,23 @@ sw_ensure() {
     return
   fi
   [[ -d $cache/software ]] || mkdir -p "$cache/software"
+  read -r boot </proc/sys/kernel/random/boot_id
+  boot=$cache/software/boot-$HOSTNAME@$boot
+  [[ -e $boot || $cache == "$runs"/* ]] || sw_exclusively "$cache/software/lock" "$boot" sw_start_afresh || return
   # The file's time is that of the last use. It is never deleted, because others may be waiting for its lock.
   if ! { true >"$sw_entry.use"; } 2>/dev/null; then
     sw_try touch "$sw_entry.use" || { sw_explain >&2; return 1; }
   fi
   exec {use}<>"$sw_entry.use" && sw_lock --shared "$use" || return
   [[ -e $sw_entry/.complete ]] || sw_exclusively "$cache/software/lock" "$sw_entry/.complete" sw_build "${@:2}"
+}
+
+# Empties a local cache after a reboot, because a power failure can keep a marker and lose the files. Flushing them
+# would delay every installation instead.
+sw_start_afresh() {
+  compgen -G "${boot%@*}@*" >/dev/null || return 0
+  sw_max_age=-1 sw_evict 0
+  sw_remove "$sw_downloads" "${boot%@*}"@*
 }
 
 sw_build() {
@@ -106,15 +117,16 @@ sw_build() {
     sw_remove "$sw_downloads"
     sw_evict $((2 ** 62)) || break
   done
-  ((code > 128)) || sw_remove "$TMPDIR" "$CONDA_PKGS_DIRS"/*.{conda,tar.bz2}
+  # Archives are unpacked beside themselves, and no longer needed.
+  find "$CONDA_PKGS_DIRS" -name '*-*-*' -prune \( -name '*.conda' -o -name '*.tar.bz2' \) -exec rm -f {} + 2>/dev/null
+  ((code > 128)) || sw_remove "$TMPDIR"
   return "$code"
 }
 
 sw_build_entry() {
   local code
   sw_remove "$sw_entry"
-  # Without the sync, a power failure could keep the marker and lose the files.
-  "$@" && { sync -f "$sw_entry" 2>/dev/null; return 0; }
+  "$@" && return
   code=$?
   # Not every tool says why it could not write.
   (($(sw_free_space) > 10240)) || sw_output+=$'\nNo space left on device'
@@ -251,8 +263,13 @@ sw_explain() {
     next='The server requires credentials. Put them in ~/.netrc on the cluster, or pass a token with --secret NAME.'
   elif [[ $text =~ sha256\ (checksum|does)|hash\ mismatch|incorrect\ download ]]; then
     next='A download is damaged or was altered. Try again, and then check the mirror or proxy.'
+  elif [[ $text == *404* && $sw_output =~ Subdir\ ([[:alnum:]/_.-]+)/noarch\ not\ loaded ]]; then
+    next="The channel ${BASH_REMATCH[1]} does not exist${sw_conda:+ on the mirror}. Correct it, or remove it from $sw_source."
   elif sw_is_unreachable; then
     next='A download failed. Check the address above. If the workers have no internet, use --install-on login, or set a mirror or proxy in ~/.config/muster/mirrors on the cluster.'
+  elif [[ $text == *'was not found'* ]] && sw_has_extra_index; then
+    # With several indexes, uv does not say that one has refused it.
+    next="Check the name in $sw_source. If an index requires credentials, put them in ~/.netrc on the cluster."
   elif [[ $text == *__cuda* && -z $sw_has_gpus ]]; then
     next='These packages need a GPU. Add --gpus 1.'
   elif [[ $text == *'failed to build'* ]]; then

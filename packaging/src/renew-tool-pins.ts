@@ -14,11 +14,14 @@ interface Solution {
 
 function solve(tool: string, platform: string): readonly string[] {
   const options = ['--dry-run', '--json', '--no-rc', '--name=pins', '--channel=conda-forge', `--platform=${platform}`]
-  const { stdout, stderr, error } = spawnSync('micromamba', ['create', ...options, tool], {
-    encoding: 'utf8',
-    env: { ...process.env, CONDA_OVERRIDE_GLIBC: GLIBC },
-  })
-  if (error !== undefined) throw error
+  const { stdout, stderr } = spawnSync(
+    'env',
+    [`CONDA_OVERRIDE_GLIBC=${GLIBC}`, 'micromamba', 'create', ...options, tool],
+    {
+      encoding: 'utf8',
+    },
+  )
+  if (stdout === '') throw new Error(stderr)
   const { actions, solver_problems: problems }: Solution = JSON.parse(stdout)
   if (actions !== undefined) return actions.LINK.map(({ subdir, fn, sha256 }) => `${subdir}/${fn}#${sha256}`)
   if (problems === undefined) throw new Error(`micromamba failed: ${stdout}${stderr}`)

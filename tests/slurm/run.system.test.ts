@@ -10,18 +10,16 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { homedir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { canUseConda, hasProgram } from '../capabilities.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
+import { startMirror, writeFiles } from '../software/mirror.ts'
 import { until } from '../until.ts'
 import { awaitGate, type Laptop, printed, startLaptop, WORKER } from './laptop.ts'
 import { slurmMissing } from './slurm-machine.ts'
-
-const JUPYTERLAB = 'jupyterlab=4'
 
 describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from a laptop', { timeout: 300_000 }, () => {
   let laptop: Laptop
@@ -34,20 +32,6 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
   const openGate = (name: string) => writeFileSync(join(laptop.clusterHome, name), '')
   const detach = async (folder: string, script: string, ...options: readonly string[]) =>
     (await outputOf(laptop.muster(folder, ['run', '--detach', ...options, '--', 'sh', '-c', script]))).trim()
-
-  /** Stands in for PyPI: a folder with a wheel named jupyterlab, whose command runs `program`. */
-  async function makeIndex(program: string): Promise<string> {
-    const cwd = laptop.project({
-      'launch.py': `import os, sys\ndef main(): os.execv("${program}", sys.argv)\n`,
-      'jupyterlab-4.dist-info/METADATA': 'Metadata-Version: 2.1\nName: jupyterlab\nVersion: 4\n',
-      'jupyterlab-4.dist-info/WHEEL': 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\n',
-      'jupyterlab-4.dist-info/RECORD': '',
-      'jupyterlab-4.dist-info/entry_points.txt': '[console_scripts]\njupyter-lab = launch:main\n',
-    })
-    const wheel = join(laptop.clusterHome, 'jupyterlab-4-py3-none-any.whl')
-    await outputOf(startProgram('python3', ['-m', 'zipfile', '-c', wheel, ...readdirSync(cwd)], { cwd }))
-    return laptop.clusterHome
-  }
 
   test('a job gets its files, arguments and resources, and returns its output, results and exit code', async () => {
     const names = ['a b.txt', `it's "$(x)".txt`, '#1', '-rf', 'line\nbreak', 'é/*']
@@ -351,32 +335,27 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
     expect((await lost.ended).code).toBe(130)
   })
 
+  /** Gives the worker, which has no internet, a mirror on its loopback. */
+  async function serveMirror(): Promise<void> {
+    const mirror = await startMirror('real')
+    const path = join(laptop.clusterHome, 'mirror.sock')
+    const socket = mirror.listenOn(path)
+    const script = `net.createServer((client) => stream.pipeline(client, net.connect('${path}'), client, () => {}))
+      .listen(8080, '127.0.0.1', () => console.log('ready'))`
+    const relay = startProgram('nsenter', [`--net=/proc/${laptop.worker.program.pid}/ns/net`, 'node', '-e', script])
+    onTestFinished(async () => {
+      await relay.stop()
+      socket.close()
+      mirror.close()
+    })
+    await printed(relay, /ready/)
+    writeFiles(laptop.clusterHome, { '.config/muster/mirrors': 'conda=http://127.0.0.1:8080/conda' })
+  }
+
   test.skipIf(!canUseConda())(
     'a notebook is installed, is reached through a tunnel, survives its CLI, and returns its files',
     async () => {
-      const prefix = join(
-        process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
-        'muster',
-        JUPYTERLAB.replace('=', '-'),
-      )
-      if (!existsSync(join(prefix, 'complete'))) {
-        rmSync(prefix, { recursive: true, force: true })
-        await outputOf(
-          startProgram('micromamba', [
-            'create',
-            '--yes',
-            '--quiet',
-            '--prefix',
-            prefix,
-            '--channel',
-            'conda-forge',
-            JUPYTERLAB,
-          ]),
-        )
-        writeFileSync(join(prefix, 'complete'), '')
-      }
-      const index = await makeIndex(join(prefix, 'bin/jupyter-lab'))
-      writeFileSync(join(laptop.clusterHome, '.profile'), `export PIP_NO_INDEX=1 PIP_FIND_LINKS=${index}\n`)
+      await serveMirror()
       const folder = laptop.project({ 'data.txt': 'input' })
       const browser = join(laptop.project({}), 'browser')
       writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })

@@ -145,6 +145,17 @@ describe.skipIf(!canUseConda())("installing a job's software", () => {
     expect(await outputOf(waiting)).toBe('bin\nconda-meta\nwhole\n')
   })
 
+  test('what was installed before a power failure is not trusted', async () => {
+    const damage = ': >$CONDA_PREFIX/bin/hello; cd $MUSTER_CACHE/software; mv boot-* $(echo boot-*)-earlier'
+    await outputOf(account.submit(needs('hello'), damage).start('second'))
+    expect(await outputOf(account.submit(needs('hello'), 'hello').start('second'))).toBe('hello 1.2.3\n')
+  })
+
+  test('a channel that the mirror lacks is named', async () => {
+    const job = account.submit({ 'environment.yml': 'channels: [own]\ndependencies: [hello]' }, 'hello')
+    expect((await job.start().ended).stderr).toContain('The channel own does not exist on the mirror')
+  })
+
   test('old environments are evicted, unless a job uses them', async () => {
     const idle = await outputOf(account.submit(needs('hello<7'), 'printf $CONDA_PREFIX').start())
     const busy = account.submit(needs('hello<8'), 'printf $CONDA_PREFIX; exec sleep 600').start()

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, createServer as createSocketServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -89,6 +89,8 @@ export async function startMirror(listing: 'real' | 'own') {
   }
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    /** Also serves on a Unix socket, which reaches into other network namespaces. */
+    listenOn: (path: string) => createSocketServer((socket) => server.emit('connection', socket)).listen(path),
     files,
     requests,
     addDistribution,
@@ -121,7 +123,8 @@ export async function startMirror(listing: 'real' | 'own') {
     addImage(name: string, architecture: string) {
       const programs = '/bin/sh /bin/true /bin/cat /usr/bin/env'
       // Byte 18 of a program names its processor.
-      const foreign = architecture === 's390x' ? `printf '\\26' | dd of=bin/sh bs=1 seek=18 conv=notrunc status=none &&` : ''
+      const foreign =
+        architecture === 's390x' ? `printf '\\26' | dd of=bin/sh bs=1 seek=18 conv=notrunc status=none &&` : ''
       const layer = pack(
         { 'etc/image': name, 'etc/passwd': '', 'etc/group': '' },
         `cp -L --parents ${programs} $(ldd /bin/sh | grep -o '/[^ ]*') . && ${foreign} tar -c *`,

@@ -74,7 +74,7 @@ describe('choosing a file', () => {
     [{ 'pixi.toml': '\n[a' }, {}, /not valid TOML.*line 2/],
     [{ 'requirements.txt': '-r base.txt' }, {}, /base.txt does not exist/],
     [{ 'requirements.txt': '-e ../library' }, {}, /not among the uploaded/],
-    [{ 'requirements.txt': 'private @ file:///Users/ada/work/private' }, {}, /not among the uploaded/],
+    [{ 'requirements.txt': 'private @ file:///Users/ada/work' }, {}, /not among the uploaded/],
     [{ 'fit.py': '' }, { choice: 'fit.py' }, /not a known kind/],
     [{}, { image: 'python:3' }, /not the address/],
     [{}, { image: 'a.sif', choice: 'a.yml' }, /cannot be combined/],
