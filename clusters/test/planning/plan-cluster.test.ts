@@ -89,7 +89,10 @@ test.each<[Partial<CloudCatalog>, string]>([
   [{ quota: { cpus: 5 } }, '0 of 10 worker machines'],
   [{ volumes: { ...VOLUMES, freeGiB: 1 } }, 'The gateway exceeds the volume quota by 1 GiB'],
   [{ volumes: { ...VOLUMES, freeGiB: 9 } }, 'missing machines: 1 of head'],
-  [{ volumes: { ...VOLUMES, freeVolumes: 4 }, machineExtras: { rootVolumeGiB: 20 } }, 'needs 3 to run a job'],
+  [
+    { volumes: { ...VOLUMES, freeVolumes: 4 }, machineExtras: { rootVolumeGiB: 20 } },
+    'is 4 volumes. This plan needs 5 to run a job',
+  ],
 ])('%j is refused', async (catalog, message) => {
   const planned = await draft([survey('a', 10, catalog)])
   expect(() => requireDeployable(planned)).toThrow(message)
