@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
@@ -19,7 +19,7 @@ const INPUT_BYTES = 50_000_017
 const MIRROR = 'http://127.0.0.1/conda'
 
 const ANALYZE = '~/by-hand/env/bin/python analyze.py'
-const INSTALL = `micromamba create --yes --quiet --channel-alias ${MIRROR} -r ~/by-hand -p ~/by-hand/env -f environment.yml`
+const INSTALL = `~/micromamba create --yes --quiet --channel-alias ${MIRROR} -r ~/by-hand -p ~/by-hand/env -f environment.yml`
 
 /** Durations in seconds. */
 type Comparison = Record<'muster' | 'byHand', number>
@@ -74,13 +74,15 @@ async function prepare(laptop: Laptop): Promise<Rig> {
   const server = join(PROJECT_ROOT, 'tests/image/mirror-server.ts')
   await laptop.worker.run(`(${process.execPath} ${server} 127.0.0.1 ${await cachedPackages()} >/dev/null 2>&1 &)`)
   await until('the channel', () => laptop.worker.output(['curl', MIRROR]))
-  const micromamba = await outputOf(startProgram('sh', ['-c', 'command -v micromamba']))
+  const micromamba = await outputOf(startProgram('sh', ['-c', 'readlink -f "$(command -v micromamba)"']))
+  cpSync(micromamba.trim(), join(laptop.clusterHome, 'micromamba'))
   for (const name of ['.config/muster', 'scratch']) mkdirSync(join(laptop.clusterHome, name), { recursive: true })
   writeFileSync(join(laptop.clusterHome, '.config/muster/mirrors'), `conda=${MIRROR}\n`)
   writeFileSync(
     join(laptop.clusterHome, '.bashrc'),
-    `export MUSTER_SCRATCH=~/scratch PATH=$PATH:${dirname(micromamba)}\n`,
+    'export MUSTER_SCRATCH=~/scratch\n',
   )
+  await laptop.head.run(`chown -R emmy ${laptop.clusterHome}`)
   const [program, ...enter] = laptop.enter
   return {
     laptop,
