@@ -89,8 +89,11 @@ describe.skipIf(missing !== undefined)('twelve real agents in two clouds connect
     'a service whose machine dies resolves to its replacement in the other cloud',
     async () => {
       const dead = world.machine('head')
+      const peer = (await dead.members())?.members.find(({ isSelf }) => isSelf)?.peer ?? ''
       await dead.kill()
       for (const witness of machinesOf(['proxy-a0', 'proxy-b0'])) await sees(witness, [dead], 'gone')
+      // The head has one name in all clouds, so its slot moves to another only after its member is removed.
+      await world.rig.revoke(peer)
       const heir = await world.rig.addMachine(world.lab.addHost('b', 'heir'), 'head', dead.slot.slot)
       await world.rig.joined(heir)
       for (const machine of machinesOf(['proxy-a0', 'worker-a0', 'worker-b0'])) {
