@@ -70,7 +70,7 @@ sw_configure_tools() {
   sw_downloads=$cache/software/downloads
   export XDG_CACHE_HOME=$sw_downloads MAMBA_ROOT_PREFIX=$sw_downloads/mamba CONDA_PKGS_DIRS=$sw_downloads/conda
   export UV_CACHE_DIR=$sw_downloads/uv PIXI_CACHE_DIR=$sw_downloads/pixi
-  export MAMBA_REGISTER_ENVS=false UV_PYTHON_DOWNLOADS=never UV_SYSTEM_CERTS=1 UV_NO_WRAP=1 NO_COLOR=1
+  export UV_PYTHON_DOWNLOADS=never UV_SYSTEM_CERTS=1 UV_NO_WRAP=1 NO_COLOR=1
   export GIT_TERMINAL_PROMPT=0 GIT_SSH_COMMAND=${GIT_SSH_COMMAND:-ssh -o BatchMode=yes} PIP_NO_INPUT=1
 }
 
@@ -231,7 +231,7 @@ except OSError as error:
 sw_create() {
   sw_tool micromamba || return
   # --quiet would hide the errors too.
-  sw_output=$("$sw_program" create --yes --override-channels --prefix "$sw_entry" "$@" 2>&1 >/dev/null)
+  sw_output=$("$sw_program" create --yes --override-channels --prefix "$sw_entry" "$@" 2>&1 >"$TMPDIR/transaction")
 }
 
 # Installs a list of CHANNEL/SUBDIR/FILE#SHA256, or of whole addresses, into $sw_entry.

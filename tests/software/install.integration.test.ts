@@ -51,6 +51,12 @@ describe.skipIf(!canUseConda())("installing a job's software", () => {
     expect(await outputOf(job.start('first', 'PASSED=B', 'B=flag'))).toBe("hi it's $x flag\n")
   })
 
+  test('later workers install a package after its dependencies', async () => {
+    mirror.addConda('early', '1', { 'bin/.early-post-link.sh': '$PREFIX/bin/hello >$PREFIX/seen' }, ['hello'])
+    const job = account.submit(needs('conda-forge::early'), 'cat $CONDA_PREFIX/seen')
+    for (const worker of ['first', 'second']) expect(await outputOf(job.start(worker))).toBe('hello 1.2.3\n')
+  })
+
   test('a batch script gets the same software with one command', async () => {
     await outputOf(account.submit(needs('hello'), 'true').start())
     const script = 'set -eu; run=mine; source ~/muster-runs/activate study; hello; echo $run; [[ $- == *e*u* ]]'
