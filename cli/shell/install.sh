@@ -82,17 +82,17 @@ sw_resolve() {
 # Lists the installed packages without their host, which may change and may contain a password.
 sw_list_conda() {
   local host line name
-  local -A packages
+  local -A pins
   sw_tool micromamba && sw_try "$sw_program" list --prefix "$sw_entry" --no-pip --explicit --sha256 || return
   host=${sw_conda:-$(sw_default_host "$sw_program")}
   host=${host#*://}
   while read -r line; do
     name=${line##*/} name=${name%.conda#*} name=${name%.tar.bz2#*}
-    [[ $line != *://* ]] || packages[$name]=${line#*"${host##*@}"/}
+    [[ $line != *://* ]] || pins[$name]=${line#*"${host##*@}"/}
   done <<<"$sw_output"
   # That list is alphabetical, but a package's installation script needs its dependencies.
-  { sed -n 's/^Linking //p' "$TMPDIR/transaction" && printf '%s\n' "${!packages[@]}"; } | awk 'NF && !seen[$0]++' |
-    while read -r name; do [[ -z ${packages[$name]} ]] || echo "${packages[$name]}"; done >"$resolved/conda.txt"
+  { sed -n 's/^Linking //p' "$TMPDIR/transaction" && printf '%s\n' "${!pins[@]}"; } | awk 'NF && !seen[$0]++' |
+    while read -r name; do [[ -z ${pins[$name]} ]] || echo "${pins[$name]}"; done >"$resolved/conda.txt"
 }
 
 # Tries the lists in turn. Each is less strict than the one before, and its first line says how.

@@ -124,7 +124,9 @@ export async function startMirror(listing: 'real' | 'own') {
       const programs = '/bin/sh /bin/true /bin/cat /usr/bin/env'
       // Byte 18 of a program names its processor.
       const foreign =
-        architecture === 's390x' ? `printf '\\26' | dd of=bin/sh bs=1 seek=18 conv=notrunc status=none &&` : ''
+        architecture === 's390x'
+          ? `for name in bin/*; do printf '\\26' | dd of=$name bs=1 seek=18 conv=notrunc status=none; done &&`
+          : ''
       const layer = pack(
         { 'etc/image': name, 'etc/passwd': '', 'etc/group': '' },
         `cp -L --parents ${programs} $(ldd /bin/sh | grep -o '/[^ ]*') . && ${foreign} tar -c *`,

@@ -153,6 +153,19 @@ describe.skipIf(!canUseConda())('real environments', { timeout: 600_000 }, () =>
     },
   )
 
+  test('project: an extension is built on a worker without a compiler', async () => {
+    const files = {
+      'requirements.txt': '-e .',
+      'setup.py': "from setuptools import *; setup(name='fast', ext_modules=[Extension('fast', ['fast.c'])])",
+      'fast.c': `#include <Python.h>
+static PyModuleDef module = { PyModuleDef_HEAD_INIT, "fast", "compiled" };
+PyMODINIT_FUNC PyInit_fast(void) { return PyModule_Create(&module); }`,
+    }
+    const job = account.submit(files, ['python', '-c', 'import fast; print(fast.__doc__)'])
+    expect(await outputOf(job.start('first', account.pathWithout(/cc$|\+\+$/)))).toBe('compiled\n')
+    expect(readFileSync(join(job.run, 'software/generated'), 'utf8')).toContain('.so\0')
+  })
+
   test('project: Poetry keeps its locked versions', async () => {
     const files = {
       'pyproject.toml': '[tool.poetry.dependencies]\npython = "^3.10"\nalpha = "*"',

@@ -132,6 +132,11 @@ describe('repairs', () => {
     expect([setting('channels'), file('conda-1.txt')]).toEqual(['own conda-forge', '#\n"a"\n"own::b"'])
   })
 
+  test('a pin for defaults may get another patch release, since conda-forge skips some', () => {
+    const { file } = plan({ 'environment.yml': 'channels: [defaults]\ndependencies: [scipy=1.15.3, libxml2]' })
+    expect(file('conda-2.txt')).toMatch(/patch releases.*\n"scipy=1.15"\n"libxml2"$/)
+  })
+
   test("Poetry's constraints become standard ones", () => {
     const table =
       'a = "^1.2"\nb = "^0.2.3"\nc = "~1.2.3"\nd = { version = "1.0", extras = ["x"], python = "<3.11" }\ne = { version = "*", optional = true }'

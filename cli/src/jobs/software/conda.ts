@@ -79,7 +79,7 @@ function addSpecs(recipe: Recipe, written: readonly string[], channels: readonly
   if (!names.includes('pip') && (names.includes('python') || recipe.requirements.length > 0)) kept.push('pip')
 
   recipe.settings.isExport = specs.filter((spec) => SIGN_OF_EXPORT.test(spec)).length > 1
-  const attempts = listAttempts(kept, recipe.settings.isExport)
+  const attempts = listAttempts(kept, recipe.settings.isExport, replaced.size > 0)
   // Conda would take the newest Python, for which pip's packages may have no wheels.
   const range = kept.find((spec) => nameOf(spec) === 'python') ?? ''
   const pythons = recipe.requirements.length > 0 && !/^python +\d/.test(range) ? usualPythons(range) : []
@@ -98,10 +98,10 @@ function nameOf(spec: string): string {
   return packageName(spec.replace(/^.*::/, ''))
 }
 
-/** Lists what to solve, strictest first. Versions that a person has chosen are never loosened. */
-function listAttempts(specs: readonly string[], isExport: boolean) {
+/** Lists what to solve, strictest first. A person's pins are loosened only if their channel is not used. */
+function listAttempts(specs: readonly string[], isExport: boolean, isChannelReplaced: boolean) {
   const withoutBuilds = specs.map((spec) => spec.replace(EXPORTED, '$1=$2'))
-  const portable = withoutBuilds.filter((spec) => !SYSTEM_LIBRARY.test(nameOf(spec)))
+  const portable = withoutBuilds.filter((spec) => !isExport || !SYSTEM_LIBRARY.test(nameOf(spec)))
   const attempts = [
     { message: '', list: specs },
     {
@@ -115,6 +115,6 @@ function listAttempts(specs: readonly string[], isExport: boolean) {
     },
   ]
   return attempts
-    .slice(0, isExport ? undefined : 2)
+    .slice(0, isExport || isChannelReplaced ? undefined : 2)
     .filter(({ list }, index) => String(list) !== String(attempts[index - 1]?.list))
 }
