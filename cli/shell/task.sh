@@ -15,6 +15,9 @@ overlay_prefix() {
   prefix=(/usr/bin/unshare --map-root-user --mount /bin/sh -c '
     /bin/mount -n -t overlay overlay -o "lowerdir=$1,upperdir=$2/changes,workdir=$2/overlay,userxattr" "$1" && cd "$1" &&
     shift 2 && exec /usr/bin/unshare "$@"' sh "$1" "$2" "--map-user=$UID" "--map-group=${GROUPS[0]}")
+  # Apptainer leaves this mount namespace. If nothing stayed in it, a relocated Apptainer could no longer find its files.
+  # shellcheck disable=SC2016
+  ((${#wrapper[@]} == 0)) || prefix+=(/bin/sh -c '(tail -s 0.2 --pid=$$ -f /dev/null >/dev/null 2>&1 8>&- &); exec "$@"' sh)
   mkdir -p "$2/changes" "$2/overlay"
 }
 
