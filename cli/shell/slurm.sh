@@ -136,7 +136,8 @@ batch_describe_job() {
 }
 
 batch_on_each_node() {
-  srun --quiet --job-name=muster-setup --mpi=none "--nodes=$node_count" "--ntasks=$node_count" --ntasks-per-node=1 "$@"
+  # Slurm exports the first worker's HOSTNAME, which bash would keep on the others.
+  env -u HOSTNAME srun --quiet --job-name=muster-setup --mpi=none "--nodes=$node_count" "--ntasks=$node_count" --ntasks-per-node=1 "$@"
 }
 
 # Makes the job look as if it had been submitted from the current folder, where many batch scripts change to.

@@ -57,6 +57,8 @@ sw_enter() {
   export PYTHONUSERBASE=$sw_here/python R_LIBS_USER=$sw_here/R
   sw_activate_prefix "$1"
   PATH=$PYTHONUSERBASE/bin:$PATH
+  # Conda's PMIx has no MUNGE plugin. Under srun, every rank would warn about that.
+  [[ ! -e $1/lib/libpmix.so ]] || export PMIX_MCA_psec=${PMIX_MCA_psec:-^munge}
   # Conda's MPI wrappers call conda's compilers, which few environments list.
   if [[ -e $1/bin/mpicc ]]; then
     [[ -e $1/bin/$HOSTTYPE-conda-linux-gnu-cc ]] || export OMPI_CC=cc MPICH_CC=cc

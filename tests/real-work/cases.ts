@@ -88,7 +88,10 @@ export function testRealWork(target: () => Target): void {
   })
 
   test('the MPI program is compiled, and runs on two workers', async () => {
-    const { stdout } = await runExample('mpi')
+    const { stdout, stderr } = await runExample('mpi')
+    const installers = stderr.match(/^Installing the software .*/gm)
+    expect([...new Set(installers)], 'each machine gives its own name').toEqual(installers)
+    expect(stderr).not.toContain('warning')
     expect(stdout).toContain('pi = 3.14159265\n')
     expect(new Set(stdout.match(/(?<=^rank [01] of 2 on ).*/gm)).size).toBe(2)
   })

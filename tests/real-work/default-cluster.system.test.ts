@@ -43,6 +43,13 @@ describe.skipIf(missing)('real work on the default cluster', { timeout: 300_000 
 
   testRealWork(() => target)
 
+  test("srun starts the environment's MPI too, with several ranks on each worker", async () => {
+    const command = `muster run --nodes 2 --cpus 2 -- sh -c 'make && srun ./pi && rm pi'`
+    const { stdout, stderr } = await runIn(target, 'examples/mpi', command)
+    expect(stdout.match(/^rank \d of 4 /gm)).toHaveLength(4)
+    expect(stderr).not.toContain('PMIx')
+  })
+
   test("one command gives the folder's environment to a plain batch job", async () => {
     const script = `#!/bin/bash\nsource ~/muster-runs/activate sweep\npython -c "import uncertainties as u; print(u.ufloat(2, 1) * 2)"`
     const submit = `echo '${script}' | ssh lab 'sbatch --wait --output=log; cat log'`
