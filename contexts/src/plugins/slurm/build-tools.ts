@@ -162,8 +162,8 @@ case $1 in
   wait) wait_for "$2" ;;
   background)
     [ -e $state/pending ] || ! is_complete || exit 0
-    # An apply's scripts would have to wait for the package manager.
-    flock /var/lib/muster/apply.lock true
+    # An apply's scripts would have to wait for the package manager. But one of them may be waiting for a tool.
+    flock --wait 120 /var/lib/muster/apply.lock true
     install_tools
     [ ! -e $problem ] || cat $problem ;;
 esac`
