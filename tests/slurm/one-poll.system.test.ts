@@ -51,6 +51,6 @@ test.skipIf(slurmMissing() !== undefined)('a job that starts while Slurm is bein
   }).readQueue
   const read = () => readQueue({ source: 'slurm' }, new AbortController().signal)
   expect(await read()).toMatchObject({ waiting: [{ jobs: 1 }], machines: [{ usedSlots: 0, usedMemoryMiB: 0 }] })
-  expect(await read()).toMatchObject({ waiting: [], machines: [{ usedSlots: 1, usedMemoryMiB: 100 }] })
+  expect(await read()).toMatchObject({ waiting: [], machines: [{ usedSlots: 1, usedMemoryMiB: 500 }] })
   await head.run('scancel --user=root')
 })
