@@ -1,8 +1,8 @@
 pi: pi.c
 	mpicc -O2 -o pi pi.c -lm
 
-# `make run` deletes the program afterward, because it suits only the machine that built it.
-.INTERMEDIATE: pi
+# The program is deleted afterward, because it suits only the machine that built it.
 .PHONY: run
 run: pi
 	mpirun ./pi
+	rm pi
