@@ -185,6 +185,8 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     const gateway =
       (await inCloud('list', '--format=csv', '--columns=n')).split('\n').find((name) => name !== head) ?? ''
     await inCloud('exec', gateway, '--', 'systemctl', 'stop', 'muster-coordinator')
+    // Slurm learns of an added cloud at the head's next poll, which may be a few seconds after `up`.
+    await ssh('lab', waitFor('scontrol --future show nodes | grep -q Features=cloud-b'))
     const runIn = (cloud: string) =>
       ssh(
         'lab',
