@@ -78,11 +78,6 @@ describe.skipIf(nspawnMaker.missing() !== undefined).each(RELEASES)('apt on %s',
     expect(audit.stdout).toBe('')
   }, 120_000)
 
-  test("installs what a named package recommends, but not what a plugin's does", async () => {
-    await apply(`${withVendor('suite')}[packages]\nsoftware = squid\n`)
-    expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
-  })
-
   test('installs with progress, then needs neither apt nor the network, and is rolled back', async () => {
     const context = withVendor('one, two, pinned=1.0')
     expect((await stock.apply(context, '--dry-run')).stdout).toContain('package one')
@@ -102,6 +97,11 @@ describe.skipIf(nspawnMaker.missing() !== undefined).each(RELEASES)('apt on %s',
     await stock.must('muster-agent rollback')
     expect(await present()).toEqual([])
     expect(await stock.must('ls /etc/apt/sources.list.d')).toBe('debian.sources')
+  })
+
+  test("installs what a named package recommends, but not what a plugin's does", async () => {
+    await apply(`${withVendor('suite')}[packages]\nsoftware = squid\n`)
+    expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
   })
 
   test('removes only what it installed, and keeps what something else needs', async () => {
