@@ -164,12 +164,12 @@ release() {
   local queued
   enter_run "$1"
   [[ -d files ]] || return 0
-  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/files* || $queued == */$1/work/* ]] ||
+  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/files* || $queued == */$1/staging/* ]] ||
     [[ -n $(find files -newer collected ! -newermt now -print -quit) ]]; then
     report in-use
     return
   fi
   keep_results "$@"
   mv files fetched
-  remove fetched results tasks work attempts current collected runtime session data-versions
+  remove fetched results tasks staging attempts current collected runtime session data-versions
 }

@@ -74,7 +74,7 @@ set_up_here() {
 # submit OPTION…: reports the `job` ID, or that it was `rejected`.
 submit() {
   local id
-  [[ ! -e values ]] || mkdir -p logs tasks attempts ended work
+  [[ ! -e values ]] || mkdir -p logs tasks attempts ended staging
   if ! id=$(batch_submit "$@" 2>rejection); then
     report rejected "$(tr '\n\t' '  ' <rejection)"
     batch_report_choices
@@ -263,7 +263,7 @@ summarize() {
   enter_run "$1"
   [[ ! -e has-steps ]] || steps=$(batch_step_usage "$(<job)")
   # Each line has seconds, CPU seconds, peak KiB, and the CPUs and MiB that were allocated.
-  { find usage ended work -maxdepth 1 -type f -exec cat {} + 2>/dev/null || true; } |
+  { find usage ended staging -maxdepth 1 -type f -exec cat {} + 2>/dev/null || true; } |
     awk -v steps="$steps" -v partial="$([[ ! -e has-steps || -n $steps ]] || echo yes)" '
       BEGIN { OFS = "\t"; split(steps, step, " "); cpu = step[1]; peak = step[2] + 0 }
       NF == 5 { all += $1; cpu += $2; if ($1 > longest) longest = $1; if ($3 > peak) peak = $3; cpus = $4; mib = $5 }

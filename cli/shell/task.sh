@@ -46,7 +46,7 @@ choose_layout() (
   done >"$shared/copied" 3>"$shared/linked"
   find . -type l -print0 >>"$shared/copied"
   xargs -0r cp -a --remove-destination --parents -t "$shared/links" <"$shared/copied" && xargs -0r chmod a-w <"$shared/linked" || exit
-  if [[ -s $shared/linked ]] && mkdir "$run/work/read-only" 2>/dev/null; then
+  if [[ -s $shared/linked ]] && mkdir "$run/staging/read-only" 2>/dev/null; then
     echo "The tasks share $(tr -cd '\0' <"$shared/linked" | wc -c) of this folder's files as read-only links. They can replace those, but not write into them."
   fi
   cd "$shared" && tar -cf new.tar -C links . && remove links && mv new.tar links.tar
@@ -60,7 +60,7 @@ enter_task_folder() {
   [[ -e $shared/overlay || -e $shared/links.tar ]] || choose_layout >>"$run/setup" || return
   work=$shared/$task_index.$attempt
   if [[ -e $shared/overlay ]]; then overlay_prefix "$run/files" "$work" && return; fi
-  [[ ! -e $run/has-steps ]] || work=$run/work/$task_index.$attempt
+  [[ ! -e $run/has-steps ]] || work=$run/staging/$task_index.$attempt
   mkdir -p "$work/changes" && cd "$work/changes" && tar -xpf "$shared/links.tar" || return
   # A task may well change its own input, as gzip does.
   if [[ -L $MUSTER_VALUE && -f $MUSTER_VALUE && $(readlink -- "$MUSTER_VALUE") == "$run"/files/* ]]; then
@@ -86,7 +86,7 @@ stage_results() {
 }
 
 run_task() {
-  local record at prefix=() work='' staged=$run/work/$task_index.$attempt.results
+  local record at prefix=() work='' staged=$run/staging/$task_index.$attempt.results
   [[ ! -e setup-failed ]] || exit "$SETUP_FAILED"
   IFS= read -r -d '' record < <(LC_ALL=C grep -az -m 1 "^$task_index " values) || exit
   record=${record#* }

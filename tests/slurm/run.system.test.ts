@@ -177,10 +177,10 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
       const args = ['-qec', `stty cols 100 rows 30; exec ${line} run -- ${command}`, '/dev/null']
       return startProgram('script', args, { cwd, isStdinOpen: true, env: { TERM: 'xterm' } })
     }
-    const asking = inTerminal('python ask.py')
-    await printed(asking, /name\? /)
-    asking.child.stdin?.write('emmy\n')
-    expect(await outputOf(asking)).toContain('EMMY True True')
+    const prompting = inTerminal('python ask.py')
+    await printed(prompting, /name\? /)
+    prompting.child.stdin?.write('emmy\n')
+    expect(await outputOf(prompting)).toContain('EMMY True True')
 
     const shell = inTerminal('bash')
     await printed(shell, new RegExp(`emmy@${WORKER}`))

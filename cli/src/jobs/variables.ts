@@ -16,7 +16,7 @@ export async function readVariables(
   { environment, terminal, signal }: CliDeps,
   { env = [], secret = [] }: { readonly env?: readonly string[]; readonly secret?: readonly string[] },
 ): Promise<JobVariables> {
-  const lookUp = (name: string) => {
+  const valueOfVariable = (name: string) => {
     const value = environment.variables[name]
     if (value !== undefined) return value
     throw new CliError('usage', `The variable ${name} is not set`, { hint: `Run "export ${name}=…" first.` })
@@ -28,7 +28,7 @@ export async function readVariables(
         hint: `Use --secret ${name} instead.`,
       })
     }
-    plain.set(name, value ?? lookUp(name))
+    plain.set(name, value ?? valueOfVariable(name))
   }
   const secrets = new Map<string, Secret>()
   for (const { name, value } of secret.map(parseAssignment)) {
@@ -38,7 +38,7 @@ export async function readVariables(
       })
     }
     const isPrompted = environment.variables[name] === undefined && terminal.isInteractive
-    secrets.set(name, isPrompted ? await terminal.promptHidden(`${name}: `, signal) : new Secret(lookUp(name)))
+    secrets.set(name, isPrompted ? await terminal.promptHidden(`${name}: `, signal) : new Secret(valueOfVariable(name)))
   }
   return { plain, secrets }
 }

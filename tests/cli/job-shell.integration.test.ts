@@ -1,12 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
+import { protectValues } from '@muster/cli/jobs/sweep.ts'
 import { expect, test } from 'vitest'
-import { hasProgram } from '../../../tests/capabilities.ts'
-import { protectValues } from '../../src/jobs/sweep.ts'
+import { hasProgram } from '../capabilities.ts'
 
 test.skipIf(!hasProgram('shellcheck'))('the code that runs on the cluster passes ShellCheck', () => {
-  const cwd = join(import.meta.dirname, '../../shell')
+  const cwd = join(import.meta.dirname, '../../cli/shell')
   const { status, stdout } = spawnSync('shellcheck', globSync('*.sh', { cwd }), { cwd, encoding: 'utf8' })
   expect(status, stdout).toBe(0)
 })
@@ -15,7 +15,9 @@ test.each(['{}', '"{}"', "'{}'", '"$(printf %s {})"', `"$(: '"(' \\"; (printf %s
   'a value reaches %s in the script of sh -c intact',
   (reference) => {
     const value = `it's  "$(false)" *\n;`
-    const [, ...args] = protectValues(['sh', '-ec', `printf %s ${reference}`], { tasks: [{ index: 1, name: '', value }] })
+    const [, ...args] = protectValues(['sh', '-ec', `printf %s ${reference}`], {
+      tasks: [{ index: 1, name: '', value }],
+    })
     expect(execFileSync('sh', args, { env: { MUSTER_VALUE: value }, encoding: 'utf8' })).toBe(value)
   },
 )
