@@ -78,10 +78,7 @@ async function prepare(laptop: Laptop): Promise<Rig> {
   cpSync(micromamba.trim(), join(laptop.clusterHome, 'micromamba'))
   for (const name of ['.config/muster', 'scratch']) mkdirSync(join(laptop.clusterHome, name), { recursive: true })
   writeFileSync(join(laptop.clusterHome, '.config/muster/mirrors'), `conda=${MIRROR}\n`)
-  writeFileSync(
-    join(laptop.clusterHome, '.bashrc'),
-    'export MUSTER_SCRATCH=~/scratch\n',
-  )
+  writeFileSync(join(laptop.clusterHome, '.bashrc'), 'export MUSTER_SCRATCH=~/scratch\n')
   await laptop.head.run(`chown -R emmy ${laptop.clusterHome}`)
   const [program, ...enter] = laptop.enter
   return {

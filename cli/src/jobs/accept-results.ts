@@ -58,7 +58,9 @@ async function mergeAndReport({ terminal, environment }: CliDeps, input: MergeIn
   const { fetched, replaced, conflicts } = merged
   const others = fetched.filter((path) => !isPlainData(path))
   const data = abbreviate(fetched.filter(isPlainData))
-  const names = [...abbreviate(others), ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(', ')
+  const names = [...abbreviate(others), ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(
+    ', ',
+  )
   const where = input.folder === environment.workingFolder ? '' : ` into ${input.folder}`
   const summary = printable(`Fetched ${formatCount(fetched.length, 'file')}${where}: ${names}`)
   // Unlike a note, a report is also printed with --quiet.

@@ -36,7 +36,15 @@ const MAX_REMEMBERED_LINES = 1000
 function createRepeatFilter(): (bytes: Buffer) => Buffer {
   const lines = new Set<string>()
   const isNew = (line: string) => !lines.has(line) && (lines.size >= MAX_REMEMBERED_LINES || lines.add(line))
-  return (bytes) => Buffer.from(bytes.toString('latin1').split(/(?<=\n)/).filter(isNew).join(''), 'latin1')
+  return (bytes) =>
+    Buffer.from(
+      bytes
+        .toString('latin1')
+        .split(/(?<=\n)/)
+        .filter(isNew)
+        .join(''),
+      'latin1',
+    )
 }
 
 /** Prints a job's output and progress. After a lost connection, it continues at the same byte. @returns its last status */
