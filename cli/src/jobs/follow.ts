@@ -90,15 +90,17 @@ export async function followJob(
     if (needsWorker(next) && clock.monotonic() >= explainAt) void explain()
   }
 
+  function show(stream: Stream, bytes: Buffer): void {
+    seen[stream] += bytes.length
+    if (stream === 'setup') terminal.relay('stderr', status?.tasks === undefined ? bytes : dropRepeats(bytes))
+    else onOutput(stream, bytes)
+  }
+
   function onReport([tag, text = '']: Report): void {
     if (tag === 'status') onStatus(parseStatus(text))
     else if (tag === 'restarted' && text === 'stdout') seen.stdout = 0
-    else if (tag === 'setup' || tag === 'stdout' || tag === 'stderr') {
-      const bytes = Buffer.from(text, 'base64')
-      seen[tag] += bytes.length
-      if (tag === 'setup') terminal.relay('stderr', status?.tasks === undefined ? bytes : dropRepeats(bytes))
-      else onOutput(tag, bytes)
-    } else if (tag === 'notebook' && status?.state === 'RUNNING') {
+    else if (tag === 'setup' || tag === 'stdout' || tag === 'stderr') show(tag, Buffer.from(text, 'base64'))
+    else if (tag === 'notebook' && status?.state === 'RUNNING') {
       const [, port, token] = /^(\d{1,5}) ([0-9a-f]{48})$/.exec(text) ?? []
       if (token !== undefined && /^\w[\w.-]*$/.test(status.node))
         onNotebook?.({ node: status.node, port: Number(port), token })
