@@ -33,7 +33,7 @@ const SHORT_OPTIONS = new Map(
     .split(/\s+/)
     .map((pair) => [pair.slice(0, 1), pair.slice(2)]),
 )
-/** These would take the job out of Muster's sight, or out of its folder. */
+/** With these, Muster could not follow the job, or it would run outside its folder. */
 const IGNORED = /^(chdir|workdir|clusters?|input|open-mode|quiet|test-only|verbose|wait|wrap|help|usage|version)$/
 
 /** Reads the `#SBATCH` lines that precede a script's first command, as sbatch does. */
