@@ -15,8 +15,8 @@ find_scratch() {
   local parent
   for parent in ${MUSTER_SCRATCH:+"$MUSTER_SCRATCH"} /scratch /var/tmp /tmp; do
     [[ -w $parent ]] || continue
-    case $(stat -f -c %T "$parent") in nfs* | lustre | gpfs | fhgfs | ceph | panfs | afs) continue ;; esac
     scratch=$parent/muster-$UID
+    [[ -d $scratch/tasks ]] || case $(stat -f -c %T "$parent") in nfs* | lustre | gpfs | fhgfs | ceph | panfs | afs) continue ;; esac
     if claim_folder "$scratch"; then return; fi
   done
   scratch=$(mktemp -d)

@@ -95,8 +95,9 @@ def sample_usage(child):
 
 
 def flush_output():
-    os.fsync(1)
-    os.fsync(2)
+    for descriptor in 1, 2:
+        if os.fstat(descriptor).st_size > 0:
+            os.fsync(descriptor)
 
 
 def keep_flushing():

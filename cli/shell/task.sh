@@ -9,11 +9,12 @@ MAX_COPIED_FILES=500
 MAX_COPIED_BYTES=20000000
 
 # overlay_prefix LOWER WORK: sets `prefix` to a command that runs its arguments in LOWER, with changes in WORK/changes.
-# Only root can mount, so a second user namespace restores the user's own ID.
+# Only root can mount, so a second user namespace restores the user's own ID. Without `volatile`, the end of each task
+# would flush the worker's whole disk.
 overlay_prefix() {
   # shellcheck disable=SC2016
   prefix=(/usr/bin/unshare --map-root-user --mount /bin/sh -c '
-    /bin/mount -n -t overlay overlay -o "lowerdir=$1,upperdir=$2/changes,workdir=$2/overlay,userxattr" "$1" && cd "$1" &&
+    /bin/mount -n -t overlay overlay -o "lowerdir=$1,upperdir=$2/changes,workdir=$2/overlay,userxattr,volatile" "$1" && cd "$1" &&
     shift 2 && exec /usr/bin/unshare "$@"' sh "$1" "$2" "--map-user=$UID" "--map-group=${GROUPS[0]}")
   # Apptainer leaves this mount namespace. If nothing stayed in it, a relocated Apptainer could no longer find its files.
   # shellcheck disable=SC2016
@@ -111,6 +112,7 @@ run_task() {
     # After SIGTERM, even an exit code of 0 does not mean that the work is done.
     [[ -n $is_terminated ]] || { : >>"$staged.usage" && mv "$staged.usage" "ended/$task_index.$code"; }
   fi
+  [[ ! -d $work/overlay/work ]] || chmod -R u+rwx "$work/overlay/work"
   remove "$staged" ${work:+"$work"}
   exit "$code"
 }
