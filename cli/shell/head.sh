@@ -19,6 +19,14 @@ INPUT_BUFFER_BYTES=16777216
 
 enter_run() { cd -P "$index/$1"; }
 
+# is_ours FOLDER: whether a run was submitted to this cluster. Another one's jobs would seem to have vanished.
+is_ours() {
+  local name
+  [[ -s $1/cluster ]] && read -r name <"$1/cluster" || return 0
+  : "${cluster=$(batch_cluster_name)}"
+  [[ $name == "${cluster:-$name}" ]]
+}
+
 # prepare PROJECT [RUNS_FOLDER]: reports `missing` programs, a `bad-folder`, or what kind of cluster this is.
 prepare() {
   [[ -n $has_batch ]] || { report missing Slurm && return; }
@@ -55,6 +63,7 @@ begin_run() {
   # An earlier attempt has failed meanwhile, and removed the folder.
   [[ -e lock ]] || { cd / && begin_run "$1" && return; }
   trap '[[ -s $run/job ]] || remove "$run" "$index/${run##*/}"' EXIT
+  batch_cluster_name >cluster
   claim_folder .muster-secrets
   touch setup stdout stderr attached
 }
@@ -100,7 +109,7 @@ await_end() {
 delete_old_secrets() {
   local file
   for file in "$index"/*/.muster-secrets/variables; do
-    [[ -e $file ]] || continue
+    { [[ -e $file ]] && is_ours "${file%/*/*}"; } || continue
     (cd -P "${file%/*/*}" && if [[ -s job ]]; then status; else find "$file" -mmin +600 -delete; fi) >/dev/null || true
   done
 }
@@ -165,7 +174,7 @@ list_runs() {
   cd "$index" 2>/dev/null || return 0
   for file in $(printf '%s\0' [0-9]*/job | xargs -0 stat -c '%.9Y %n' 2>/dev/null | sort -rn | cut -d' ' -f2); do
     read -r id <"$file"
-    [[ $id == "${1:-$id}" ]] || continue
+    { [[ $id == "${1:-$id}" ]] && is_ours "${file%/*}"; } || continue
     (enter_run "${file%/*}" && report run "${file%/*}" "$id" "$(status)" "$([[ ! -d files ]] || echo files)" "$(<info)")
     ((++count < MAX_LISTED_RUNS)) || break
   done

@@ -12,6 +12,13 @@ batch_is_available() {
 # Whether this is a cluster of Muster's, which launches workers and does not mind frequent queries.
 batch_is_managed() { grep -qsx ClusterName=muster /etc/slurm/slurm.conf; }
 
+# Prints the cluster's name, which tells its runs from those of another cluster with the same home.
+batch_cluster_name() {
+  cat /etc/muster-cluster 2>/dev/null && return
+  { grep -is '^ClusterName' "${SLURM_CONF:-/etc/slurm/slurm.conf}" || timeout 10 scontrol show config 2>/dev/null || true; } |
+    awk -F '[= \t#]+' 'tolower($1) == "clustername" { print tolower($2) }'
+}
+
 # Reports each size of `node`: CPUs, MiB and generic resources. Those yet to be launched are listed only with --future.
 batch_report_sizes() {
   { scontrol --future --oneliner show nodes 2>/dev/null || true; } | awk '/^NodeName=/ {
@@ -95,10 +102,11 @@ batch_state_from_log() {
   esac
 }
 
-# Prints the CPU seconds and the peak KiB of what a job started through srun, or nothing without accounting.
+# Prints the CPU seconds and the peak KiB of what a job started through srun, or nothing without accounting. A step that
+# ends before Slurm's first sample has no peak.
 batch_step_usage() {
   { timeout 10 sacct --noheader --parsable2 --units=K "--jobs=$1" --format=JobID,JobName,TotalCPU,MaxRSS 2>/dev/null || true; } | awk -F'|' '
-    $1 ~ /\.[0-9]+$/ && $2 != "muster-setup" && $4 != "" {
+    $1 ~ /\.[0-9]+$/ && $2 != "muster-setup" && ($4 != "" || $3 ~ /[1-9]/) {
       n = split($3, time, /[-:]/); cpu += time[n] + 60 * time[n - 1] + 3600 * time[n - 2] + 86400 * time[n - 3]
       if ($4 + 0 > peak) peak = $4 + 0
       found = 1

@@ -218,6 +218,17 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     expect((await laptop.muster(folder, ['logs', job]).ended).stdout).toBe(line + line)
   })
 
+  test('the runs of another cluster with the same home are not listed, and keep their secrets', async () => {
+    const other = join(laptop.clusterHome, 'muster-runs/20260101-000000-0badcafe')
+    const folder = laptop.project({})
+    await outputOf(laptop.muster(folder, ['run', '--', 'true']))
+    await laptop.head.run(`cp -a "$(ls -d ${dirname(other)}/2* | tail -n 1)" ${other}; cd ${other}; rm end exit
+echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .muster-secrets/variables; chown -R emmy .`)
+    await outputOf(laptop.muster(folder, ['run', '--', 'true']))
+    expect(await outputOf(laptop.muster(folder, ['jobs']))).not.toContain('98765')
+    expect(existsSync(join(other, '.muster-secrets/variables'))).toBe(true)
+  })
+
   test('data and results move once, and a running job keeps the data that it started with', async () => {
     const folder = laptop.project({ 'in/data/a': 'one', 'in/data/gone': '', code: '' })
     const outside = join(laptop.project({ 'ref db': 'ref', other: '' }), 'ref db')

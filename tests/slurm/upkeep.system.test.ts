@@ -35,18 +35,19 @@ describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined)('the ti
       'systemctl stop muster-job-secrets.timer; mkdir -p /srv/other/.muster-secrets; echo 9 >/srv/other/job',
     )
     const created =
-      await asAda(`mkdir -p muster-runs/{queued,ended,forgotten,new,abandoned}/.muster-secrets; cd muster-runs
+      await asAda(`mkdir -p muster-runs/{queued,ended,forgotten,new,abandoned,elsewhere}/.muster-secrets; cd muster-runs
       sbatch --parsable --hold --array=1-100000 --wrap true >queued/job
       sbatch --parsable --hold --wrap true >ended/job; scancel $(<ended/job)
+      echo 11 >elsewhere/job; echo other >elsewhere/cluster; cp /etc/muster-cluster ended/cluster
       echo 11 >forgotten/job; touch -d '61 minutes ago' abandoned/.muster-secrets; ln -s /srv/other link`)
     expect(created.code, created.stderr).toBe(0)
     const list = 'cd /home/ada/muster-runs; dirname */.muster-secrets | xargs'
     await head.must('systemctl stop slurmctld; systemctl start muster-job-secrets')
-    expect(await head.must(list)).toBe('abandoned ended forgotten link new queued')
+    expect(await head.must(list)).toBe('abandoned elsewhere ended forgotten link new queued')
     await head.must('systemctl start slurmctld muster-job-secrets.timer')
     await untilTrue(head, '! test -e /home/ada/muster-runs/forgotten/.muster-secrets')
     await head.must('systemctl start muster-job-secrets')
-    expect(await head.must(list)).toBe('link new queued')
+    expect(await head.must(list)).toBe('elsewhere link new queued')
   })
 
   test('without a mirror, the apply succeeds, and each missing tool says why it is missing', async () => {

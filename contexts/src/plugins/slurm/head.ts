@@ -66,7 +66,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...(onVolume === undefined ? [local] : []),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
-    ...planSecretCleanup(),
+    ...planSecretCleanup(facts.cluster?.cluster),
     ...(hasOwnDatabase(ownLines)
       ? withSoftware('slurm-accounting', facts, ORIGIN, planAccounting(folder, facts.cluster))
       : []),

@@ -1,8 +1,10 @@
 import { HOME, JOB_SECRETS } from '../../resources/cluster-setup.ts'
 import type { Resource } from '../../resources/resource.ts'
-import { planTimer, SCRIPT_FOLDER, scriptFile } from './layout.ts'
+import { planTimer, SCRIPT_FOLDER, scriptFile, textFile } from './layout.ts'
 
 const SCRIPT = `${SCRIPT_FOLDER}/delete-job-secrets`
+/** Has the cluster's name. Each run has a copy of it, because several clusters can share a home. */
+const CLUSTER_FILE = '/etc/muster-cluster'
 const PAUSE_SECONDS = 45
 /** Age at which a run without a job counts as an abandoned submission. */
 const ABANDONED_MINUTES = 60
@@ -24,6 +26,8 @@ home=$1
 shift
 for secrets in "$home"/muster-runs/*/${JOB_SECRETS}; do
   [ -e "$secrets" ] || continue
+  cluster=\${secrets%/*}/cluster
+  [ ! -s "$cluster" ] || [ "$(head -c 100 "$cluster")" = "$(cat ${CLUSTER_FILE})" ] || continue
   job=
   [ ! -f "\${secrets%/*}/job" ] || job=$(head -c 20 "\${secrets%/*}/job") || continue
   [ -n "$job" ] || [ -n "$(find "$secrets" -maxdepth 0 -mmin +${ABANDONED_MINUTES})" ] || continue
@@ -39,8 +43,9 @@ while [ $# -gt 0 ]; do
 done`
 
 /** Plans the deletion of the secrets that jobs of `muster run` have left behind, as when the head was replaced. */
-export function planSecretCleanup(): readonly Resource[] {
+export function planSecretCleanup(cluster = 'muster'): readonly Resource[] {
   return [
+    textFile(CLUSTER_FILE, [cluster]),
     scriptFile(SCRIPT, DELETE_SECRETS),
     ...planTimer('muster-job-secrets', PAUSE_SECONDS, [`ExecStart=/usr/bin/env sh ${SCRIPT}`]),
   ]
