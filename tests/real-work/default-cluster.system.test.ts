@@ -48,6 +48,12 @@ describe.skipIf(missing)('real work on the default cluster', { timeout: 300_000 
     const { stdout, stderr } = await runIn(target, 'examples/mpi', command)
     expect(stdout.match(/^rank \d of 4 /gm)).toHaveLength(4)
     expect(stderr).not.toContain('PMIx')
+    expect(stderr).toContain('of 4 CPUs busy')
+  })
+
+  test('on one worker, mpirun starts a rank for each CPU', async () => {
+    const { stdout } = await runIn(target, 'examples/mpi', 'muster run --cpus 2 -- make run')
+    expect(stdout.match(/^rank \d of 2 /gm)).toHaveLength(2)
   })
 
   test("one command gives the folder's environment to a plain batch job", async () => {

@@ -27,7 +27,9 @@ export interface FollowOptions {
   readonly onNotebook?: (server: { readonly node: string; readonly port: number; readonly token: string }) => void
 }
 
-/** A job on a free worker starts before the first delay has passed, and needs no explanation. */
+/** Time in which a job starts on a free worker. Until then, it is not said to wait. */
+const START_MS = 1500
+/** Delays between requests to the coordinator about why a job waits. */
 const EXPLAIN_MS = { first: 4000, next: 10_000 } as const
 
 const MAX_REMEMBERED_LINES = 1000
@@ -62,7 +64,8 @@ export async function followJob(
   const done = new AbortController()
   let status: JobStatus | undefined
   let explained: readonly string[] = []
-  let explainAt = clock.monotonic() + EXPLAIN_MS.first
+  const startedAt = clock.monotonic()
+  let explainAt = startedAt + EXPLAIN_MS.first
 
   async function explain(): Promise<void> {
     explainAt = Number.POSITIVE_INFINITY
@@ -78,7 +81,8 @@ export async function followJob(
     if (task !== '') return
     if (next.state === 'PENDING' && seen.state?.startsWith('is running'))
       terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost. Its command will start again.`)
-    const text = formatProgress(next) ?? seen.state
+    const mayStartAtOnce = until !== 'once' && needsWorker(next) && clock.monotonic() < startedAt + START_MS
+    const text = (mayStartAtOnce ? undefined : formatProgress(next)) ?? seen.state
     if (text !== seen.state) terminal.note(`Job ${run.job} ${text}.`)
     seen.state = text
     if (next.tasks !== undefined && endOf(next) === undefined) {

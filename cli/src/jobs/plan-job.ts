@@ -104,9 +104,10 @@ async function planInput(deps: CliDeps, host: string, { copy, data = [], copySec
   return { input, image: local === undefined ? image : pathInJob(input, local) }
 }
 
-/** Reads the script of `./job.sh` or `bash job.sh`. Empty for any other command. */
+/** Reads the script of `./job.sh` or `bash job.sh`, or the file of `make`. Empty for any other command. */
 function readScript(folder: string, argv: readonly string[]): string {
   const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !/^\w+=/.test(arg)))
+  if (program === 'make') return readStart(resolve(folder, 'Makefile'))
   const path = INTERPRETER.test(basename(program)) ? args.find((arg) => !arg.startsWith('-')) : program
   const text = path === undefined ? '' : readStart(resolve(folder, path))
   return text.includes('\0') ? '' : text

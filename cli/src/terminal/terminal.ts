@@ -1,3 +1,4 @@
+import { fstatSync } from 'node:fs'
 import { createInterface } from 'node:readline/promises'
 import { type Readable, Writable } from 'node:stream'
 import { styleText } from 'node:util'
@@ -9,7 +10,7 @@ import { createEscapeFilter } from './escape-filter.ts'
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
 
 /** An output stream. `isTTY` and `columns` are set for terminals. */
-export type ScreenOrFile = Writable & { readonly isTTY?: boolean; readonly columns?: number }
+export type ScreenOrFile = Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly fd?: number }
 
 /** Streams of the process. */
 export interface TerminalStreams {
@@ -65,6 +66,15 @@ export interface Terminal {
   readInput(maxBytes: number): Promise<Uint8Array>
 }
 
+const NEWLINE = 0x0a
+
+/** Whether two streams end up in the same terminal, pipe or file, as after `2>&1`. */
+function isSameDestination(one: ScreenOrFile, other: ScreenOrFile): boolean {
+  if (one === other || one.fd === undefined || other.fd === undefined) return one === other
+  const [left, right] = [fstatSync(one.fd), fstatSync(other.fd)]
+  return left.dev === right.dev && left.ino === right.ino
+}
+
 /** Creates a terminal on the given streams. */
 export function createTerminal(streams: TerminalStreams, options: TerminalOptions): Terminal {
   const { input, output, errors } = streams
@@ -75,9 +85,17 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   const filters = { stdout: createEscapeFilter(), stderr: createEscapeFilter() }
   const canRedraw = errors.isTTY === true && !options.isJson
   let isDrawn = false
+  /** Whether relayed output has left a line unfinished where messages go. */
+  let isMidLine = false
+
+  function finishLine(): void {
+    if (isMidLine) errors.write('\n')
+    isMidLine = false
+  }
 
   function redraw(text: string): void {
     if (!canRedraw || isSilent || (text === '' && !isDrawn)) return
+    finishLine()
     errors.write(`\r${text.slice(0, (errors.columns || 80) - 1)}\u001b[K`)
     isDrawn = text !== ''
   }
@@ -88,6 +106,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   }
 
   function report(text: string, value: Readonly<Record<string, unknown>>): void {
+    finishLine()
     write(errors, `${options.isJson ? formatJson(value) : text}\n`)
   }
 
@@ -136,14 +155,15 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
     relay(stream, bytes) {
       const target = stream === 'stdout' ? output : errors
       const decode = () => decoders[stream].decode(bytes, { stream: true })
-      if (options.isJson) report('', { [stream]: decode() })
-      else write(target, target.isTTY === true ? filters[stream](decode()) : bytes)
+      if (options.isJson) return report('', { [stream]: decode() })
+      write(target, target.isTTY === true ? filters[stream](decode()) : bytes)
+      if (bytes.length > 0 && isSameDestination(target, errors)) isMidLine = bytes.at(-1) !== NEWLINE
     },
     printJson(value) {
       if (options.isJson) output.write(`${formatJson(value, 2)}\n`)
     },
     note(text) {
-      if (!isSilent) write(errors, `${text}\n`)
+      if (!isSilent) report(text, {})
     },
     report,
     warn: (sentence) =>

@@ -105,6 +105,13 @@ test("a job's output keeps its colors, but cannot control the terminal or hide w
   expect(printed()).toBe('\x1b[31mred\x1b[0m\r]52;c;eA==\x1b[8m\x1b[0m')
 })
 
+test("a message starts a new line after a job's unfinished one", () => {
+  const { deps, printed } = createLaptop()
+  for (const piece of ['3.', '93']) deps.terminal.relay('stderr', Buffer.from(piece))
+  for (const message of ['Completed.', 'Fetched.']) deps.terminal.note(message)
+  expect(printed()).toBe('3.93\nCompleted.\nFetched.\n')
+})
+
 test("a sweep's files are named by their pattern, and one that stands out by its name", async () => {
   const { write, upload, merge, printed } = createLaptop()
   const paths = [...'abcdefghij'].flatMap((name, at) => [`job-7/${name}/fit.json`, `run${at}.json`, `out/${name}.txt`])

@@ -72,10 +72,15 @@ date
   expect(options).toEqual(['--job-name=my #1', '--nodes=2', '--exclusive', '--mem=512M'])
 })
 
-test('mpirun gets a slot for each CPU', async () => {
-  const { flags, directives } = await setUp().plan({ cpus: 4 }, ['sh', '-c', 'make && mpirun ./a'])
-  expect(submitOptions({ ...flags, name: 'a' }, directives)).toContain('--ntasks-per-node=4')
-})
+test.each([['sh', '-c', 'make && mpirun ./a'], ['make']])(
+  'mpirun under %s gets a slot for each CPU',
+  async (...argv) => {
+    const { write, plan } = setUp()
+    write({ 'local/Makefile': 'run: a\n\tmpirun ./a\n' })
+    const { flags, directives } = await plan({ cpus: 4 }, argv)
+    expect(submitOptions({ ...flags, name: 'a' }, directives)).toContain('--ntasks-per-node=4')
+  },
+)
 
 test('hints fit the cluster', () => {
   const workers = [{ cpus: 2, memoryMiB: 850, gpus: 0, gpuModel: undefined }]
