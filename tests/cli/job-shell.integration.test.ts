@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { protectValues } from '@muster/cli/jobs/sweep.ts'
+import { protectValues } from '@muster/cli/jobs/submit/sweep.ts'
 import { expect, test } from 'vitest'
 import { hasProgram } from '../capabilities.ts'
 

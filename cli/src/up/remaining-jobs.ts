@@ -4,10 +4,10 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { type Connection, openConnection } from '../jobs/connection.ts'
-import { endOf } from '../jobs/job-status.ts'
-import { listRuns } from '../jobs/runs.ts'
-import { headScript } from '../jobs/shell.ts'
+import { type Connection, openConnection } from '../jobs/cluster/connection.ts'
+import { endOf } from '../jobs/cluster/job-status.ts'
+import { listRuns } from '../jobs/cluster/runs.ts'
+import { headScript } from '../jobs/cluster/shell.ts'
 
 const TIMEOUT_MS = 30_000
 

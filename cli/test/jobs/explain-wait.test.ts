@@ -1,6 +1,6 @@
 import { formatUnschedulableJobs } from '@muster/clusters/autoscaler/unschedulable-jobs.ts'
 import { expect, test } from 'vitest'
-import { formatWait } from '../../src/jobs/explain-wait.ts'
+import { formatWait } from '../../src/jobs/results/explain-wait.ts'
 import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.ts'
 
 test('the cluster and coordinator of an ssh host are read back from its configuration', () => {

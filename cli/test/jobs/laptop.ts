@@ -7,9 +7,9 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import { onTestFinished } from 'vitest'
 import type { CliDeps } from '../../src/deps.ts'
 import { readEnvironment } from '../../src/environment.ts'
-import { acceptResults } from '../../src/jobs/accept-results.ts'
-import { openCredentialFinder } from '../../src/jobs/credential-files.ts'
-import { listProjectFiles, type ProjectFiles } from '../../src/jobs/project-files.ts'
+import { openCredentialFinder } from '../../src/jobs/laptop/credential-files.ts'
+import { listProjectFiles, type ProjectFiles } from '../../src/jobs/laptop/project-files.ts'
+import { acceptResults } from '../../src/jobs/results/accept-results.ts'
 import { createTerminal } from '../../src/terminal/terminal.ts'
 
 /** A home with a project in `local/`, a job's downloaded results in `job/`, and a CLI that runs with --quiet. */

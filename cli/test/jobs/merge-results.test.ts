@@ -108,7 +108,7 @@ test("a job's output keeps its colors, but cannot control the terminal or hide w
 test("a message starts a new line after a job's unfinished one", () => {
   const { deps, printed } = createLaptop()
   for (const piece of ['3.', '93']) deps.terminal.relay('stderr', Buffer.from(piece))
-  for (const message of ['Completed.', 'Fetched.']) deps.terminal.note(message)
+  for (const message of ['Completed.', 'Fetched.']) deps.terminal.report(message, {})
   expect(printed()).toBe('3.93\nCompleted.\nFetched.\n')
 })
 

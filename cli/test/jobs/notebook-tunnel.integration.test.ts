@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { listenForBrowser } from '../../src/jobs/notebook-tunnel.ts'
+import { listenForBrowser } from '../../src/jobs/cluster/notebook-tunnel.ts'
 import { createLaptop } from './laptop.ts'
 
 test('the cookies of localhost never reach a notebook', async () => {

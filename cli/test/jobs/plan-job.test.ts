@@ -1,10 +1,10 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { planJob, type SubmitFlags } from '../../src/jobs/plan-job.ts'
-import { explainRejection, readDirectives, submitOptions } from '../../src/jobs/slurm.ts'
-import { memoryHint } from '../../src/jobs/summary.ts'
-import { formatIndexes } from '../../src/jobs/sweep.ts'
+import { explainRejection, readDirectives, submitOptions } from '../../src/jobs/cluster/slurm.ts'
+import { memoryHint } from '../../src/jobs/results/summary.ts'
+import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
+import { formatIndexes } from '../../src/jobs/submit/sweep.ts'
 import { createLaptop } from './laptop.ts'
 
 function setUp(files: readonly string[] = []) {

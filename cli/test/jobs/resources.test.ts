@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fits, formatWorkerSizes, parseMemory, parseTime, parseWorkerSize } from '../../src/jobs/resources.ts'
+import { fits, formatWorkerSizes, parseMemory, parseTime, parseWorkerSize } from '../../src/jobs/cluster/resources.ts'
 
 test('sizes and durations need units', () => {
   expect(['500M', '1.5g', '2GiB'].map(parseMemory)).toEqual([500, 1536, 2048])

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseGpus, parseMemory, parseTime } from '../../jobs/resources.ts'
+import { parseGpus, parseMemory, parseTime } from '../../jobs/cluster/resources.ts'
 import { collect, integerOption } from '../../option-parsers.ts'
 
 /** Adds `--cluster`. */

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { pathsIn } from '../inspect-file.ts'
+import { pathsIn } from '../laptop/inspect-file.ts'
 
 /** Modules whose package has another name. */
 const PYTHON_PACKAGES = new Map(

@@ -2,9 +2,9 @@ import { join } from 'node:path'
 import { absolutePath } from '@muster/clouds/drivers/settings/client-files.ts'
 import { findPrivateValues } from '@muster/contexts/market/private-values.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { CliDeps } from '../deps.ts'
-import { listSecretFiles } from '../files/secret-files.ts'
-import { loadUpState } from '../files/up-state.ts'
+import type { CliDeps } from '../../deps.ts'
+import { listSecretFiles } from '../../files/secret-files.ts'
+import { loadUpState } from '../../files/up-state.ts'
 import { foldPath, matchLocations, pathsIn, readStart } from './inspect-file.ts'
 
 /** Recognizes the credentials of this computer. */

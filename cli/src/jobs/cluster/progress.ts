@@ -1,5 +1,5 @@
 import { formatDuration } from '@muster/protocol/format/duration.ts'
-import type { CliDeps } from '../deps.ts'
+import type { CliDeps } from '../../deps.ts'
 
 /** One line that shows how far long work is. Disposing of it erases it. */
 export interface Progress extends Disposable {

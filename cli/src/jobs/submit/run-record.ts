@@ -6,9 +6,9 @@ import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { type Static, Type } from 'typebox'
-import type { CliDeps } from '../deps.ts'
-import { withParents } from './inspect-file.ts'
-import { statePath } from './local-state.ts'
+import type { CliDeps } from '../../deps.ts'
+import { withParents } from '../laptop/inspect-file.ts'
+import { statePath } from '../laptop/local-state.ts'
 import { Sweep } from './sweep.ts'
 
 const Texts = Type.Immutable(Type.Array(Type.String()))

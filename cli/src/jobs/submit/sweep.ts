@@ -3,7 +3,7 @@ import { basename, parse, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { type Static, Type } from 'typebox'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '../../cli-error.ts'
 
 /** One command for many values. */
 export const Sweep = Type.Object({

@@ -3,7 +3,7 @@ import { dirname, extname, relative } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { CliDeps } from '../deps.ts'
+import type { CliDeps } from '../../deps.ts'
 import {
   type MergedResults,
   type MergeInput,

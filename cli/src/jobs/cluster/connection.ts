@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
-import { installHint, PORTABLE_RSYNC } from '../platform/platform.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { installHint, PORTABLE_RSYNC } from '../../platform/platform.ts'
 
 /** One line of a script's output: a tag and its fields. See `report` in `common.sh`. */
 export type Report = readonly [tag: string, ...fields: string[]]

@@ -1,11 +1,11 @@
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { readSynced, saveSynced } from '../laptop/local-state.ts'
+import type { ProjectFiles } from '../laptop/project-files.ts'
 import { type Connection, reconnecting } from './connection.ts'
-import { readSynced, saveSynced } from './local-state.ts'
 import { createProgress } from './progress.ts'
-import type { ProjectFiles } from './project-files.ts'
 
 /** One run of rsync. */
 export interface Transfer {

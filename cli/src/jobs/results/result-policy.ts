@@ -1,12 +1,12 @@
 import { existsSync, lstatSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
 import { parseClientYaml } from '@muster/clouds/drivers/settings/client-files.ts'
-import type { CliDeps } from '../deps.ts'
-import { loadUpState } from '../files/up-state.ts'
-import { hasCredentialName, openCredentialFinder } from './credential-files.ts'
-import { foldPath, followLinks, matchLocations, pathsIn, readStart, withParents } from './inspect-file.ts'
-import type { Upload } from './local-state.ts'
-import { isEnvironment } from './project-files.ts'
+import type { CliDeps } from '../../deps.ts'
+import { loadUpState } from '../../files/up-state.ts'
+import { hasCredentialName, openCredentialFinder } from '../laptop/credential-files.ts'
+import { foldPath, followLinks, matchLocations, pathsIn, readStart, withParents } from '../laptop/inspect-file.ts'
+import type { Upload } from '../laptop/local-state.ts'
+import { isEnvironment } from '../laptop/project-files.ts'
 
 /*
  * A job's results are untrusted. What is known to configure or run something is quarantined. No list of that is

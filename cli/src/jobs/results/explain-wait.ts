@@ -7,9 +7,9 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
-import { openCluster } from '../clusters/cluster-control.ts'
-import type { CliDeps } from '../deps.ts'
-import { parseRefreshing } from '../ssh/format-config.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
+import type { CliDeps } from '../../deps.ts'
+import { parseRefreshing } from '../../ssh/format-config.ts'
 
 const TIMEOUT_MS = 10_000
 

@@ -1,7 +1,7 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
 
 /** The variables of `--env` and `--secret`, by name. */
 export interface JobVariables {

@@ -5,11 +5,11 @@ import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { type Static, Type } from 'typebox'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
-import { requirePosix } from '../platform/platform.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { requirePosix } from '../../platform/platform.ts'
+import { projectOf, statePath } from '../laptop/local-state.ts'
 import { type Connection, openConnection } from './connection.ts'
-import { projectOf, statePath } from './local-state.ts'
 
 /** The options that are the same for every job on a cluster, and so are remembered. */
 const SiteOptions = Type.Partial(Type.Object({ account: Type.String(), installOn: Type.String() }))

@@ -1,10 +1,10 @@
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { projectOf } from '../laptop/local-state.ts'
 import type { Connection } from './connection.ts'
 import { type JobStatus, parseStatus } from './job-status.ts'
-import { projectOf } from './local-state.ts'
 import { headScript } from './shell.ts'
 
 const RunInfo = Type.Object({

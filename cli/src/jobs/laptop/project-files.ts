@@ -3,7 +3,7 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import ignore from 'ignore'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '../../cli-error.ts'
 import { type CredentialFinder, hasCredentialName } from './credential-files.ts'
 import { followLinks, matchLocations, readStart } from './inspect-file.ts'
 

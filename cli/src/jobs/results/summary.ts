@@ -1,12 +1,12 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
-import type { CliDeps } from '../deps.ts'
-import { type Connection, type Report, reconnecting } from './connection.ts'
-import { endOf, parseStatus } from './job-status.ts'
-import { formatMemory, parseWorkerSize, type WorkerSize } from './resources.ts'
-import type { Run } from './runs.ts'
-import { headScript } from './shell.ts'
+import type { CliDeps } from '../../deps.ts'
+import { type Connection, type Report, reconnecting } from '../cluster/connection.ts'
+import { endOf, parseStatus } from '../cluster/job-status.ts'
+import { formatMemory, parseWorkerSize, type WorkerSize } from '../cluster/resources.ts'
+import type { Run } from '../cluster/runs.ts'
+import { headScript } from '../cluster/shell.ts'
 
 /** What a job used. For a sweep: the longest and the largest task, and the CPU use of the average one. */
 export interface Usage {

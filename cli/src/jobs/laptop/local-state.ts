@@ -7,7 +7,7 @@ import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { Type } from 'typebox'
-import type { CliDeps } from '../deps.ts'
+import type { CliDeps } from '../../deps.ts'
 
 /** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
 export interface Upload {

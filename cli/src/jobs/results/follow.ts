@@ -1,12 +1,20 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
-import { type Connection, type Report, reconnecting } from './connection.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { type Connection, type Report, reconnecting } from '../cluster/connection.ts'
+import {
+  endOf,
+  formatProgress,
+  formatTasks,
+  type JobStatus,
+  needsWorker,
+  parseStatus,
+  type TaskCounts,
+} from '../cluster/job-status.ts'
+import { createProgress } from '../cluster/progress.ts'
+import type { Run } from '../cluster/runs.ts'
+import { headScript } from '../cluster/shell.ts'
 import { explainWait } from './explain-wait.ts'
-import { endOf, formatProgress, formatTasks, type JobStatus, needsWorker, parseStatus } from './job-status.ts'
-import { createProgress } from './progress.ts'
-import type { Run } from './runs.ts'
-import { headScript } from './shell.ts'
 
 /** `setup` has the messages about a job's software and data. */
 type Stream = 'setup' | 'stdout' | 'stderr'
@@ -85,13 +93,15 @@ export async function followJob(
     const text = (mayStartAtOnce ? undefined : formatProgress(next)) ?? seen.state
     if (text !== seen.state) terminal.note(`Job ${run.job} ${text}.`)
     seen.state = text
-    if (next.tasks !== undefined && endOf(next) === undefined) {
-      const { done: succeeded, failed, running, total } = next.tasks
-      const line = `Job ${run.job}: ${formatTasks(next.tasks)}`
-      if (until === 'once') terminal.note(`${line}.`)
-      else if (succeeded + failed + running > 0) progress.update(line, (succeeded + failed) / total)
-    }
+    if (next.tasks !== undefined && endOf(next) === undefined) showTasks(next.tasks)
     if (needsWorker(next) && clock.monotonic() >= explainAt) void explain()
+  }
+
+  function showTasks(tasks: TaskCounts): void {
+    const ended = tasks.done + tasks.failed
+    const line = `Job ${run.job}: ${formatTasks(tasks)}`
+    if (until === 'once') terminal.note(`${line}.`)
+    else if (ended + tasks.running > 0) progress.update(line, ended / tasks.total)
   }
 
   function show(stream: Stream, bytes: Buffer): void {

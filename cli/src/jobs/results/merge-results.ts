@@ -3,8 +3,8 @@ import { type BigIntStats, createReadStream, lstatSync } from 'node:fs'
 import { chmod, mkdir, readdir, readlink, rename, rm } from 'node:fs/promises'
 import { dirname, join, parse } from 'node:path'
 import ignore from 'ignore'
-import { foldPath } from './inspect-file.ts'
-import { NEVER_COPIED, stampOf } from './project-files.ts'
+import { foldPath } from '../laptop/inspect-file.ts'
+import { NEVER_COPIED, stampOf } from '../laptop/project-files.ts'
 import { isPlainData, type NeedsReview } from './result-policy.ts'
 
 /** What a job's results changed in the user's folder. Paths are relative to it. */

@@ -7,10 +7,10 @@ import { addAbortSignal, pipeline } from 'node:stream'
 import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { CliDeps } from '../deps.ts'
-import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
+import type { CliDeps } from '../../deps.ts'
+import { openSecretUrl, pathForBrowser } from '../../platform/platform.ts'
+import { statePath } from '../laptop/local-state.ts'
 import { type Connection, reconnecting } from './connection.ts'
-import { statePath } from './local-state.ts'
 
 /** A running Jupyter server. */
 export interface NotebookServer {

@@ -3,12 +3,12 @@ import { fstatSync } from 'node:fs'
 import { basename } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
-import { type Connection, reconnecting } from './connection.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliDeps } from '../../deps.ts'
+import { type Connection, reconnecting } from '../cluster/connection.ts'
+import type { Run } from '../cluster/runs.ts'
+import { type HeadCall, headScript } from '../cluster/shell.ts'
 import type { JobPlan } from './plan-job.ts'
-import type { Run } from './runs.ts'
-import { type HeadCall, headScript } from './shell.ts'
 
 /**
  * How a job is connected to this terminal. Input and output normally pass through files on the cluster, so that the job
