@@ -14,7 +14,9 @@ mount --rbind /dev "$draft/merged/dev"
 mount -t tmpfs tmpfs "$draft/merged/tmp"
 mount --bind "$draft/packages" "$draft/merged/mnt"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
-chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --path-exclude="${UNUSED}" --install /mnt/*.deb'
+chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
+rm -f "$draft/merged/var/lib/dpkg/info/python3-azure.postinst"
+chroot "$draft/merged" dpkg --force-unsafe-io --configure --pending
 rm -rf "$draft/merged/var/log/"*.log "$draft/merged/var/log/apt"`
 
 /**
