@@ -4,6 +4,7 @@ import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { OVERLAY_INTERFACE as NAME, OVERLAY_MTU } from '@muster/protocol/network/addresses.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { NetworkReport } from '@muster/protocol/wire/clusters/network-report.ts'
+import { acceptRouted } from '@muster/runtime/process/accept-routed.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -11,6 +12,8 @@ import { canonicalRange, probeAddressOf } from './device-config.ts'
 import { findCollision, hasRouteTo, readProcNet, sentPacketsOf } from './proc-net.ts'
 
 const TIMEOUT_MS = 30_000
+/** Interval between checks of the firewall. Docker may start, or be installed, after the overlay. */
+const FIREWALL_INTERVAL_MS = 30_000
 /** Fits the dump of 10,000 peers. */
 const MAX_OUTPUT_BYTES = 4 * 1024 * 1024
 /** Maximum number of peers per call of `wg`, which bounds its argument list. */
@@ -122,6 +125,7 @@ export async function openDevice(clock: Clock, spec: DeviceSpec): Promise<Device
     `route replace ${probeAddressOf(range)} dev ${NAME}`,
     `route flush dev ${NAME} proto static`,
   ])
+  const enableForwarding = createForwardingSwitch(clock)
   if (spec.isForwarding) await enableForwarding()
 
   const applied = new Map<string, Partial<DevicePeer>>()
@@ -205,12 +209,19 @@ async function createInterface(clock: Clock): Promise<void> {
 }
 
 /** Only for packets that arrive on this interface, so that the machine does not become a router for its own network. */
-async function enableForwarding(): Promise<void> {
-  try {
-    await writeFile(`/proc/sys/net/ipv4/conf/${NAME}/forwarding`, '1')
-    await writeFile(`/proc/sys/net/ipv4/conf/${NAME}/send_redirects`, '0')
-  } catch (error) {
-    throw new DeviceError(`cannot enable forwarding on ${NAME}: ${messageOf(error)}`)
+function createForwardingSwitch(clock: Clock): () => Promise<void> {
+  let checkedAt = Number.NEGATIVE_INFINITY
+  return async () => {
+    try {
+      await writeFile(`/proc/sys/net/ipv4/conf/${NAME}/forwarding`, '1')
+      await writeFile(`/proc/sys/net/ipv4/conf/${NAME}/send_redirects`, '0')
+    } catch (error) {
+      throw new DeviceError(`cannot enable forwarding on ${NAME}: ${messageOf(error)}`)
+    }
+    if (clock.monotonic() - checkedAt < FIREWALL_INTERVAL_MS) return
+    checkedAt = clock.monotonic()
+    const problem = await acceptRouted(clock, ['-i', NAME, '-o', NAME])
+    if (problem !== undefined) throw new DeviceError(`cannot enable forwarding on ${NAME}: ${problem}`)
   }
 }
 
