@@ -101,7 +101,7 @@ async function signIn(deps: GatewayDeps, { coordinator }: GatewayHost): Promise<
     if (!(cause instanceof ApiError && cause.status === 0)) throw cause
     throw new GatewayError('gateway-failed', `The coordinator runs, but cannot be reached: ${cause.message}`, {
       cause,
-      hint: "Check that this network and the cloud's firewall allow the connection. It follows HTTPS_PROXY, and a ProxyJump in ~/.ssh/config.",
+      hint: "It is reached through ssh. Check that the image's sshd lets root forward ports.",
     })
   }
 }

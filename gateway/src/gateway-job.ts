@@ -54,11 +54,12 @@ export interface ReadyGateway {
  * - `resume`: an earlier run was interrupted, or a service has to be repaired
  * - `keep`: it is healthy and current
  * - `upgrade`: it runs older programs than this CLI has
+ * - `update`: its ports are opened or closed
  * - `start`: it is stopped
  * - `rebuild`: the cloud reports it as gone or failed. A new instance gets its state volume
  * - `locked-out`: it exists, but this computer cannot use it. It is rebuilt only with `mayReplaceInstance`
  */
-export type GatewayAction = 'create' | 'resume' | 'keep' | 'upgrade' | 'start' | 'rebuild' | 'locked-out'
+export type GatewayAction = 'create' | 'resume' | 'keep' | 'upgrade' | 'update' | 'start' | 'rebuild' | 'locked-out'
 
 /** The result of `inspectGateway`. */
 export interface GatewayInspection {

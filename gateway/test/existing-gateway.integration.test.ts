@@ -72,7 +72,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
         addresses: ADDRESSES,
         volume: { generation: 1, id },
       }),
-    inspect: () => inspectGateway(deps, { gateway: ID, cloud, architecture: 'x64' }),
+    inspect: () => inspectGateway(deps, { gateway: ID, cloud, isOpen: false, architecture: 'x64' }),
     ensure: (mayReplaceInstance = false) => ensureGateway(deps, { ...job, mayReplaceInstance }),
   }
 }

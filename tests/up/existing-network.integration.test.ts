@@ -17,7 +17,13 @@ import { CLOUDSTACK_KEYS, OFFERING, startCloudstackServer, TEMPLATE } from '../c
 import { OPENNEBULA_SESSION, OPENNEBULA_TEMPLATE, startOpennebulaServer } from '../clouds/fakes/opennebula-server.ts'
 
 const { signal } = new AbortController()
-const SPEC = { gateway: 'gw0123456789', hasCoordinator: true, sshFrom: ['0.0.0.0/0'], mayCopyCredential: false }
+const SPEC = {
+  gateway: 'gw0123456789',
+  hasCoordinator: true,
+  isOpen: true,
+  sshFrom: ['0.0.0.0/0'],
+  mayCopyCredential: false,
+}
 const CONSENTED = { ...SPEC, mayCopyCredential: true }
 const RESTRICTED = { ...SPEC, sshFrom: ['192.0.2.0/24'] }
 const MACHINES = {
@@ -195,11 +201,10 @@ describe('CloudStack', () => {
     },
   )
 
-  test('only heads are open to the outside, and ssh follows --ssh-from', async () => {
+  test('heads are open only for a second cloud, and ssh follows --ssh-from', async () => {
     const { networking, create, openAgent } = await start(NETWORKS.filtered)
     const agent = await openAgent(CONSENTED)
-    expect(await agent.checkSettings(signal)).toEqual([])
-    await create(RESTRICTED)
+    expect(await agent.checkSettings(signal)).toMatchObject([{ isAboutPublicPorts: true }])
     const openPorts = async (isPublic: boolean) => {
       const id = await agent.create({ ...newOrder(MACHINES.cloudstack), isPublic }, signal)
       const groups = networking.groups.filter((group) =>
@@ -210,7 +215,10 @@ describe('CloudStack', () => {
       )
     }
     expect(await openPorts(false)).toEqual(['members'])
-    expect(await openPorts(true)).toEqual(['members', '4001 0.0.0.0/0', '51820 0.0.0.0/0', '22 192.0.2.0/24'])
+    expect(await openPorts(true)).toEqual(['members', '4001 0.0.0.0/0', '51820 0.0.0.0/0'])
+    await create({ ...RESTRICTED, isOpen: false })
+    const rules = networking.groups.flatMap(({ ingressrule }) => ingressrule).filter(({ cidr }) => cidr)
+    expect(rules.map(({ startport, cidr }) => `${startport} ${cidr}`)).toEqual(['22 192.0.2.0/24'])
   })
 
   test('says that a security group must wait until its machines are expunged', async () => {

@@ -23,6 +23,7 @@ const signal = AbortSignal.timeout(30 * 60_000)
 const SPEC: InfrastructureSpec = {
   gateway: 'gw0123456789',
   hasCoordinator: true,
+  isOpen: true,
   sshFrom: ['0.0.0.0/0'],
   mayCopyCredential: false,
 }

@@ -31,15 +31,22 @@ const ONLY_THROUGH_HOST = `table inet site {
   }
 }`
 
-/** Starts the server and a package mirror, building the image on first use. Everything exits with this process. */
-export async function startSite(morePackages: readonly string[] = []): Promise<Site> {
-  const { archive = '' } = await testImage('stock', { release: 'trixie', hasArchive: true })
+/**
+ * Starts the server and a package mirror, building the image on first use. Everything exits with this process.
+ *
+ * @param installed - packages that the image comes with
+ */
+export async function startSite(
+  morePackages: readonly string[] = [],
+  installed: readonly string[] = [],
+): Promise<Site> {
+  const { archive = '' } = await testImage('stock', { release: 'trixie', hasArchive: true, installed })
   await using stack = new AsyncDisposableStack()
   const server = stack.adopt(await startLxdClouds(), (started) => started.remove())
   const host = gatewayOf(server)
   await server.addImage(archive, STOCK_IMAGE)
   const mirror = stack.adopt(
-    await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack', ...morePackages] }),
+    await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack', 'socat', ...morePackages] }),
     (started) => started.remove(),
   )
   for (const { name } of server.clouds) {

@@ -114,7 +114,8 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
   ]
   requireQuotable(...refresh)
   const files = sshFilesOf(config, host)
-  await updateFile(files.entry, formatRefreshing(host, files, refresh))
+  await updateFile(files.entry, formatRefreshing(host, files, refresh, head.bastion && 'bastion'))
+  if (head.bastion !== undefined) await writeFile(files.refreshed, '')
   if (await includeClusters(config)) terminal.note(`Added an Include line to ${config}.`)
   if (await definesHost(config, host)) {
     terminal.warn(
@@ -127,6 +128,7 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
     user,
     address: head.address,
     port: head.port,
+    bastion: head.bastion,
     hostKeys: Object.fromEntries(hostKeys),
     file: files.entry,
   })
@@ -142,6 +144,7 @@ function print({ terminal }: CliDeps, target: SshTarget): void {
     user: target.user,
     address: target.head.address,
     port: target.head.port,
+    bastion: target.head.bastion,
     config,
     knownHosts,
   })

@@ -51,6 +51,6 @@ export async function findSshTarget(
     definition.services.map((one) => [one.name, hostKeyOf(hostKeySecret(seed, one.name)).publicKey]),
   )
   const local = (await findLocalKeys(deps)).find((key) => isKeyOf(user, key))
-  const identity = local?.isDefault === false ? local.identity : undefined
+  const identity = local?.identity
   return { cluster: current.active?.signed.name ?? cluster.name, user: user.name, identity, head, hostKeys }
 }

@@ -11,6 +11,7 @@ import { type ParameterOptions, withParameterOptions } from '../contexts/paramet
 import { parseContextName } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
 import { STANDARD_INPUT } from '../files/text-file.ts'
+import { warnIfClosed } from '../gateway/closed-ports.ts'
 import { applyToMachine, reportApply } from '../machines/apply-to-machine.ts'
 import { describeMachine } from '../machines/format-apply.ts'
 import { readProposal } from '../machines/proposal.ts'
@@ -49,6 +50,7 @@ async function pair(deps: CliDeps, typedPin: string, options: PairOptions): Prom
   parseContextName(options.context)
   const pin = await readPin(deps, typedPin)
   const api = await openServer(deps)
+  await warnIfClosed(deps, api, 'the machine')
   const proposal = await readProposal(deps, api, options)
   const client = await openOwnerClient(deps, api)
   const { random, clock, signal, terminal } = deps

@@ -69,6 +69,11 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--user <name>', 'Your user name in a new cluster (default: your Muster login)')
     .option('--ssh-key <file>', 'Your public key for a new cluster (default: one from ~/.ssh; repeatable)', collect, [])
     .option('--ssh-from <cidrs>', 'Comma-separated address ranges that may use ssh (default: all)', parseRanges)
+    .option(
+      '--open-ports',
+      'Let outside machines and other people connect to the gateway (default: only with several clouds)',
+    )
+    .option('--no-open-ports', 'Close all ports but ssh again')
     .option('--no-ssh', 'Leave ~/.ssh alone, and do not test logging in')
     .option('--secret <name=file>', 'Set a secret to the first line of a file (repeatable)', collect, [])
     .option('--new-secrets', 'Rotate the generated secrets; the machines apply their contexts again')

@@ -23,6 +23,8 @@ export const SavedCloud = Type.Object({
   credentials: Type.Optional(Type.String()),
   overrides: Settings,
   sshFrom: Type.Array(Type.String()),
+  /** `InfrastructureSpec.isOpen`. */
+  isOpen: Type.Optional(Type.Boolean()),
   mayCopyCredential: Type.Boolean(),
   hasCoordinator: Type.Boolean(),
   /** False once `down` has verified that the gateway is gone. */

@@ -3,12 +3,13 @@ import { on, once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { GATEWAY_COORDINATOR_PORT } from '@muster/clouds/cloud/gateway-setup.ts'
 import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
 import { gatewaysFolder } from '@muster/gateway/access/gateway-records.ts'
 import { approveOnGateway, type CoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
-import { openTunnel } from '@muster/gateway/access/gateway-ssh.ts'
+import { openTunnel, type SshTarget, type Tunnel } from '@muster/gateway/access/gateway-ssh.ts'
 import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -18,6 +19,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import { openOwnerClient } from '../auth/owner-client.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
+import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
 import { gatewayDeps } from './gateway-deps.ts'
@@ -69,7 +71,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
 
   try {
     if ('local' in gateway) return await signInBrowser()
-    const { closed } = await openTunnel(scoped, gateway, port, GATEWAY_COORDINATOR_PORT)
+    const { closed } = await forwardPages(scoped, gateway, port)
     await Promise.all([closed, signInBrowser()])
   } finally {
     finished.abort()
@@ -104,4 +106,18 @@ async function linkBrowser(deps: CliDeps, client: OwnerClient, callback: Server,
     if (!response.closed) await once(response, 'close', { signal: deps.signal })
     return
   }
+}
+
+/** Forwards a port of this computer's loopback to the pages. @throws {CliError} usage - it is in use; {GatewayError} */
+async function forwardPages(deps: CliDeps, gateway: SshTarget, port: number): Promise<Tunnel> {
+  const tunnel = await openTunnel(deps, gateway)
+  const hasIpv6 = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === '::1'))
+  // One by one, because ssh accepts a port of `localhost` that another program has in one address family.
+  for (const host of hasIpv6 ? ['127.0.0.1', '[::1]'] : ['127.0.0.1']) {
+    if (await tunnel.forward(`${host}:${port}`, GATEWAY_COORDINATOR_PORT)) continue
+    throw new CliError('usage', `Port ${port} of this computer is in use`, {
+      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --port.',
+    })
+  }
+  return tunnel
 }

@@ -1,9 +1,40 @@
+import type { LoginMachine } from '@muster/clusters/status/logins.ts'
 import { hostKeyAlias } from '@muster/contexts/cluster/host-key.ts'
+import { BASTION_USER, type BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { SshFiles } from '@muster/runtime/workstation/ssh-config.ts'
 import { quote } from '@muster/runtime/workstation/ssh-config.ts'
 
-/** Minimum time between two refreshes. No head is replaced faster. */
-const REFRESH_INTERVAL_SECONDS = 10
+/** Minimum time between two refreshes. No head is replaced faster, and behind a gateway its address does not matter. */
+const REFRESH_INTERVAL_SECONDS = { direct: 10, bastion: 600 } as const
+/** The gateway's name in a cluster's known_hosts. It cannot be a service's, which has dots. */
+const BASTION_ALIAS = 'muster-gateway'
+
+/** What both hops rely on. ssh uses the first value that it reads, so the rest of the user's configuration cannot change it. */
+const LOGIN_SETTINGS = [
+  'PubkeyAuthentication yes',
+  'PreferredAuthentications publickey',
+  'PubkeyAcceptedKeyTypes +ssh-ed25519',
+  'HostKeyAlgorithms ssh-ed25519-cert-v01@openssh.com,ssh-ed25519',
+  'StrictHostKeyChecking yes',
+  'CheckHostIP no',
+  'UpdateHostKeys no',
+]
+
+/** The hop to a gateway only carries bytes. It is made to the gateway's address, so the user's jump host for that applies. */
+const BASTION_SETTINGS = [
+  'RequestTTY no',
+  'RemoteCommand none',
+  'PermitLocalCommand no',
+  'ClearAllForwardings yes',
+  'ForwardAgent no',
+  'ForwardX11 no',
+  'ControlPath none',
+  'Compression no',
+  // Everything is encrypted twice, and this is several times faster than the default.
+  'Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr',
+  'ConnectTimeout 30',
+  'LogLevel ERROR',
+]
 
 /** What an ssh client needs to know about a cluster. */
 export interface SshTarget {
@@ -12,10 +43,10 @@ export interface SshTarget {
   /** The cluster's own name. */
   readonly cluster: string
   readonly user: string
-  /** Path of the private key, unless ssh finds it by itself. */
+  /** Path of the private key, if it is known. */
   readonly identity?: string | undefined
   /** The machine that people log in to. */
-  readonly head: { readonly service: string; readonly address: string; readonly port?: number }
+  readonly head: Pick<LoginMachine, 'service' | 'address' | 'port' | 'bastion'>
   /** The public host key of each service. */
   readonly hostKeys: ReadonlyMap<string, string>
 }
@@ -28,10 +59,11 @@ export interface SshPaths {
 }
 
 /** Formats the entries for the head and, through it, every other machine. @see ssh_config(5) */
-export function formatHosts({ host, cluster, user, identity, head, hostKeys }: SshTarget, paths: SshPaths): string {
+export function formatHosts(target: SshTarget, paths: SshPaths): string {
+  const { host, cluster, user, head, hostKeys } = target
   const options = paths.config === undefined ? '' : ` -F ${quoteForShell(paths.config)}`
   // A machine's name resolves only on the head, and without the suffix.
-  const proxy = `ProxyCommand sh -c 'name=$1; shift; exec ssh "$@" -W "$(basename "$name" .${host}):22" ${host}' sh '%h'${options}`
+  const proxy = `ProxyCommand sh -c 'name=$1; shift; exec ssh "$@" -oPermitLocalCommand=no -W "$(basename "$name" .${host}):22" ${host}' sh '%h'${options}`
   // ssh uses the first value that matches, and `worker-*` also matches the machines of `worker-large`.
   const services = [...hostKeys.keys()].toSorted((left, right) => right.length - left.length)
   const block = (patterns: string, ...lines: readonly string[]) => [
@@ -41,8 +73,9 @@ export function formatHosts({ host, cluster, user, identity, head, hostKeys }: S
   const lines = [
     ...block(
       host,
-      `HostName ${head.address}`,
-      ...(head.port === undefined ? [] : [`Port ${head.port}`]),
+      ...(head.bastion === undefined
+        ? [`HostName ${head.address}`, `Port ${head.port ?? 22}`]
+        : [`HostName ${host}`, `ProxyCommand ssh${options} ${bastionArguments(target, head.bastion, paths)}`]),
       `HostKeyAlias ${hostKeyAlias(cluster, head.service)}`,
     ),
     ...services.flatMap((service) =>
@@ -51,23 +84,45 @@ export function formatHosts({ host, cluster, user, identity, head, hostKeys }: S
     ...block(
       [host, ...services.map((service) => `${service}-*.${host}`)].join(' '),
       `User ${user}`,
-      ...(identity === undefined ? [] : [`IdentityFile ${quote(identity)}`]),
-      `UserKnownHostsFile ${quote(paths.knownHosts)}`,
-      'StrictHostKeyChecking yes',
-      'CheckHostIP no',
-      'UpdateHostKeys no',
+      ...keySettings(target, paths),
+      ...LOGIN_SETTINGS,
+      'CanonicalizeHostname no',
       'ServerAliveInterval 30',
       // A worker that was deleted still has a name and an address, which nobody responds at.
-      'ConnectTimeout 30',
+      'ConnectTimeout 60',
     ),
+    ...(head.bastion === undefined
+      ? []
+      : [`Match user ${BASTION_USER}`, ...[...LOGIN_SETTINGS, ...BASTION_SETTINGS].map((line) => `  ${line}`)]),
+    // For a file that continues with settings for all hosts.
+    'Match all',
   ]
   return `${lines.join('\n')}\n`
 }
 
+function keySettings({ identity }: SshTarget, { knownHosts }: SshPaths): readonly string[] {
+  const own = identity === undefined ? [] : [`IdentityFile ${quote(identity)}`, 'IdentitiesOnly yes']
+  return [...own, `UserKnownHostsFile ${quote(knownHosts)}`]
+}
+
+/** What differs between clusters is on the command line, because several can share a gateway. */
+function bastionArguments(
+  target: SshTarget,
+  { address, port, target: machine }: BastionRoute,
+  paths: SshPaths,
+): string {
+  // Without quotes where possible, because Windows has no shell to remove them.
+  const options = [`HostKeyAlias ${BASTION_ALIAS}`, ...keySettings(target, paths)].map((line) =>
+    /^\w+ [\w"~./-]+$/.test(line) ? `-o${line.replace(' ', '=').replaceAll('"', '')}` : `-o${quoteForShell(line)}`,
+  )
+  return `${options.join(' ')} -p ${port} ${BASTION_USER}@${address} ${machine}`
+}
+
 /** Formats known_hosts. A machine shows its service's key, or one that this key has certified. */
-export function formatKnownHosts({ cluster, hostKeys }: Pick<SshTarget, 'cluster' | 'hostKeys'>): string {
+export function formatKnownHosts({ cluster, hostKeys, head }: SshTarget): string {
   const lines = [...hostKeys].map(([service, key]) => `${hostKeyAlias(cluster, service)} ${key}\n`)
-  return lines.map((line) => `@cert-authority ${line}${line}`).join('')
+  const gateway = head.bastion === undefined ? '' : `${BASTION_ALIAS} ${head.bastion.hostKey}\n`
+  return lines.map((line) => `@cert-authority ${line}${line}`).join('') + gateway
 }
 
 /**
@@ -80,8 +135,9 @@ export function formatRefreshing(
   host: string,
   files: Pick<SshFiles, 'hosts' | 'refreshed'>,
   refresh: readonly string[],
+  route: keyof typeof REFRESH_INTERVAL_SECONDS = 'direct',
 ): string {
-  const isRecent = `find ${quoteForShell(files.refreshed)} -newermt '${REFRESH_INTERVAL_SECONDS} seconds ago' 2>/dev/null | grep -q .`
+  const isRecent = `find ${quoteForShell(files.refreshed)} -newermt '${REFRESH_INTERVAL_SECONDS[route]} seconds ago' 2>/dev/null | grep -q .`
   return `# Written by "muster cluster ssh-config". To undo it, add --remove.
 Match originalhost ${host},*.${host} exec "${isRecent} || ${refresh.map(quoteForShell).join(' ')} >/dev/null 2>&1"
 Match all

@@ -14,8 +14,6 @@ export interface LocalKey {
   readonly key: string
   /** Path of its private key. */
   readonly identity: string
-  /** Whether ssh offers it without being configured. */
-  readonly isDefault: boolean
 }
 
 /** Lists the valid public keys in `~/.ssh`, best first. */
@@ -25,8 +23,7 @@ export async function findLocalKeys({ environment }: CliDeps): Promise<readonly 
   const found: LocalKey[] = []
   for (const name of new Set([...DEFAULT_KEYS.filter((one) => names.includes(one)), ...names.toSorted()])) {
     const key = (await readFile(join(folder, `${name}.pub`), 'utf8').catch(() => '')).trim()
-    if (keyProblem(key) === undefined)
-      found.push({ key, identity: join(folder, name), isDefault: DEFAULT_KEYS.includes(name) })
+    if (keyProblem(key) === undefined) found.push({ key, identity: join(folder, name) })
   }
   return found
 }

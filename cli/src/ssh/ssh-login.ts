@@ -4,6 +4,7 @@ import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
+import { explainHop, PROBE_OPTIONS } from './explain-hop.ts'
 import { findLocalKeys } from './public-keys.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
@@ -37,7 +38,7 @@ export async function ensureSshKey(deps: CliDeps): Promise<void> {
  * Logs in as the user would, and runs a command.
  *
  * @param isKeyForeign - whether the user named a key, whose private half may be elsewhere
- * @returns false if the head has the right host key, but the user's key cannot be used without a prompt
+ * @returns false if the first hop has the right host key, but the user's key cannot be used without a prompt
  * @throws {CliError} not-ready
  */
 export async function verifyLogin(
@@ -49,21 +50,18 @@ export async function verifyLogin(
   const { clock, signal } = deps
   const deadline = clock.monotonic() + (isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
   for (;;) {
-    const { isSuccess, output } = await run(deps, [
-      'ssh',
-      '-o',
-      'BatchMode=yes',
-      '-o',
-      'ConnectTimeout=15',
-      host,
-      command,
-    ])
+    const { isSuccess, output, text } = await run(deps, ['ssh', ...PROBE_OPTIONS, host, command])
     if (isSuccess) return true
-    if (output.includes('Permission denied') && (isKeyForeign || (await isKeyLocked(deps)))) return false
+    if (text.includes('Permission denied') && (isKeyForeign || (await isKeyLocked(deps)))) return false
     if (clock.monotonic() >= deadline) {
-      throw new CliError('not-ready', `${host} is running, but "ssh ${host} ${command}" fails: ${output}`, {
-        hint: `If it times out, check that your network allows outgoing ssh to the port that "muster status ${host}" shows, and that --ssh-from includes your address.`,
-      })
+      const hop = await explainHop(deps.environment.home, host, text)
+      throw new CliError(
+        'not-ready',
+        `${host} is running, but "ssh ${host} ${command}" fails: ${hop?.message ?? output}`,
+        {
+          hint: hop?.hint ?? `See "muster status ${host}", and "ssh -v ${host}" for details.`,
+        },
+      )
     }
     await clock.sleep(RETRY_INTERVAL_MS, signal)
   }
@@ -79,6 +77,7 @@ async function isKeyLocked(deps: CliDeps): Promise<boolean> {
 async function run({ environment, clock, signal }: CliDeps, argv: readonly [string, ...string[]]) {
   const result = await runProgram({ argv, env: environment.childEnv, clock, timeoutMs: ATTEMPT_TIMEOUT_MS, signal })
   signal.throwIfAborted()
-  const output = new TextDecoder().decode(result.output).trim().split('\n').at(-1) || 'no response'
-  return { isStarted: result.startError === undefined, isSuccess: result.exitCode === 0, output }
+  const text = new TextDecoder().decode(result.output)
+  const output = text.trim().split('\n').at(-1) || 'no response'
+  return { isStarted: result.startError === undefined, isSuccess: result.exitCode === 0, output, text }
 }

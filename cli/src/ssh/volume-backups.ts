@@ -79,7 +79,9 @@ async function runOnMachine(
   const folder = await mkdtemp(join(tmpdir(), 'muster-ssh-'))
   try {
     const paths = { config: join(folder, 'config'), knownHosts: join(folder, 'known_hosts') }
-    await writeFile(paths.config, `BatchMode yes\nConnectTimeout 30\n${formatHosts(target, paths)}`)
+    const own = 'BatchMode yes\nRemoteCommand none\nRequestTTY no\nForwardAgent no\nForwardX11 no\nControlPath none\n'
+    // The user's configuration may name a jump host.
+    await writeFile(paths.config, `${own}${formatHosts(target, paths)}Include ~/.ssh/config\n`)
     await writeFile(paths.knownHosts, formatKnownHosts(target))
     const host = service === target.head.service ? target.host : `${service}-0.${target.host}`
     const command = `${BACKUP_PROGRAM} ${name} ${action}`

@@ -5,6 +5,7 @@ import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
 import { linkWith, syncClusters } from '@muster/clusters/deploy/sync-clusters.ts'
 import { withUser } from '@muster/clusters/planning/plan-users.ts'
 import { authorizeClients } from '@muster/gateway/access/authorize-clients.ts'
+import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes.ts'
 import {
   GatewayRecord,
   gatewaysFolder,
@@ -12,7 +13,6 @@ import {
   saveGatewayRecord,
 } from '@muster/gateway/access/gateway-records.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -99,7 +99,8 @@ export async function importAccess(outer: CliDeps, file: string): Promise<ExitCo
   if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster device export"`)
   const deps = asStep({ ...outer, server: access.server })
   await requireFreeNames(deps, access)
-  const api = await linkComputer(deps, access)
+  await linkComputer(deps, access)
+  const api = await openServer(deps)
   const hosts: string[] = []
   let isComplete = true
   for (const { id, name, owner } of await allItems((page) => api.clusters.list(page), { signal })) {
@@ -130,8 +131,13 @@ async function requireFreeNames(deps: CliDeps, access: AccessFile): Promise<void
 }
 
 /** Uses the file's keys to give this computer a token, a client and ssh access of its own. */
-async function linkComputer(deps: CliDeps, access: AccessFile): Promise<ApiClient> {
-  const identityFile = join(gatewaysFolder(deps), 'imported-key')
+async function linkComputer(outer: CliDeps, access: AccessFile): Promise<void> {
+  const identityFile = join(gatewaysFolder(outer), 'imported-key')
+  using routes = openCoordinatorRoutes(
+    outer,
+    access.gateways.map((gateway) => ({ ...gateway, identityFile })),
+  )
+  const deps = { ...outer, fetch: routes.fetch }
   await replaceFile(identityFile, access.sshKey)
   try {
     const home = access.gateways.find(({ hasCoordinator }) => hasCoordinator)
@@ -150,7 +156,6 @@ async function linkComputer(deps: CliDeps, access: AccessFile): Promise<ApiClien
       await saveGatewayRecord(deps, gateway)
     }
     await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...access.clouds } }))
-    return api
   } finally {
     await rm(identityFile, { force: true })
   }

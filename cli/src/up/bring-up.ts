@@ -222,7 +222,7 @@ async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: Sig
   })
   if (!isLoginVerified)
     terminal.warn(
-      `the head responds, but logging in was not tested, because your key is locked or elsewhere. Try "ssh-add".`,
+      `ssh responds, but logging in was not tested, because your key is locked or elsewhere. Try "ssh-add".`,
     )
   step('Done')
   const commands = [

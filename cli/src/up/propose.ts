@@ -18,6 +18,7 @@ import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import type { DeployerFlags } from './deployer.ts'
 import { defaultWorkers } from './local-cloud.ts'
+import { withNeededPorts } from './open-ports.ts'
 import { coordinatorError, reachCoordinator } from './reach-coordinator.ts'
 import { parseSecretFlag } from './secret-flags.ts'
 import { type Survey, surveyCloud } from './survey.ts'
@@ -74,17 +75,18 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const { own, targets, focus } =
     flags.cluster === undefined ? await openTargets(deps, known, found, flags) : ownersClouds(found)
   requireCoordinator(known, targets)
-  const gateways = targets.filter((target) => target.type === 'gateway')
+  const gateways = await withNeededPorts(deps, known, { name, targets, isSpanning: (own?.length ?? 0) > 1 }, flags)
   if (gateways.length > 0) await requireSsh(deps)
   const surveyed = await Promise.all(
     gateways.map(async (target) => ({
       target,
-      survey: await surveyCloud(deps, target, target === focus ? flags : {}),
+      survey: await surveyCloud(deps, target, target.cloud === focus.cloud ? flags : {}),
     })),
   )
   const withClouds = editClusterFile(found.text, { name, clouds: own })
   const catalog =
-    surveyed.find(({ target }) => target === focus)?.survey.catalog ?? (await reportedCatalog(deps, coordinator, focus))
+    surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey.catalog ??
+    (await reportedCatalog(deps, coordinator, focus))
   const draft = parseDefinition(withClouds)
   const hasNewWorkers = found.isNew && draft.services.filter(({ kind }) => kind === 'scalable').length === 1
   const defaults = hasNewWorkers && focus.cloud === LOCAL && catalog ? defaultWorkers(catalog.quota, flags) : {}
@@ -163,7 +165,8 @@ async function openTargets(deps: CliDeps, known: Known, found: DefinitionText, f
       hint: `Extend it with --add-cloud ${focusName}, or start another cluster: muster up NAME --cloud ${focusName}`,
     })
   }
-  if (home !== undefined && coordinator.state !== 'ready') await open(home, false)
+  if (home !== undefined && (coordinator.state !== 'ready' || state.clouds[home]?.isOpen !== true))
+    await open(home, false)
   const kept = isReplaced ? [] : entries.map(({ name }) => name)
   const added = [...own, focus].map(({ cloud }) => cloud).filter((cloud) => isReplaced || !listed.includes(cloud))
   const sorted = targets.toSorted((left, right) => Number(hasCoordinator(right)) - Number(hasCoordinator(left)))

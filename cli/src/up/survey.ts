@@ -74,7 +74,7 @@ export async function surveyCloud(
   const flavor = flags.gatewayFlavor === undefined ? catalog.flavors.find(({ id }) => id === launch?.flavor) : undefined
   const choice = 'refusal' in chosen || flavor === undefined ? chosen : { ...chosen, flavor }
   const architecture = architectureOf('refusal' in choice ? {} : choice.image)
-  const inspection = await inspectGateway(gatewayDeps(deps), { gateway: choices.gateway, cloud: api, architecture })
+  const inspection = await inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture })
   return {
     ...common,
     hasAgent: listed?.isOnline === true && hasInstance,
@@ -97,9 +97,9 @@ export async function surveyCloud(
 
 /** What to set up for a cloud's gateway. */
 export function specOf({
-  choices: { gateway, hasCoordinator, sshFrom, mayCopyCredential },
+  choices: { gateway, hasCoordinator, sshFrom, mayCopyCredential, isOpen = false },
 }: GatewayTarget): InfrastructureSpec {
-  return { gateway, hasCoordinator, sshFrom, mayCopyCredential }
+  return { gateway, hasCoordinator, sshFrom, mayCopyCredential, isOpen }
 }
 
 /** The architecture of the programs that run on an image. */

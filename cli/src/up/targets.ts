@@ -68,6 +68,7 @@ export interface GatewayFlags extends AccountFlags {
   /** Whether the definition lists the cloud. If it is unknown, the plan does without it. */
   readonly isListed?: boolean
   readonly sshFrom?: readonly string[] | undefined
+  readonly openPorts?: boolean | undefined
   readonly copyCredentials?: boolean | undefined
 }
 
@@ -103,6 +104,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   }
   const gateway = found.gateway ?? gatewayId(deps.random.bytes(5))
   const record = await (account.isLocal ? readLocalGateway(deps) : readGatewayRecord(deps, gateway))
+  const running = saved?.isUp === true ? saved : undefined
   const choices: SavedCloud = {
     gateway,
     identity: account.identity,
@@ -112,8 +114,10 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     }),
     overrides: { ...saved?.overrides, ...flags.set },
     sshFrom: [...(flags.sshFrom ?? saved?.sshFrom ?? ['0.0.0.0/0'])],
-    mayCopyCredential: flags.copyCredentials ?? (saved?.isUp === true && saved.mayCopyCredential),
-    hasCoordinator: record?.hasCoordinator ?? (saved?.isUp === true ? saved.hasCoordinator : isFirst),
+    // Another of the user's computers may have changed it.
+    isOpen: flags.openPorts ?? listed?.gateway?.isOpen ?? running?.isOpen ?? false,
+    mayCopyCredential: flags.copyCredentials ?? running?.mayCopyCredential ?? false,
+    hasCoordinator: record?.hasCoordinator ?? running?.hasCoordinator ?? isFirst,
     isUp: true,
   }
   const inventory = inventoryOf(inventories, gateway)

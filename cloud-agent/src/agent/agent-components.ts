@@ -3,6 +3,7 @@ import { createInstanceCache, type InstanceCache } from '@muster/clouds/cloud/in
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CloudMachinesRequest, CloudMachinesResponse } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import { MAX_SSH_RELAYS } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { createNotifier, type Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -13,6 +14,8 @@ import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.t
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
+import { BASTION_FOLDER } from '../bastion/bastion-account.ts'
+import { type BastionController, createBastionController } from '../bastion/bastion-controller.ts'
 import { type Bootstrap, createBootstrap } from '../bootstrap/bootstrap.ts'
 import { originsOf } from '../bootstrap/bootstrap-server.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
@@ -36,6 +39,7 @@ import { readKeyringPins } from '../enrollment/keyring-pins.ts'
 import { type EventLog, openEventLog } from '../events/event-log.ts'
 import { eventOfStatus } from '../events/instance-events.ts'
 import { createForwardingController, type ForwardingController } from '../forwarding/forwarding-controller.ts'
+import { readOwnAddresses } from '../forwarding/public-machines.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
@@ -87,6 +91,7 @@ export interface AgentComponents {
   readonly reconciler: Reconciler
   readonly volumes: VolumeController
   /** Undefined unless `forward_address` is set. */
+  readonly bastion: BastionController | undefined
   readonly forwarding: ForwardingController | undefined
   readonly assignments: Assignments
   readonly scaling: ScalingTargets
@@ -234,6 +239,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     reconciler,
     volumes,
     forwarding,
+    bastion: openBastion(deps, { ...shared, reconciler }),
     assignments,
     clusterNodes,
     catalogPoller,
@@ -367,8 +373,17 @@ function openForwarding(
   })
 }
 
+function openBastion(
+  deps: AgentDeps,
+  components: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'deployments' | 'reconciler' | 'owner'>,
+): BastionController | undefined {
+  const endpoint = deps.settings.bastion
+  const records = () => components.reconciler.state().records
+  return endpoint && createBastionController({ ...deps, ...components, endpoint, folder: BASTION_FOLDER, records })
+}
+
 function openAssignments(
-  { journal, clock }: AgentDeps,
+  { journal, clock, settings }: AgentDeps,
   {
     changeNotifier,
     events,
@@ -392,6 +407,7 @@ function openAssignments(
     instanceOf: instanceCache.instance,
     volumes,
     forwarding,
+    sshRelays: (settings.bastion ?? forwarding) && readOwnAddresses().slice(0, MAX_SSH_RELAYS),
     onStatus(record, status) {
       const event = eventOfStatus(record, status)
       if (event !== undefined) events.add(event)

@@ -80,7 +80,7 @@ export function createReconcilerHooks(
       return {
         ...(await buildLaunchSpec(record, deployment, endpoint)),
         ...(deployment && launchVolumes(volumes.records(), deployment, record)),
-        ...(settings.forwarding && { isPublic: false }),
+        ...(!settings.hasPublicMachines && { isPublic: false }),
         image: decision.image.id,
         diskGiB: decision.diskGiB,
         isGuest,

@@ -62,7 +62,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     clusterNodes.service,
     reconciler.service,
     components.volumes.service,
-    ...(components.forwarding === undefined ? [] : [components.forwarding.service]),
+    ...[components.forwarding, components.bastion].flatMap((one) => one?.service ?? []),
     catalogPoller.service,
     remoteReadinessPoller.service,
     remoteDependents.service,

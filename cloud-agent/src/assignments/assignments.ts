@@ -53,6 +53,8 @@ export interface AssignmentsDeps {
   instanceOf(id: string): Pick<Instance, 'addresses'> | undefined
   /** Present if machines with public access are reached through this host. */
   readonly forwarding?: Pick<ForwardingController, 'endpointOf'> | undefined
+  /** This host's addresses, if users reach ssh through it. */
+  readonly sshRelays?: string[] | undefined
   /** Called when a machine reports a new context state. */
   onStatus(record: InstanceRecord, status: MachineStatus): void
   /** Called on every poll with the machine's eviction notice, if any. */
@@ -106,7 +108,11 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     if (cached?.volumes === volumes) return cached
     const storage = machineStorage(volumes, deployment, record)
     const { isComplete } = storage
-    const assignment = { ...withSetup(shared, machineSetup(deployment, record, storage)), isComplete, volumes }
+    const assignment = {
+      ...withSetup(shared, machineSetup(deployment, record, storage, deps.sshRelays)),
+      isComplete,
+      volumes,
+    }
     cache.machines.set(record, assignment)
     return assignment
   }

@@ -15,6 +15,7 @@ export function machineSetup(
   deployment: Deployment,
   { slot, size }: Pick<InstanceRecord, 'slot' | 'size'>,
   { volumes, removed, home }: MachineStorage,
+  sshRelays?: string[],
 ): MachineSetup {
   const { name: cluster, definition, network } = deployment
   const service = definition.services.find(({ name }) => name === slot.service)
@@ -36,6 +37,7 @@ export function machineSetup(
       backups: backupSetup(service, deployment.bundle?.secrets),
       packages: packages.length === 0 ? undefined : packages,
       mirrors: definition.mirrors,
+      sshRelays: access.isPublic === true ? sshRelays : undefined,
       home,
     }),
   }

@@ -17,12 +17,15 @@ export function registerForward(program: Command, io: AgentIo): void {
 }
 
 async function forward(io: AgentIo, flags: AgentFlags): Promise<ExitCode> {
-  const { forwarding, stateFolder, log } = await loadAgentSettings(flags)
+  const { forwarding, bastion, stateFolder, log } = await loadAgentSettings(flags)
   if (forwarding === undefined) {
     throw new ConfigError('missing', 'Port forwarding is not configured', {
       hint: `Set "forward_address" in ${flags.config ?? DEFAULT_CONFIG_PATH} to this host's public IPv4 address.`,
     })
   }
-  await runForwarder({ clock: systemClock, log: createLog(log), settings: forwarding, stateFolder }, io.signal)
+  await runForwarder(
+    { clock: systemClock, log: createLog(log), settings: forwarding, stateFolder, hasBastion: bastion !== undefined },
+    io.signal,
+  )
   return EXIT.done
 }

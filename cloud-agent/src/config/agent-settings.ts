@@ -7,6 +7,7 @@ import { type FlavorGpus, flavorGpus } from '@muster/clouds/drivers/settings/gpu
 import { currency, type FlavorPrices, flavorPrices, names } from '@muster/clouds/drivers/settings/setting-decoders.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
+import type { BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import {
   decodeConfigText,
   type Field,
@@ -60,8 +61,11 @@ export interface AgentSettings {
   readonly livenessTimeoutMs: number
   /** Lower bound of the boot timeout. */
   readonly minBootTimeoutMs: number
-  /** Undefined if machines with public access get public addresses of their own. */
   readonly forwarding: ForwardingSettings | undefined
+  /** Where users reach this host's bastion. Only a gateway has one. */
+  readonly bastion: Omit<BastionRoute, 'target'> | undefined
+  /** Whether machines with public access get public addresses of their own. */
+  readonly hasPublicMachines: boolean
   /** Multiaddrs to listen on for machines and other members. */
   readonly listen: readonly string[]
   /** Multiaddrs to advertise instead of the detected ones, for an agent behind port forwarding. */
@@ -130,6 +134,13 @@ const agentTag: FieldDecoder<string> = (value) =>
 const ipv4Address: FieldDecoder<string> = (value) =>
   isIPv4(value) ? { value } : { problem: 'must be an IPv4 address' }
 
+const bastion: FieldDecoder<AgentSettings['bastion']> = (value) => {
+  const [, address = '', port, hostKey] = /^(.+):(\d{1,5}) (ssh-ed25519 \S{68})$/.exec(value) ?? []
+  return isIPv4(address) && hostKey !== undefined
+    ? { value: { address, port: Number(port), hostKey } }
+    : { problem: 'must be ADDRESS:PORT, followed by an Ed25519 host key' }
+}
+
 const portRange: FieldDecoder<ForwardingSettings['ports']> = (value) => {
   const [first = 0, last = 0] = /^(\d{4,5})-(\d{4,5})$/.exec(value)?.slice(1).map(Number) ?? []
   return first >= 1024 && last > first && last <= 65_535 && last - first < MAX_FORWARDED_PORTS
@@ -153,6 +164,8 @@ const FIELDS = {
   list_every_seconds: { decode: integer(1, 3600), default: 60 } as Field<number>,
   silent_seconds: { decode: integer(30, 86_400), default: DEFAULT_LIVENESS_TIMEOUT_MS / 1000 } as Field<number>,
   boot_timeout_seconds: { decode: integer(60, 86_400), default: MIN_BOOT_TIMEOUT_MS / 1000 } as Field<number>,
+  bastion: { decode: bastion, default: undefined } as Field<AgentSettings['bastion']>,
+  public_machines: { decode: flag, default: true } as Field<boolean>,
   forward_address: { decode: ipv4Address, default: undefined } as Field<string | undefined>,
   forward_ports: { decode: portRange, default: GATEWAY_PORTS.forwarded } as Field<ForwardingSettings['ports']>,
   forward_status_file: { decode: absolutePath, default: '/run/muster-forward/applied.json' } as Field<string>,
@@ -210,6 +223,8 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
       file.forward_address === undefined
         ? undefined
         : { address: file.forward_address, ports: file.forward_ports, statusFile: file.forward_status_file },
+    bastion: file.bastion,
+    hasPublicMachines: file.public_machines && file.forward_address === undefined,
     listen: file.listen,
     announce: file.announce,
     // The `process` driver has no images: it runs the VM agent itself.

@@ -14,6 +14,7 @@ import type { CloudUsers } from '../access/cloud-users.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { SignedUsers } from '../access/signed-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'
+import type { BastionController } from '../bastion/bastion-controller.ts'
 import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import { PROGRAM } from '../config/agent-version.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
@@ -52,6 +53,7 @@ export interface StatusSources {
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
   readonly firstSeen: FirstSeen
+  readonly bastion?: Pick<BastionController, 'routeOf' | 'whyNoRoute'> | undefined
   readonly forwarding: Pick<ForwardingController, 'endpointOf' | 'whyNotForwarded'> | undefined
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
@@ -177,6 +179,7 @@ export type ReportSources = Pick<
   | 'assignments'
   | 'firstSeen'
   | 'forwarding'
+  | 'bastion'
   | 'allowances'
   | 'volumes'
   | 'clusterNodes'
@@ -209,7 +212,8 @@ export function buildClusterReport(
   const { services } = deployment.definition
   const conditionsOf = machineConditions({ state, usage, limits, services, mesh, assignments, observation, now })
   const forwardingConditions = (record: InstanceRecord): readonly Condition[] => {
-    const [type, message] = ['not-forwarded', sources.forwarding?.whyNotForwarded(record)] as const
+    const type = 'not-forwarded'
+    const message = sources.bastion?.whyNoRoute(record) ?? sources.forwarding?.whyNotForwarded(record)
     return message === undefined ? [] : [{ type, message, since: isoTime(observation.since(`${record.name} ${type}`)) }]
   }
   const inputs: MachineLookups = {
@@ -218,6 +222,7 @@ export function buildClusterReport(
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
+    bastionOf: (record) => sources.bastion?.routeOf(record),
     forwardedOf: (record) =>
       sources.forwarding?.endpointOf(record) ?? instanceCache.instance(record.instance ?? '')?.ssh,
     conditionsOf: (record) => [

@@ -26,6 +26,7 @@ export interface MachineLookups {
   conditionsOf?(record: InstanceRecord): readonly Condition[]
   /** Where a gateway forwards ports to a machine. */
   forwardedOf?(record: InstanceRecord): MachineReport['forwarded']
+  bastionOf?(record: InstanceRecord): MachineReport['bastion']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
   unchangedSince?(record: InstanceRecord, summary: string): number
 }
@@ -74,7 +75,12 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...(changedAt > since ? { changedAt: isoTime(changedAt) } : {}),
     ...(instance === undefined ? {} : { instance }),
     addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
-    ...withoutUndefined({ peer, context, forwarded: lookups.forwardedOf?.(record) }),
+    ...withoutUndefined({
+      peer,
+      context,
+      forwarded: lookups.forwardedOf?.(record),
+      bastion: lookups.bastionOf?.(record),
+    }),
     ...(reason === undefined ? {} : { reason: reason.slice(0, MAX_MESSAGE_LENGTH) }),
     ...(conditions.length === 0 ? {} : { conditions }),
   }

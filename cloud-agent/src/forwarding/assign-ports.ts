@@ -1,12 +1,16 @@
 import { hash } from 'node:crypto'
-import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import { isInRange, parseAddress } from '@muster/protocol/network/addresses.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type Static, Type } from 'typebox'
-import type { Deployment } from '../deployments/open-deployment.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import { Forward } from './forwarding-table.ts'
+import {
+  hasPublicAccess,
+  type MachineSources,
+  type PublicMachine,
+  publicMachines,
+  slotKeyOf,
+} from './public-machines.ts'
 
 /** A slot's claim to a port. It outlasts the slot's machines, until another slot finds no unclaimed port. */
 export const PortClaim = Type.Object({
@@ -21,29 +25,14 @@ export const PortClaim = Type.Object({
 export type PortClaim = Static<typeof PortClaim>
 
 /** Inputs of `assignPorts`. */
-export interface PortInputs {
+export interface PortInputs extends MachineSources {
   /** See `firstPortsOf`. */
   readonly ports: readonly number[]
-  readonly records: Iterable<InstanceRecord>
-  deploymentOf(cluster: string): Pick<Deployment, 'name' | 'definition' | 'network'> | undefined
-  /** An instance as the cloud last reported it. */
-  instanceOf(id: string): Pick<Instance, 'addresses'> | undefined
-}
-
-/** The value of `PortClaim.slot` for a record. */
-export function slotKeyOf({ cluster, slot }: Pick<InstanceRecord, 'cluster' | 'slot'>): string {
-  return `${cluster}/${slot.service}/${slot.slot}`
-}
-
-/** Whether a record belongs to a service with `access: public`. */
-export function hasPublicAccess(record: InstanceRecord, { deploymentOf }: Pick<PortInputs, 'deploymentOf'>): boolean {
-  const services = deploymentOf(record.cluster)?.definition.services
-  return services?.find(({ name }) => name === record.slot.service)?.access === 'public'
 }
 
 /** Gives each slot with public access a port, as far as they last, and points it at the slot's newest joined machine. */
 export function assignPorts(previous: readonly PortClaim[], inputs: PortInputs): readonly PortClaim[] {
-  const exposed = [...inputs.records].filter((record) => record.phase !== 'gone' && hasPublicAccess(record, inputs))
+  const exposed = inputs.records.filter((record) => record.phase !== 'gone' && hasPublicAccess(record, inputs))
   const bySlot = Map.groupBy(exposed, slotKeyOf)
   const claims = new Map(previous.filter(({ port }) => inputs.ports.includes(port)).map((one) => [one.port, one]))
   const served = new Set(Array.from(claims.values(), ({ slot }) => slot))
@@ -53,7 +42,8 @@ export function assignPorts(previous: readonly PortClaim[], inputs: PortInputs):
     const port = ports.find((one) => !claims.has(one)) ?? ports.find((one) => !bySlot.has(claims.get(one)?.slot ?? ''))
     if (port !== undefined) claims.set(port, { slot, port })
   }
-  return Array.from(claims.values(), (claim) => withTarget(claim, bySlot.get(claim.slot) ?? [], inputs))
+  const machines = publicMachines(inputs)
+  return Array.from(claims.values(), (claim) => withTarget(claim, machines.get(claim.slot), inputs))
 }
 
 /** The order follows from names alone, so that an agent without its journal most likely chooses the same port again. */
@@ -63,19 +53,11 @@ function byPreference({ cluster, slot }: InstanceRecord, { ports, deploymentOf }
   return [...ports.slice(start), ...ports.slice(0, start)]
 }
 
-function withTarget(claim: PortClaim, records: readonly InstanceRecord[], inputs: PortInputs): PortClaim {
+function withTarget(claim: PortClaim, machine: PublicMachine | undefined, inputs: PortInputs): PortClaim {
   const { slot, port } = claim
-  const [record] = records
-    .filter(({ phase }) => phase === 'joined' || phase === 'draining')
-    .toSorted((left, right) => right.slot.generation - left.slot.generation)
-  if (record?.instance === undefined) return { slot, port }
+  if (machine === undefined) return { slot, port }
+  const { record, address: confirmed } = machine
   const network = inputs.deploymentOf(record.cluster)?.network
-  // Clouds that ask the guest for its addresses also report the one in the overlay.
-  const addresses = (inputs.instanceOf(record.instance)?.addresses ?? []).filter(
-    (one) => parseAddress(one) !== undefined && (network === undefined || !isInRange(one, network.range)),
-  )
-  // A machine's own claim counts only if the cloud confirms it. Otherwise it could expose any host of the network.
-  const confirmed = addresses.find((one) => one === record.address) ?? addresses[0]
   // After a restart, the cloud has reported nothing yet.
   const target = confirmed ?? (claim.record === record.name ? claim.forward?.target : undefined)
   if (target === undefined) return { slot, port, record: record.name }

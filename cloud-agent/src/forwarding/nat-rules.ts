@@ -1,9 +1,8 @@
-import { isIPv4 } from 'node:net'
-import { isInRange, UNUSABLE_RANGES } from '@muster/protocol/network/addresses.ts'
 import { forwardedMeshPort, PUBLIC_MESH_PORT } from '@muster/protocol/wire/clusters/network.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { ForwardingSettings } from '../config/agent-settings.ts'
 import { type Forward, firstPortsOf } from './forwarding-table.ts'
+import { isOtherHost } from './public-machines.ts'
 
 /** Family and name of the nftables table. */
 export const NAT_TABLE = ['ip', 'muster_forward'] as const
@@ -12,26 +11,27 @@ const SSH_PORT = 22
 /** What the root process knows by itself, without trusting the agent. */
 export interface NatHost {
   readonly ports: ForwardingSettings['ports']
-  /** The IPv4 addresses of this host's interfaces. A floating IP arrives as one of them. */
   readonly addresses: readonly string[]
+  /** Whether ssh goes through the bastion instead. */
+  readonly hasBastion?: boolean
 }
 
 /** Drops the entries that would take over another port of this host, or lead to this host or to its metadata service. */
 export function allowedForwards(table: readonly Forward[], { ports, addresses }: NatHost): readonly Forward[] {
-  const isRemote = (target: string) =>
-    isIPv4(target) && !addresses.includes(target) && !UNUSABLE_RANGES.some((range) => isInRange(target, range))
   return firstPortsOf(ports).flatMap((port) => {
     const { target, wireguardPort } = table.find((one) => one.port === port) ?? {}
-    return target !== undefined && isRemote(target) ? { port, target, ...withoutUndefined({ wireguardPort }) } : []
+    return target !== undefined && isOtherHost(target, addresses)
+      ? { port, target, ...withoutUndefined({ wireguardPort }) }
+      : []
   })
 }
 
 /** Formats the input of `nft -f` that atomically replaces the table. @param table - from `allowedForwards` */
-export function formatRules(table: readonly Forward[], { ports, addresses }: NatHost): string {
+export function formatRules(table: readonly Forward[], { ports, addresses, hasBastion }: NatHost): string {
   const rule = (protocol: string, from: number, target: string, to: number) =>
     `ip daddr { ${addresses.join(', ')} } ${protocol} dport ${from} dnat to ${target}:${to}`
   const translations = (addresses.length === 0 ? [] : table).flatMap(({ port, target, wireguardPort }) => [
-    rule('tcp', port, target, SSH_PORT),
+    ...(hasBastion === true ? [] : [rule('tcp', port, target, SSH_PORT)]),
     ...(wireguardPort === undefined
       ? []
       : [rule('udp', port, target, wireguardPort), rule('tcp', forwardedMeshPort(port), target, PUBLIC_MESH_PORT)]),

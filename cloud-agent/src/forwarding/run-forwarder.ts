@@ -1,8 +1,8 @@
 import { chmod, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { networkInterfaces } from 'node:os'
 import { dirname, join } from 'node:path'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import { acceptRouted } from '@muster/runtime/process/accept-routed.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -10,6 +10,7 @@ import type { ForwardingSettings } from '../config/agent-settings.ts'
 import { AgentError } from '../enrollment/agent-error.ts'
 import { FORWARDING_FILE, type Forward, firstPortsOf, isSameForward, readTable } from './forwarding-table.ts'
 import { allowedForwards, formatRules, NAT_TABLE } from './nat-rules.ts'
+import { readOwnAddresses } from './public-machines.ts'
 
 const INTERVAL_MS = 500
 /** Interval between checks that the rules still exist. Restarting a firewall flushes them. */
@@ -24,6 +25,7 @@ export interface ForwarderDeps {
   readonly log: Log
   readonly settings: ForwardingSettings
   readonly stateFolder: string
+  readonly hasBastion: boolean
 }
 
 /**
@@ -40,16 +42,16 @@ export async function runForwarder(deps: ForwarderDeps, signal: AbortSignal): Pr
     while (!signal.aborted) {
       if (clock.monotonic() - verifiedAt >= VERIFY_INTERVAL_MS) {
         verifiedAt = clock.monotonic()
-        await enableRouting()
+        await enableRouting(deps)
         if (!(await run(clock, ['nft', 'list', 'table', ...NAT_TABLE])).output.includes('masquerade'))
           current = undefined
       }
-      const host = { ports: settings.ports, addresses: ownAddresses() }
+      const host = { ports: settings.ports, addresses: readOwnAddresses(), hasBastion: deps.hasBastion }
       const desired = (await readTable(join(deps.stateFolder, FORWARDING_FILE))) ?? []
       const table = allowedForwards(desired, host)
       const rules = formatRules(table, host)
       if (rules !== current?.rules) {
-        await enableRouting()
+        await enableRouting(deps)
         const { exitCode, output } = await run(clock, ['nft', '-f', '-'], rules)
         if (exitCode !== 0) throw new AgentError('cannot-forward', `nft failed: ${output}`, { hint: HINT })
         await flushFlows(deps, current?.table, table)
@@ -64,18 +66,16 @@ export async function runForwarder(deps: ForwarderDeps, signal: AbortSignal): Pr
   }
 }
 
-function ownAddresses(): readonly string[] {
-  const all = Object.values(networkInterfaces()).flatMap((list) => list ?? [])
-  return [...new Set(all.flatMap(({ family, internal, address }) => (family === 'IPv4' && !internal ? address : [])))]
-}
-
-async function enableRouting(): Promise<void> {
+async function enableRouting({ clock, log, settings: { ports } }: ForwarderDeps): Promise<void> {
   try {
     if ((await readFile(IP_FORWARD, 'utf8')).trim() !== '1') await writeFile(IP_FORWARD, '1')
   } catch (cause) {
     const message = `Cannot write ${IP_FORWARD}: ${systemCode(cause)}`
     throw new AgentError('cannot-forward', message, { hint: HINT, cause })
   }
+  const match = ['-m', 'conntrack', '--ctstate', 'DNAT', '--ctorigdstport', `${ports.first}:${ports.last}`]
+  const problem = await acceptRouted(clock, match)
+  if (problem !== undefined) log.warn({ problem }, 'the firewall may drop forwarded packets')
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type GatewaySetup,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
+import { BASTION_FOLDER, RELAY_SCRIPT, RELAY_SCRIPT_TEXT } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
 import { ON_VOLUME } from './layout.ts'
 
@@ -20,10 +21,10 @@ const GUARD_RULES = '/etc/muster/metadata-guard.nft'
 const HEADER = '# Written by "muster up", which overwrites any changes.\n'
 
 /** The services of a setup, besides the metadata guard. */
-export function servicesOf({ programs, forwardsPorts }: GatewaySetup): readonly GatewayService[] {
+export function servicesOf({ programs, forwardsPorts, isOpen }: GatewaySetup): readonly GatewayService[] {
   return [
     ...(programs['muster-coordinator'] === undefined ? [] : (['muster-coordinator'] as const)),
-    ...(forwardsPorts ? (['muster-forward'] as const) : []),
+    ...(forwardsPorts && isOpen ? (['muster-forward'] as const) : []),
     'muster-cloud-agent',
   ]
 }
@@ -31,19 +32,24 @@ export function servicesOf({ programs, forwardsPorts }: GatewaySetup): readonly 
 /**
  * The configuration files and units of a gateway, by path. None contains a secret.
  *
+ * @param hostKey - the public half of the lasting host key
  * @param packagedUnits - the units of the Debian and RPM packages, which a drop-in adapts
  */
 export function gatewayFiles(
   setup: GatewaySetup,
   credential: CredentialUse,
+  hostKey: string,
   packagedUnits: Readonly<Record<GatewayProgram, string>>,
 ): ReadonlyMap<string, string> {
-  const files = new Map([[DEFAULT_CONFIG_PATH, agentConfig(setup, credential)]])
+  const files = new Map([
+    [DEFAULT_CONFIG_PATH, agentConfig(setup, credential, hostKey)],
+    [RELAY_SCRIPT, RELAY_SCRIPT_TEXT],
+  ])
   const addUnit = (program: GatewayProgram, folder: string) => {
     files.set(`${UNITS_FOLDER}/${program}.service`, packagedUnits[program])
     files.set(`${UNITS_FOLDER}/${program}.service.d/gateway.conf`, dropIn(program, folder, credential))
   }
-  addUnit('muster-cloud-agent', ON_VOLUME.agent)
+  addUnit('muster-cloud-agent', `${ON_VOLUME.agent} ${BASTION_FOLDER}`)
   if (setup.programs['muster-coordinator'] !== undefined) {
     files.set(GATEWAY_COORDINATOR_CONFIG, coordinatorConfig(setup))
     addUnit('muster-coordinator', ON_VOLUME.coordinator)
@@ -56,7 +62,7 @@ export function gatewayFiles(
   return files
 }
 
-function agentConfig(setup: GatewaySetup, credential: CredentialUse): string {
+function agentConfig(setup: GatewaySetup, credential: CredentialUse, hostKey: string): string {
   const { gateway, addresses, ports, driver } = setup
   const forwarding = {
     forward_address: addresses.public,
@@ -68,7 +74,8 @@ function agentConfig(setup: GatewaySetup, credential: CredentialUse): string {
     tag: gateway,
     listen: `/ip4/0.0.0.0/tcp/${ports.agent}`,
     announce: announced(setup, ports.agent),
-    ...(setup.forwardsPorts && forwarding),
+    bastion: `${addresses.public}:${ports.ssh} ${hostKey}`,
+    ...(setup.forwardsPorts && (setup.isOpen ? forwarding : { public_machines: 'off' })),
   }
   const section = formatSettings({ ...setup.driverSettings, ...credential.settings })
   return `${HEADER}${formatSettings(keys)}\n[${driver}]\n${section}`
@@ -80,7 +87,7 @@ function coordinatorConfig(setup: GatewaySetup): string {
     HEADER +
     formatSettings({
       listen: `127.0.0.1:${GATEWAY_COORDINATOR_PORT}`,
-      'tls-listen': `0.0.0.0:${ports.coordinator}`,
+      'tls-listen': `${setup.isOpen ? '0.0.0.0' : '127.0.0.1'}:${ports.coordinator}`,
       'public-url': `https://${addresses.public}:${ports.coordinator}`,
       data: ON_VOLUME.coordinator,
       'dist-dir': GATEWAY_DIST_FOLDER,
@@ -121,9 +128,10 @@ ExecStart=/usr/bin/muster-cloud-agent forward --config ${DEFAULT_CONFIG_PATH}
 Restart=always
 RestartSec=5
 RuntimeDirectory=muster-forward
-CapabilityBoundingSet=CAP_NET_ADMIN CAP_DAC_READ_SEARCH
+CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_DAC_READ_SEARCH
 NoNewPrivileges=yes
 ProtectSystem=strict
+ReadWritePaths=-/run/xtables.lock
 ProtectHome=yes
 PrivateTmp=yes
 

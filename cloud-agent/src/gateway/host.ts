@@ -1,6 +1,5 @@
-import { chmod, mkdir, readFile, rename } from 'node:fs/promises'
-import { dirname } from 'node:path'
-import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readFile } from 'node:fs/promises'
+import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
@@ -49,10 +48,6 @@ export function readText(path: string): Promise<string | undefined> {
 /** Atomically writes a file that every user can read. Returns whether its content changed. */
 export async function writePublicFile(path: string, content: string): Promise<boolean> {
   if ((await readText(path)) === content) return false
-  await mkdir(dirname(path), { recursive: true, mode: 0o755 })
-  const draft = `${path}.muster-new`
-  await replaceFile(draft, content)
-  await chmod(draft, 0o644)
-  await rename(draft, path)
+  await replacePublicFile(path, content)
   return true
 }

@@ -1,8 +1,9 @@
 import { chmod, mkdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { getAsset, isSea } from 'node:sea'
 import {
   CredentialUse,
+  commandsOf,
   GATEWAY_COORDINATOR_PORT,
   GATEWAY_PROGRAMS_FOLDER,
   GatewayFailure,
@@ -15,17 +16,21 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { BASTION_FOLDER, BASTION_LOCKS, RELAY_SCRIPT } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH, decodeAgentSettings } from '../config/agent-settings.ts'
 import { VERSION } from '../config/agent-version.ts'
+import { NAT_TABLE } from '../forwarding/nat-rules.ts'
 import { type GatewayService, gatewayFiles, servicesOf } from './gateway-files.ts'
 import { isActive, readAgentEnrollment } from './gateway-status.ts'
 import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
+import { openHostFirewall } from './host-firewall.ts'
 import { INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
-import { useLastingHostKey } from './ssh-keys.ts'
+import { configureSshd, readHostKey } from './ssh-keys.ts'
 import { isStateMounted } from './state-volume.ts'
 
 const AGENT = 'muster-cloud-agent'
@@ -53,13 +58,17 @@ export async function installGateway({ setup, credential }: InstallRequest): Pro
   await ensureUser(AGENT, ON_VOLUME.agent)
   if (credential !== undefined) await storeCredential(credential.files, use)
   await ownCredentials()
-  const files = gatewayFiles(setup, use, { [AGENT]: await readUnit(AGENT), [COORDINATOR]: await readUnit(COORDINATOR) })
+  const files = gatewayFiles(setup, use, (await readHostKey()) ?? '', {
+    [AGENT]: await readUnit(AGENT),
+    [COORDINATOR]: await readUnit(COORDINATOR),
+  })
   // Before the running agent's configuration is replaced.
   decodeAgentSettings(files.get(DEFAULT_CONFIG_PATH) ?? '', DEFAULT_CONFIG_PATH)
 
   await removeFile(INSTALLED_SETUP)
   await replaceFile(ON_VOLUME.version, `${VERSION}\n`)
-  await useLastingHostKey()
+  await ensureBastionAccount()
+  await configureSshd()
   if (setup.programs[COORDINATOR] !== undefined) await ensureUser(COORDINATOR, ON_VOLUME.coordinator)
   await linkPrograms(setup)
   for (const [path, content] of files) await writePublicFile(path, content)
@@ -82,6 +91,15 @@ async function ensureUser(name: GatewayProgram, home: string): Promise<void> {
   await mkdir(home, { recursive: true, mode: 0o700 })
   const uid = Number(await runTool(['id', '-u', name]))
   if ((await stat(home)).uid !== uid) await runTool(['chown', '-hR', `${name}:`, home])
+}
+
+/** The forced command needs a shell, and sshd refuses an account whose password is locked rather than impossible. */
+async function ensureBastionAccount(): Promise<void> {
+  const options = ['--system', '--user-group', '--no-create-home', '--home-dir=/', '--shell=/bin/sh', '--password=*']
+  if ((await tryTool(['id', '-u', BASTION_USER])).exitCode !== 0) await runTool(['useradd', ...options, BASTION_USER])
+  await runTool(['install', '-d', '-m', '700', '-o', BASTION_USER, BASTION_LOCKS])
+  await runTool(['install', '-d', '-m', '750', '-o', AGENT, '-g', BASTION_USER, BASTION_FOLDER])
+  await runTool(['install', '-d', dirname(RELAY_SCRIPT)])
 }
 
 async function storeCredential(files: Readonly<Record<string, string>>, use: CredentialUse): Promise<void> {
@@ -142,16 +160,19 @@ async function checkCredential(isNew: boolean): Promise<boolean> {
 
 async function startServices(setup: GatewaySetup, { isFromMetadata }: CredentialUse): Promise<void> {
   const services = servicesOf(setup)
-  if (setup.forwardsPorts || isFromMetadata) {
-    const script = installCommandsScript(setup.forwardsPorts ? ['nft', 'conntrack'] : ['nft'])
-    await runTool(['sh', '-c', script], "Check that the gateway can reach its distribution's package mirror.")
+  const isForwarding = services.includes('muster-forward')
+  const script = installCommandsScript([...commandsOf(setup), ...(isFromMetadata ? (['nft'] as const) : [])])
+  await runTool(['sh', '-c', script], "Check that the gateway can reach its distribution's package mirror.")
+  await openHostFirewall(setup)
+  if (!isForwarding && (await isActive('muster-forward'))) {
+    await runTool(['systemctl', 'disable', '--now', 'muster-forward'])
+    await tryTool(['nft', 'delete', 'table', ...NAT_TABLE])
   }
-  if (!setup.forwardsPorts) await tryTool(['systemctl', 'disable', '--now', 'muster-forward'])
   await runTool(['systemctl', 'enable', ...services, ...(isFromMetadata ? ['muster-metadata-guard'] : [])])
   if (isFromMetadata) await restart('muster-metadata-guard')
   for (const service of services) if (service !== AGENT) await restart(service)
   if (services.includes(COORDINATOR)) await waitForCoordinator()
-  if (setup.forwardsPorts && !(await isActive('muster-forward'))) throw await notRunningError('muster-forward')
+  if (isForwarding && !(await isActive('muster-forward'))) throw await notRunningError('muster-forward')
 }
 
 async function restart(service: GatewayService): Promise<void> {

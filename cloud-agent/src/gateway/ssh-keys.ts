@@ -5,7 +5,9 @@ import {
   GATEWAY_SSHD_CONFIG,
   GATEWAY_SSHD_SETTINGS,
 } from '@muster/clouds/cloud/gateway-setup.ts'
+import { EXEMPT_FROM_SSH_LOCKOUTS } from '@muster/contexts/cluster/ssh-lockouts.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { BASTION_SSHD_SETTINGS } from '../bastion/bastion-account.ts'
 import { installError, readText, runTool, tryTool, writePublicFile } from './host.ts'
 import { ON_VOLUME } from './layout.ts'
 
@@ -53,15 +55,25 @@ export async function readHostKey(): Promise<string | undefined> {
   return /^ssh-ed25519 \S{68}/.exec((await readText(`${ON_VOLUME.hostKey}.pub`)) ?? '')?.[0]
 }
 
-/** Makes sshd use the lasting host key. The one-time key is in the user-data, which every user of the gateway can read. */
-export async function useLastingHostKey(): Promise<void> {
+/** Makes sshd a bastion, with the lasting host key. The one-time key is in the user-data, which stays readable. */
+export async function configureSshd(): Promise<void> {
   const key = await readText(ON_VOLUME.hostKey)
   if (key === undefined) throw installError('The state volume has no host key', 'Run "gateway mount" first.')
   await replaceFile(HOST_KEY, key)
-  await writePublicFile(GATEWAY_SSHD_CONFIG, `${GATEWAY_SSHD_SETTINGS}HostKey ${HOST_KEY}\n`)
-  // An sshd that does not read drop-ins uses this file.
+  await writePublicFile(GATEWAY_SSHD_CONFIG, `${GATEWAY_SSHD_SETTINGS}HostKey ${HOST_KEY}\n${BASTION_SSHD_SETTINGS}`)
+  await includeDropIn()
+  await runTool(['sh', '-ec', `${EXEMPT_FROM_SSH_LOCKOUTS}\nsshd -t`, 'sh', '0.0.0.0/0'])
+  // The main configuration may name this file too.
   await replaceFile('/etc/ssh/ssh_host_ed25519_key', key)
   await writePublicFile('/etc/ssh/ssh_host_ed25519_key.pub', `${await readHostKey()}\n`)
   if ((await tryTool(['systemctl', 'try-reload-or-restart', 'ssh.service'])).exitCode !== 0)
     await runTool(['systemctl', 'try-reload-or-restart', 'sshd.service'])
+}
+
+/** Some sites replace the distribution's configuration with one that reads no drop-ins. */
+async function includeDropIn(): Promise<void> {
+  const [path, folder] = ['/etc/ssh/sshd_config', dirname(GATEWAY_SSHD_CONFIG)]
+  const text = await readText(path)
+  if (text !== undefined && !/^\s*Include\s.*sshd_config\.d/im.test(text))
+    await replaceFile(path, `Include ${folder}/00-muster*.conf\n${text}`)
 }

@@ -94,6 +94,8 @@ export interface CloudAccount {
 export interface SettingProblem {
   /** True if it affects only some clusters, so that the cloud's owner may have intended it. */
   readonly isWarning?: boolean
+  /** True if it does not apply behind a gateway, where `muster up` opens only what is needed. */
+  readonly isAboutPublicPorts?: boolean
   /** The key in the configuration file. */
   readonly setting: string
   readonly message: string

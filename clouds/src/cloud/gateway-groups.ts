@@ -3,7 +3,7 @@ import { GATEWAY_PORTS, type InfrastructureSpec, type PlannedResource } from './
 
 /* The security groups of a gateway, on a cloud where heads have their own public addresses. */
 
-/** The gateway's instance, all machines of its clusters, and those with public access. */
+/** The gateway's instance, that and all machines of its clusters, and those with public access. */
 export type GroupPart = 'gateway' | 'machines' | 'heads'
 
 /** An inbound rule. */
@@ -23,14 +23,15 @@ const WIREGUARD_PORT = 51_820
 /** The rules of a group. @param self - how the cloud refers to that group */
 export function rulesOf(
   part: GroupPart,
-  { sshFrom, hasCoordinator }: InfrastructureSpec,
+  { sshFrom, hasCoordinator, isOpen }: InfrastructureSpec,
   self: string,
 ): readonly IngressRule[] {
   if (part === 'machines') return [{ protocol: 'all', source: self }]
   const open = (port: number, protocol = 'tcp') => ({ protocol, port, source: ANYWHERE })
   const { ssh, agent, coordinator, mesh } = GATEWAY_PORTS
   const sshRules = sshFrom.map((source) => ({ protocol: 'tcp', port: ssh, source }))
-  if (part === 'heads') return [...sshRules, open(HEAD_MESH_PORT), open(WIREGUARD_PORT, 'udp')]
+  if (!isOpen) return part === 'heads' ? [] : sshRules
+  if (part === 'heads') return [open(HEAD_MESH_PORT), open(WIREGUARD_PORT, 'udp')]
   return [...sshRules, open(agent), ...(hasCoordinator ? [open(mesh), open(coordinator)] : [])]
 }
 
@@ -42,7 +43,7 @@ export function planSecurityGroups(spec: InfrastructureSpec, exists: (part: Grou
     kind: 'security group',
     name: resourceName(spec.gateway, part),
     action: exists(part) ? 'keep' : 'create',
-    detail: rulesOf(part, spec, 'each other').map(formatRule).join(', '),
+    detail: rulesOf(part, spec, 'each other').map(formatRule).join(', ') || 'nothing, until a second cloud is added',
   }))
 }
 

@@ -18,8 +18,17 @@ export const GATEWAY_COORDINATOR_PORT = 8080
 export const GATEWAY_COORDINATOR_CONFIG = '/etc/muster/coordinator.ini'
 /** The drop-in for sshd. The first value of a setting wins, so its name sorts first. */
 export const GATEWAY_SSHD_CONFIG = '/etc/ssh/sshd_config.d/00-muster.conf'
-/** Lets root sign in, with a key only. */
-export const GATEWAY_SSHD_SETTINGS = 'PermitRootLogin prohibit-password\nPasswordAuthentication no\n'
+/** Lets root sign in, with a key only, and keeps one stranger from using up the connections that are logging in. */
+export const GATEWAY_SSHD_SETTINGS = `PermitRootLogin prohibit-password
+PasswordAuthentication no
+KbdInteractiveAuthentication no
+AllowTcpForwarding local
+DisableForwarding no
+MaxAuthTries 30
+MaxStartups 100:30:150
+PerSourceMaxStartups 25
+LoginGraceTime 60
+`
 
 /** A program on a gateway. Its systemd unit and its Unix user have the same name. */
 export type GatewayProgram = 'muster-cloud-agent' | 'muster-coordinator'
@@ -37,6 +46,7 @@ export function gatewayCoordinatorCommand(args: readonly string[]): [string, ...
 /** A command that a gateway or a local VM may lack, and its package for apt and for dnf. */
 const PACKAGES = {
   sshd: ['openssh-server', 'openssh-server'],
+  socat: ['socat', 'socat'],
   nft: ['nftables', 'nftables'],
   conntrack: ['conntrack', 'conntrack-tools'],
   sshfs: ['sshfs', 'fuse-sshfs'],
@@ -61,6 +71,11 @@ for attempt in 1 2 3; do
 done
 exit 1
 `
+}
+
+/** The commands that a gateway's bastion and its port forwarding need. */
+export function commandsOf(setup: Pick<GatewaySetup, 'forwardsPorts' | 'isOpen'>): (keyof typeof PACKAGES)[] {
+  return setup.forwardsPorts && setup.isOpen ? ['socat', 'nft', 'conntrack'] : ['socat']
 }
 
 const Port = Type.Integer({ minimum: 1, maximum: 65_535 })
@@ -105,6 +120,7 @@ export const GatewaySetup = Type.Object({
   addresses: Type.Object({ public: Address, private: Address }),
   ports: GatewayPortsSchema,
   forwardsPorts: Type.Boolean(),
+  isOpen: Type.Boolean(),
   driver: Type.String({ pattern: '^[a-z0-9]+$' }),
   driverSettings: Settings,
 })

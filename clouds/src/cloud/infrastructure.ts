@@ -67,9 +67,10 @@ export interface Infrastructure {
 export interface InfrastructureSpec {
   /** The gateway's ID, from `gateway-names.ts`. */
   readonly gateway: string
-  /** Whether the gateway runs a coordinator, whose ports must then be open. */
   readonly hasCoordinator: boolean
-  /** CIDR blocks that may connect to ssh, on the gateway and on heads. */
+  /** Whether other clouds and outside machines can connect. Otherwise, only the gateway's ssh is open to the internet. */
+  readonly isOpen: boolean
+  /** CIDR blocks that may connect to the gateway's ssh. */
   readonly sshFrom: readonly string[]
   /** Whether the user has agreed to copying their own credential to the gateway, if the cloud can issue no other. */
   readonly mayCopyCredential: boolean
@@ -108,7 +109,7 @@ export interface Site {
   readonly gatewaySettings: DriverSettings
   /** The agent's driver settings, except those of `AgentCredential`. They name no file on the user's computer. */
   readonly agentSettings: DriverSettings
-  /** Whether machines with public access are reached through ports of the gateway, instead of their own addresses. */
+  /** Whether other clouds reach machines with public access through ports of the gateway, instead of their own addresses. */
   readonly forwardsPorts: boolean
   /** `CreateRequest.isPublic` for the gateway's instance. False if `expose` provides the address. */
   readonly isGatewayPublic: boolean

@@ -27,3 +27,8 @@ export function portsFrom(first: number): GatewayPorts {
   const forwarded = { first: first + 4, last: first + BLOCK_PORTS - 1 }
   return { ssh: first, coordinator: first + 1, mesh: first + 2, agent: first + 3, forwarded }
 }
+
+/** Names the ports of a block that are in use, for the plan. */
+export function formatPorts({ ssh, forwarded }: GatewayPorts, isOpen: boolean): string {
+  return isOpen ? `ports ${ssh}-${forwarded.last}` : `ssh on port ${ssh}`
+}

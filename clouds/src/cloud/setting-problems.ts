@@ -84,6 +84,7 @@ export function publicPortWarnings(
     {
       setting,
       isWarning: true,
+      isAboutPublicPorts: true,
       message: `no rule of ${groups.join(', ')} allows ${ports} from public addresses`,
       hint: 'Add the inbound rules before you deploy a machine with public access here, such as the head of a ready-made cluster.',
     },

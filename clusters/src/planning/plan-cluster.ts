@@ -6,7 +6,7 @@ import { checkQuotas } from './check-quotas.ts'
 import { toResolvedImage } from './choose-image.ts'
 import { type DeploymentStep, deploymentSteps } from './deployment-steps.ts'
 import { type CatalogResult, type DeploymentPlan, type PlanOptions, planDeployment } from './plan-deployment.ts'
-import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, planGateway } from './plan-gateways.ts'
+import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, openPortsHint, planGateway } from './plan-gateways.ts'
 import { planHome } from './plan-home.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import { createVolumePlanner, type VolumeInputs } from './plan-volumes.ts'
@@ -81,7 +81,16 @@ function reportedGateways({ definition, clouds, surveys }: ClusterInputs): reado
       price: gateway.hourlyCost,
       isBilled: true,
     } as const
-    return { cloud: name, resources: [resource], problems: [] }
+    const closed = {
+      severity: 'error',
+      message: `The gateway of ${name} accepts only ssh, so other clouds cannot reach it`,
+      hint: openPortsHint(name),
+    } as const
+    return {
+      cloud: name,
+      resources: [resource],
+      problems: gateway.isOpen === false && definition.clouds.length > 1 ? [closed] : [],
+    }
   })
 }
 

@@ -57,7 +57,7 @@ export interface CpuQuota {
 /** One resource of a gateway. */
 export interface GatewayResource {
   /** `keep`: an earlier run created it. `reuse`: it belongs to the account, and is never deleted. */
-  readonly action: 'create' | 'keep' | 'reuse' | 'resume' | 'upgrade' | 'start' | 'rebuild' | 'locked-out'
+  readonly action: 'create' | 'keep' | 'reuse' | 'resume' | 'upgrade' | 'update' | 'start' | 'rebuild' | 'locked-out'
   readonly kind: string
   readonly name: string
   readonly detail?: string | undefined
@@ -79,6 +79,11 @@ export interface GatewayPlan {
 /** The next step for a quota that is too small. */
 export const MORE_QUOTA =
   "Delete what you no longer need, choose smaller sizes, or request more quota from the cloud's operators."
+
+/** The next step for whatever has to reach a gateway that accepts only ssh. */
+export function openPortsHint(cloud: string): string {
+  return `On the computer that has set it up, run: muster up --cloud ${cloud} --open-ports`
+}
 
 /** Plans a gateway's resources, with their prices. */
 export function planGateway(survey: CloudSurvey): GatewayPlan {

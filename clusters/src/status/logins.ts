@@ -1,3 +1,4 @@
+import { BASTION_USER, type BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 
@@ -6,8 +7,10 @@ export interface LoginMachine {
   readonly name: string
   readonly service: string
   readonly address: string
-  /** Present if ssh is reached through a port of a gateway. */
+  /** Present if ssh is reached through a forwarded port. */
   readonly port?: number
+  /** Present if ssh is reached through a gateway, whose `address` it then has. */
+  readonly bastion?: BastionRoute
   /** False if the address is reachable only from inside its cloud. */
   readonly isPublic: boolean
 }
@@ -28,8 +31,10 @@ export function findLogins(
     .filter(({ phase }) => phase === 'joined')
     .toSorted((left, right) => left.slot - right.slot || right.generation - left.generation)
   return fixed.flatMap(({ name: own, access }) =>
-    joined.flatMap(({ service, name, addresses, forwarded, conditions = [] }) => {
-      if (service !== own || conditions.some(({ type }) => type === 'not-forwarded')) return []
+    joined.flatMap(({ service, name, addresses, forwarded, bastion, conditions = [] }): LoginMachine[] => {
+      if (service !== own) return []
+      if (bastion !== undefined) return [{ name, service, address: bastion.address, bastion, isPublic: true }]
+      if (conditions.some(({ type }) => type === 'not-forwarded')) return []
       // The public address is listed last.
       const address = forwarded?.address ?? addresses.at(access === 'public' ? -1 : 0) ?? ''
       const port = forwarded === undefined ? {} : { port: forwarded.port }
@@ -39,6 +44,9 @@ export function findLogins(
 }
 
 /** Formats the command that logs in to a machine, such as `ssh -p 42000 ada@203.0.113.7`. */
-export function formatLogin({ address, port }: LoginMachine, user: string | undefined): string {
-  return `ssh ${port === undefined ? '' : `-p ${port} `}${user === undefined ? '' : `${user}@`}${address}`
+export function formatLogin({ address, port, bastion }: LoginMachine, user: string | undefined): string {
+  const ssh = (number = 22) => (number === 22 ? 'ssh' : `ssh -p ${number}`)
+  const prefix = user === undefined ? '' : `${user}@`
+  if (bastion === undefined) return `${ssh(port)} ${prefix}${address}`
+  return `ssh -o ProxyCommand="${ssh(bastion.port)} ${BASTION_USER}@${address} %h" ${prefix}${bastion.target}`
 }

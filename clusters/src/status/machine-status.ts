@@ -285,7 +285,7 @@ function assessHealth(machine: MachineReport, { service, cloud, steps, now }: Ma
   }
   const closed = conditionOf(machine, 'not-forwarded')
   if (closed !== undefined) {
-    const text = `On the gateway of ${cloud.name}, check "systemctl status muster-forward" and the agent's "forward_ports".`
+    const text = `On the gateway of ${cloud.name}, check "systemctl status muster-cloud-agent muster-forward", and the agent's "forward_ports".`
     return now - Date.parse(closed.since) < FORWARDING_TIMEOUT_MS
       ? assess('starting', 'progress', closed.message, closed.since)
       : assess('degraded', 'fault', closed.message, closed.since, { text })

@@ -7,6 +7,7 @@ import { CLUSTER_ORIGIN as origin, stateFolderOf, stateNeeds, textFile } from '.
 import type { InstanceFacts } from '../resources/facts.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 import { hostKeyAlias, hostKeyOf } from './host-key.ts'
+import { EXEMPT_FROM_SSH_LOCKOUTS } from './ssh-lockouts.ts'
 import { KEYS_FOLDER } from './users.ts'
 
 /*
@@ -24,14 +25,20 @@ const CERTIFICATE = `${HOST_KEY}-cert.pub`
 const SOURCE_FILE = `${FOLDER}/host_key.source`
 /** Exists once the delay that the launch script starts has been ended. */
 const OPENED_FILE = `${FOLDER}/opened`
+/** Lists the address ranges that relay users' connections. */
+const RELAYS_FILE = `${FOLDER}/relays`
 /** sshd uses the first value that it reads, and reads this folder first. */
 const CONFIG = '/etc/ssh/sshd_config.d/10-muster.conf'
 
 const CONFIG_TEXT = `HostKey ${HOST_KEY}
 HostCertificate ${CERTIFICATE}
+# A whole class may log in at once.
+MaxStartups 100:30:200
 # The cluster's keys are outside the home, where root cannot write, and work while its server is away.
 Match Group ${USERS_GROUP.name}
   AuthorizedKeysFile ${KEYS_FOLDER}/%u .ssh/authorized_keys
+  # A client first offers the other keys in its agent.
+  MaxAuthTries 30
 `
 
 /** Takes the certificate's principal. Files are renamed into place, because sshd reads them for every connection. */
@@ -86,12 +93,13 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
     ),
     install,
     textFile(CONFIG, CONFIG_TEXT, [addressOf(install)]),
+    ...planRelays(setup, addressOf(install)),
     // It is late, because the context's own changes to sshd are merged into this step.
     {
       kind: 'service',
       unit: layoutOf(os).sshUnit,
       restartOn: [],
-      reloadOn: [CONFIG, SERVICE_KEY, SOURCE_FILE],
+      reloadOn: [CONFIG, SERVICE_KEY, SOURCE_FILE, RELAYS_FILE],
       stage: 'late',
       needs: [addressOf(server)],
       origin,
@@ -117,4 +125,22 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
       origin,
     },
   ]
+}
+
+/** Users come to a head through the gateway, and to a worker through the head. */
+function planRelays({ sshRelays = [], network }: MachineSetup, after: string): readonly Resource[] {
+  const ranges = [...sshRelays, ...(network === undefined ? [] : [network.range])]
+  const done = `${RELAYS_FILE}.exempt`
+  const exempt: Resource = {
+    kind: 'command',
+    name: 'ssh-relays',
+    argv: ['/bin/sh', '-ec', `${EXEMPT_FROM_SSH_LOCKOUTS}\ntouch ${done}`, 'sh', ...ranges],
+    completion: { creates: done },
+    rerunOn: [RELAYS_FILE],
+    timeoutSeconds: 120,
+    onFailure: 'continue',
+    needs: [after, `path:${RELAYS_FILE}`],
+    origin,
+  }
+  return [textFile(RELAYS_FILE, `${ranges.join(' ')}\n`), ...(ranges.length === 0 ? [] : [exempt])]
 }

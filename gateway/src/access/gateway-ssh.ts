@@ -1,17 +1,15 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { addAbortListener, once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { Duplex, Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
+import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
@@ -32,8 +30,6 @@ export interface RemoteResult {
 
 /** The exit code of ssh when it fails itself, as opposed to the remote command. */
 const SSH_FAILED = 255
-const CONFIG_TIMEOUT_MS = 10_000
-const MAX_ERROR_CHARS = 4000
 const LOGIN_KEY = 'ssh-key'
 
 /** These override the user's ssh configuration, which is still read, because it may name a jump host. */
@@ -47,6 +43,10 @@ const OPTIONS = [
   'VerifyHostKeyDNS=no',
   'IdentitiesOnly=yes',
   'PreferredAuthentications=publickey',
+  'PubkeyAuthentication=yes',
+  'PubkeyAcceptedKeyTypes=+ssh-ed25519',
+  'ClearAllForwardings=yes',
+  'PermitLocalCommand=no',
   'ForwardAgent=no',
   'ForwardX11=no',
   'ControlPath=none',
@@ -103,70 +103,42 @@ export async function runOnGateway(
   return await resultOf(deps, target, child)
 }
 
-/**
- * Forwards a port of this computer's loopback to the gateway's, until `deps.signal` aborts. Resolves once ssh listens.
- *
- * @returns `closed`, which rejects with the reason why the tunnel has ended
- * @throws {GatewayError} gateway-unreachable, gateway-intercepted; {OperationError} usage - the local port is in use
- */
-export async function openTunnel(deps: Computer, target: SshTarget, localPort: number, remotePort: number) {
-  // One by one, because ssh accepts a port of `localhost` that another program has in one address family.
-  const hasIpv6 = Object.values(networkInterfaces())
-    .flat()
-    .some((one) => one?.address === '::1')
-  const hosts = hasIpv6 ? ['127.0.0.1', '[::1]'] : ['127.0.0.1']
-  const forwards = hosts.flatMap((host) => ['-L', `${host}:${localPort}:127.0.0.1:${remotePort}`])
-  // The command starts once the ports are bound, and ends with its input, even if this process is killed.
-  const args = [
-    '-o',
-    'ExitOnForwardFailure=yes',
-    ...forwards,
-    ...(await gatewaySshArguments(deps, target)),
-    'echo; cat',
-  ]
-  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
-  const closed = resultOf(deps, target, child).then(({ errors }) => Promise.reject(sshError(target, errors)))
-  await Promise.race([once(child.stdout, 'data'), closed]).catch((cause: unknown) => {
-    if (!(cause instanceof GatewayError && cause.message.includes('local forwarding'))) throw cause
-    throw new OperationError('usage', `Port ${localPort} of this computer is in use`, {
-      cause,
-      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --port.',
-    })
-  })
-  return { closed }
+/** A login to a gateway that carries connections to its loopback. */
+export interface Tunnel {
+  /** A private folder for sockets, which is deleted with the login. */
+  readonly folder: string
+  /** Rejects with the reason why the login has ended. */
+  readonly closed: Promise<never>
+  /** Listens on a socket's path, or on `HOST:PORT`. @returns false if that is in use */
+  forward(local: string, remotePort: number): Promise<boolean>
 }
 
-/** Whether the user's ssh configuration has a ProxyJump or a ProxyCommand for a gateway. */
-export async function usesJumpHost(deps: Computer, target: SshTarget): Promise<boolean> {
-  const { environment, clock, signal } = deps
-  const argv = ['ssh', '-G', ...(await gatewaySshArguments(deps, target))] as const
-  const { output } = await runProgram({ argv, env: environment.childEnv, clock, signal, timeoutMs: CONFIG_TIMEOUT_MS })
-  return /^proxy(jump|command) /m.test(new TextDecoder().decode(output))
-}
-
-/** Connects to a port of the gateway's loopback, until `deps.signal` aborts. The stream fails with a {@link GatewayError}. */
-export async function connectOverSsh(deps: Computer, target: SshTarget, port: number): Promise<Duplex> {
-  const args = ['-W', `127.0.0.1:${port}`, ...(await gatewaySshArguments(deps, target))]
-  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
-  let errors = ''
-  const stream = new Duplex({
-    read: () => child.stdout.resume(),
-    // If ssh has exited, its message explains more than a broken pipe.
-    write: (chunk, _encoding, done) => child.stdin.write(chunk, () => done()),
-    destroy(error, done) {
-      child.kill()
-      for (const pipe of child.stdio) pipe?.destroy()
-      done(error)
+/** Logs in to a gateway until `deps.signal` aborts. @throws {GatewayError} gateway-unreachable, gateway-intercepted */
+export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tunnel> {
+  const { environment, signal } = deps
+  const login = await gatewaySshArguments(deps, target)
+  // TMPDIR may be too long for a socket's path.
+  const folder = mkdtempSync('/tmp/muster-ssh-')
+  const remove = () => rmSync(folder, { recursive: true, force: true })
+  // The process may exit right after the signal.
+  addAbortListener(signal, remove)
+  const control = `-oControlPath=${folder}/control`
+  const start = (...args: readonly string[]) => spawn('ssh', [control, ...args], { env: environment.childEnv, signal })
+  // The command ends with its input, even if this process is killed.
+  const child = start('-oControlMaster=yes', '-oControlPersist=no', ...login, 'echo; cat')
+  const closed = resultOf(deps, target, child)
+    .finally(remove)
+    .then(({ errors }) => Promise.reject(sshError(target, errors)))
+  await Promise.race([once(child.stdout, 'data'), closed])
+  return {
+    folder,
+    closed,
+    async forward(local, remotePort) {
+      // Requested afterward, because ClearAllForwardings would drop it along with those in the user's configuration.
+      const request = start('-F', '/dev/null', '-O', 'forward', '-L', `${local}:127.0.0.1:${remotePort}`, target.id)
+      return (await once(request, 'exit'))[0] === 0
     },
-  })
-  child.stdin.on('error', () => undefined)
-  child.stdout.on('data', (chunk) => stream.push(chunk) || child.stdout.pause())
-  child.stderr.on('data', (chunk) => {
-    errors = (errors + chunk).slice(-MAX_ERROR_CHARS)
-  })
-  child.on('error', (error) => stream.destroy(deps.signal.aborted ? undefined : error))
-  child.on('close', (code) => (code === SSH_FAILED ? stream.destroy(sshError(target, errors)) : stream.push(null)))
-  return stream
+  }
 }
 
 async function resultOf(
@@ -183,6 +155,9 @@ async function resultOf(
   const exitCode = await new Promise<number>((resolve, reject) => {
     child.once('error', (error) => reject(systemCode(error) === 'ENOENT' ? missingProgramError('ssh') : error))
     child.once('close', (code) => resolve(code ?? SSH_FAILED))
+  }).finally(() => {
+    // A jump host's ssh has these pipes too, and would keep this process from exiting.
+    for (const pipe of child.stdio) pipe?.destroy()
   })
   deps.signal.throwIfAborted()
   if (exitCode === SSH_FAILED) throw sshError(target, texts.errors)
@@ -192,6 +167,16 @@ async function resultOf(
 /** Explains why ssh exited with 255, given its standard error. */
 export function sshError({ id, addresses }: SshTarget, errors: string): GatewayError {
   const address = addresses?.public ?? id
+  const { hopsBefore, reason } = parseSshFailure(errors)
+  if (hopsBefore > 0) {
+    return new GatewayError(
+      'gateway-unreachable',
+      `The jump host or proxy in front of ${address} has failed: ${reason}`,
+      {
+        hint: 'Check ProxyJump or ProxyCommand in ~/.ssh/config, and that you can log in to that host without a prompt.',
+      },
+    )
+  }
   if (/Host key verification failed|no matching host key type/.test(errors)) {
     return new GatewayError(
       'gateway-intercepted',
@@ -202,7 +187,6 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
     )
   }
   const isDenied = /Permission denied \(/.test(errors)
-  const reason = printable(errors.trim().split('\n').at(-1) ?? '').slice(0, 300) || 'the connection was lost'
   return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
     details: { isDenied },
     hint: isDenied

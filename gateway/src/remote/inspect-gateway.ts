@@ -9,10 +9,16 @@ import type { GatewayAction, GatewayInspection } from '../gateway-job.ts'
 import { findGatewayPrograms, isNewerThanCli } from './gateway-programs.ts'
 import { decideInstance, NO_ACCESS, surveyGateway } from './survey.ts'
 
+const PORT_CHANGES = {
+  true: 'opens ports for other clouds and outside machines',
+  false: 'closes all ports but ssh, which cuts off outside machines',
+}
+
 /** The gateway to inspect. */
 export interface InspectedGateway {
   readonly gateway: string
   readonly cloud: Cloud
+  readonly isOpen: boolean
   /** Applies if this computer did not launch the instance. */
   readonly architecture: Architecture
 }
@@ -20,7 +26,7 @@ export interface InspectedGateway {
 /** Determines what `ensureGateway` would do with a gateway, without changing it. */
 export async function inspectGateway(
   deps: GatewayDeps,
-  { gateway, cloud, architecture }: InspectedGateway,
+  { gateway, cloud, architecture, isOpen }: InspectedGateway,
 ): Promise<GatewayInspection> {
   const record = await readGatewayRecord(deps, gateway)
   const survey = await surveyGateway(cloud, gateway, record, deps.signal)
@@ -38,13 +44,11 @@ export async function inspectGateway(
     const { status } = await probeGateway(deps, record)
     if (status?.setup === undefined || record.version === undefined)
       return result('resume', 'its setup was interrupted')
+    if (status.setup.isOpen !== isOpen) return result('update', PORT_CHANGES[`${isOpen}`])
     if (!isNewerThanCli(status, deps.version)) {
       const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, status.hasCoordinator)
       if (!isDeepStrictEqual(local.digests, status.setup.programs))
-        return result(
-          'upgrade',
-          `it runs ${status.version === deps.version ? 'another build of ' : ''}Muster ${status.version}`,
-        )
+        return result('upgrade', describeBuild(status.version, deps.version))
     }
     return status.isRunning ? result('keep') : result('resume', 'one of its services is not running')
   } catch (error) {
@@ -53,4 +57,8 @@ export async function inspectGateway(
       ? result('locked-out', NO_ACCESS)
       : result('resume', 'it does not answer at its last address')
   }
+}
+
+function describeBuild(installed: string | undefined, own: string): string {
+  return `it runs ${installed === own ? 'another build of ' : ''}Muster ${installed}`
 }

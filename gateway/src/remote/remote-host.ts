@@ -209,6 +209,7 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     addresses: { public: addresses.public, private: addresses.private },
     ports: addresses.ports ?? GATEWAY_PORTS,
     forwardsPorts: site.forwardsPorts,
+    isOpen: job.spec.isOpen,
     driver: job.driver,
     driverSettings: site.agentSettings,
   }
@@ -268,7 +269,13 @@ function describeGateway(
   const flavor = launched?.name ?? known?.flavor ?? launch?.flavor
   const knownCost = flavor === known?.flavor ? known?.hourlyCost : undefined
   const hourlyCost = launched === job.flavor ? (job.hourlyCost ?? knownCost) : knownCost
-  return { id, address: addresses.public, hasCoordinator, ...withoutUndefined({ flavor, hourlyCost }) }
+  return {
+    id,
+    address: addresses.public,
+    hasCoordinator,
+    isOpen: job.spec.isOpen,
+    ...withoutUndefined({ flavor, hourlyCost }),
+  }
 }
 
 function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnCoordinator {

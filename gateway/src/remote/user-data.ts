@@ -7,21 +7,20 @@ import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
 import { BOOTHOOK } from '@muster/contexts/bootstrap/launch-script.ts'
 import { writeLines } from '@muster/contexts/bootstrap/script.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { EXEMPT_FROM_SSH_LOCKOUTS } from '@muster/contexts/cluster/ssh-lockouts.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { SshKeyPair } from '@muster/runtime/workstation/ssh-keygen.ts'
 
 /** cloud-init would replace a key named `ssh_host_*` after a boothook has written it. */
 const FIRST_HOST_KEY = '/etc/ssh/muster_first_host_key'
+const RELOAD_SSHD =
+  'for unit in ssh sshd; do systemctl --no-block try-reload-or-restart $unit.service 2>/dev/null && break; done; true'
 
 /**
  * The user-data of a gateway. It only makes ssh work. Its one secret is a host key that is replaced during the setup,
  * because user-data stays readable through the cloud's API and its metadata service.
  */
-export function gatewayUserData(
-  loginKey: string,
-  hostKey: SshKeyPair,
-  { forwardsPorts, mayLackCloudInit }: Site,
-): Secret {
+export function gatewayUserData(loginKey: string, hostKey: SshKeyPair, { mayLackCloudInit }: Site): Secret {
   if (mayLackCloudInit === true) return new Secret(BOOTHOOK + startScript(loginKey, hostKey))
   const startSshd = 'systemctl enable --now ssh 2>/dev/null || systemctl enable --now sshd'
   const config = {
@@ -34,8 +33,10 @@ export function gatewayUserData(
     runcmd: [
       // Container images often have no ssh server.
       ['sh', '-c', `[ -x /usr/sbin/sshd ] || { (${installCommandsScript(['sshd'])}) && { ${startSshd}; }; }`],
+      // The CLI's own attempts to log in may have got it blocked.
+      ['sh', '-ec', `${EXEMPT_FROM_SSH_LOCKOUTS}\n${RELOAD_SSHD}`, 'sh', '0.0.0.0/0'],
       // `gateway install` would do this too, but here it overlaps with the upload.
-      ...(forwardsPorts ? [['sh', '-c', installCommandsScript(['nft', 'conntrack'])]] : []),
+      ['sh', '-c', installCommandsScript(['socat'])],
     ],
   }
   // JSON is YAML.
@@ -61,6 +62,7 @@ done
 ${writeLines(`${GATEWAY_SSHD_SETTINGS}HostKey ${FIRST_HOST_KEY}`, `"$root${GATEWAY_SSHD_CONFIG}"`)}
 [ -z "$root" ] || exit 0
 restorecon -R /root/.ssh /etc/ssh 2>/dev/null || true
-for unit in ssh sshd; do systemctl --no-block try-restart $unit.service 2>/dev/null || true; done
+sh -ec ${quoteShell(EXEMPT_FROM_SSH_LOCKOUTS)} sh 0.0.0.0/0 || true
+${RELOAD_SSHD}
 `
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { link, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { chmod, link, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { systemCode } from './system-error.ts'
 
@@ -81,4 +81,13 @@ async function writeSynced(path: string, content: string | Uint8Array): Promise<
   } finally {
     await file.close()
   }
+}
+
+/** Like `replaceFile`, for a file that every user can read. */
+export async function replacePublicFile(path: string, content: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o755 })
+  const draft = `${path}.muster-new`
+  await replaceFile(draft, content)
+  await chmod(draft, 0o644)
+  await rename(draft, path)
 }

@@ -29,6 +29,7 @@ const KEY = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
 const SPEC: InfrastructureSpec = {
   gateway: 'gw0123456789',
   hasCoordinator: true,
+  isOpen: true,
   sshFrom: ['198.51.100.0/24'],
   mayCopyCredential: false,
 }
@@ -168,7 +169,7 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
     const settings = { ...settingsOf('eu-west-3'), vpc: 'new' }
     onTestFinished(() => down(settings))
     const first = await up(settings)
-    const group = first.site.gatewaySettings['security_groups']
+    const group = first.site.gatewaySettings['security_groups']?.split(',')[0]
     await aws(
       'eu-west-3',
       `ec2 authorize-security-group-ingress --group-id ${group} --protocol tcp --port 443 --cidr 192.0.2.0/24`,
@@ -176,15 +177,11 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
     const cloud = await openCloud(first.site.agentSettings)
     await deleted(cloud, first.instance, signal)
     const infrastructure = await openEc2Infrastructure(settings, contextOf())
-    await infrastructure.create(
-      { ...SPEC, hasCoordinator: false, sshFrom: ['203.0.113.7/32'] },
-      () => undefined,
-      signal,
-    )
+    await infrastructure.create({ ...SPEC, isOpen: false, sshFrom: ['203.0.113.7/32'] }, () => undefined, signal)
     const query = "SecurityGroups[].IpPermissions[].join(' ', [to_string(FromPort), join(' ', IpRanges[].CidrIp)])"
     const rules = await aws('eu-west-3', `ec2 describe-security-groups --group-ids ${group}`, query)
-    expect(rules.sort()).toEqual(['22 203.0.113.7/32', '4002 0.0.0.0/0', '443 192.0.2.0/24'])
-    expect(await cloud.checkSettings(signal)).toEqual([])
+    expect(rules.sort()).toEqual(['22 203.0.113.7/32', '443 192.0.2.0/24'])
+    expect(await cloud.checkSettings(signal)).toMatchObject([{ isAboutPublicPorts: true }])
     const successor = await cloud.create(newOrder(first.shape), signal)
     expect((await infrastructure.expose(SPEC, successor, signal)).public).toBe(first.addresses.public)
     expect(await (await openEc2Infrastructure(settingsOf('eu-west-1'), contextOf())).list(signal)).toEqual([])

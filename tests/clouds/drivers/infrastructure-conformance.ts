@@ -145,6 +145,7 @@ function openLaptop(
   const specOf = (gateway: string) => ({
     gateway,
     hasCoordinator: true,
+    isOpen: true,
     sshFrom: ['0.0.0.0/0'],
     mayCopyCredential: true,
   })

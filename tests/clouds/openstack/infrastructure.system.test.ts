@@ -21,6 +21,7 @@ import { folderWith, openSite, type Site } from './site.ts'
 const SPEC: InfrastructureSpec = {
   gateway: 'gw0123456789',
   hasCoordinator: true,
+  isOpen: true,
   sshFrom: ['0.0.0.0/0'],
   mayCopyCredential: false,
 }
@@ -196,23 +197,22 @@ test('a rebuilt gateway gets its reused address back, and revokes the old creden
   await down(site)
 })
 
-test("narrowing ssh closes the forwarded ssh ports too, and keeps the user's own rule", async () => {
+test("closing the ports and narrowing ssh keeps only the user's own rule", async () => {
   const site = await openSite()
   const infrastructure = await open(site)
   await infrastructure.create(SPEC, () => undefined, signal)
   await site.openstack(`security group rule create ${NAME}-gateway --protocol tcp --dst-port 443`)
-  await infrastructure.create({ ...SPEC, sshFrom: ['192.0.2.0/24'] }, () => undefined, signal)
+  await infrastructure.create({ ...SPEC, isOpen: false, sshFrom: ['192.0.2.0/24'] }, () => undefined, signal)
   const [rules = []]: Record<string, string>[][] = await site.openstack(
     `security group rule list ${NAME}-gateway --ingress --protocol tcp`,
   )
   const from = (range: string) =>
     rules
-      .filter((rule) => rule['IP Range'] === range)
+      .filter((rule) => rule['IP Range'] === range && !rule['Remote Security Group'])
       .map((rule) => rule['Port Range'])
       .toSorted()
-  const meshPorts = Array.from({ length: 16 }, (_, pair) => 42_001 + 2 * pair)
-  expect(from('192.0.2.0/24')).toEqual(['22:22', '42000:42031'])
-  expect(from('0.0.0.0/0')).toEqual([4001, 4002, ...meshPorts, 443, 8443].map((port) => `${port}:${port}`))
+  expect(from('192.0.2.0/24')).toEqual(['22:22'])
+  expect(from('0.0.0.0/0')).toEqual(['443:443'])
   await down(site)
 })
 

@@ -5,6 +5,7 @@ import { printEnrollment } from '../../clouds/cloud.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile } from '../../files/new-file.ts'
+import { warnIfClosed } from '../../gateway/closed-ports.ts'
 
 interface AddOptions {
   readonly out?: string
@@ -34,6 +35,7 @@ export function addCloudAdd(parent: Command, host: CommandHost): void {
 async function add(deps: CliDeps, name: string, { out }: AddOptions): Promise<ExitCode> {
   requireNewFile(out)
   const api = await openServer(deps)
+  await warnIfClosed(deps, api, 'the agent')
   const enrollment = await api.clouds.create({ name }, { signal: deps.signal })
   deps.terminal.note(`Cloud ${name} added.`)
   await printEnrollment(deps, api, enrollment, out)

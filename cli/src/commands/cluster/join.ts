@@ -16,6 +16,7 @@ import { differenceText } from '../../clusters/format-difference.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
+import { warnIfClosed } from '../../gateway/closed-ports.ts'
 
 interface AuthorizeOptions {
   readonly service: string
@@ -55,6 +56,7 @@ export function addClusterJoin(parent: Command, host: CommandHost): void {
 
 async function authorize(deps: CliDeps, reference: string, options: AuthorizeOptions): Promise<ExitCode> {
   const api = await openServer(deps)
+  await warnIfClosed(deps, api, 'the machine')
   const cluster = await findCluster(deps, api, reference)
   const { service, cloud, slot, out } = options
   requireNewFile(out)

@@ -11,6 +11,7 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { installHint, PORTABLE_RSYNC } from '../../platform/platform.ts'
+import { explainHop, PROBE_OPTIONS } from '../../ssh/explain-hop.ts'
 
 /** One line of a script's output: a tag and its fields. See `report` in `common.sh`. */
 export type Report = readonly [tag: string, ...fields: string[]]
@@ -39,9 +40,8 @@ const RSYNC_DISCONNECTED = [10, 12, 20, 30, 35, SSH_FAILED]
 /** Errors that a later attempt would meet again, although their exit code is that of a broken connection. */
 const LASTING =
   /Permission denied|authentication failures|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
-/** A head that has just been replaced may not have its host key or its users yet. */
-const NEW_HEAD = /Host key verification failed|Permission denied \(|System is booting up/
-const MAX_NEW_HEAD_ATTEMPTS = 20
+/** Attempts after a login has worked. A head or a gateway that has just been replaced has no host key and no users yet. */
+const MAX_REFUSED_LOGINS = 20
 /** Time for which the login to a foreign cluster is reused, because each one may need a second factor. */
 const LOGIN_SECONDS = 3600
 /** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name. */
@@ -68,7 +68,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
     // After a laptop wakes up, the dead connection is noticed within half a minute.
     ...['-T', '-oServerAliveInterval=10', '-oServerAliveCountMax=3', '-oRemoteCommand=none', '-oLogLevel=ERROR'],
     // Whatever the user's configuration says: root on the cluster could use her keys and her screen.
-    ...['-oForwardAgent=no', '-oForwardX11=no'],
+    ...['-oForwardAgent=no', '-oForwardX11=no', '-oPermitLocalCommand=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
   const sharing = (isForeign ? await shareLogin(deps, common, host) : undefined) ?? shareThrough(socket, 30)
@@ -84,14 +84,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
     }
     const reason = printable(errors.trim().split(/\r?\n/).slice(-3).join(' ')) || `${program} exited with ${code}`
     const isBroken = program === 'ssh' ? code === SSH_FAILED : RSYNC_DISCONNECTED.includes(code)
-    if (isBroken && !isForeign && NEW_HEAD.test(errors)) {
-      if (failures !== undefined) failures += 1
-      const isPassing = failures !== undefined && failures < MAX_NEW_HEAD_ATTEMPTS
-      const problem = errors.includes('Host key') ? "does not show the cluster's host key" : 'refuses your login'
-      throw new CliError(isPassing ? 'cluster-unreachable' : 'job-failed', `The head of ${host} ${problem}`, {
-        hint: `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,
-      })
-    }
+    if (isBroken && !isForeign) await explainLogin(errors, request)
     throw explainFailure({
       program,
       host,
@@ -99,6 +92,21 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
       isPassing: isBroken && !LASTING.test(errors),
       isNew: isForeign && failures === undefined,
     })
+  }
+
+  /** Throws if the login to a cluster of Muster's has failed for a known reason. */
+  async function explainLogin(errors: string, { signal = deps.signal }: ProgramRequest): Promise<void> {
+    // ssh discards the errors of its proxy when it shares a connection, so another login has to show them.
+    const probe = () => start(deps, 'ssh', [...PROBE_OPTIONS, ...common, host, 'true'], { signal })
+    const hop = await explainHop(
+      environment.home,
+      host,
+      errors.includes('by UNKNOWN port') ? (await probe()).errors : errors,
+    )
+    if (hop === undefined) return
+    if (failures !== undefined && !hop.isPassing) failures += 1
+    const isPassing = hop.isPassing || (failures !== undefined && failures < MAX_REFUSED_LOGINS)
+    throw new CliError(isPassing ? 'cluster-unreachable' : 'job-failed', hop.message, { hint: hop.hint })
   }
 
   const stream: Connection['stream'] = (script, signal, onReport) =>

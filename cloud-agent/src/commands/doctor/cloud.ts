@@ -25,13 +25,21 @@ export async function checkCloud(settings: AgentSettings, io: AgentIo): Promise<
   })
   return cloud === undefined
     ? [credentials]
-    : [credentials, ...(await checkCatalog(cloud, settings, io.signal)), ...(await checkSettings(cloud, io.signal))]
+    : [
+        credentials,
+        ...(await checkCatalog(cloud, settings, io.signal)),
+        ...(await checkSettings(cloud, settings, io.signal)),
+      ]
 }
 
-async function checkSettings(cloud: Cloud, signal: AbortSignal): Promise<readonly CheckResult[]> {
+async function checkSettings(
+  cloud: Cloud,
+  { bastion }: AgentSettings,
+  signal: AbortSignal,
+): Promise<readonly CheckResult[]> {
   const name = 'settings'
   try {
-    const problems = await cloud.checkSettings(signal)
+    const problems = (await cloud.checkSettings(signal)).filter((one) => !(bastion && one.isAboutPublicPorts))
     if (problems.length > 0) return problems.map(toCheckResult)
     return [{ name, isOk: true, message: "the driver's settings match the account" }]
   } catch (error) {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { GATEWAY_PORTS, type GatewayPorts } from '../../cloud/infrastructure.ts'
+import { GATEWAY_PORTS, type GatewayPorts, type InfrastructureSpec } from '../../cloud/infrastructure.ts'
 import type { Devices } from './instance-request.ts'
 
 /** Configuration key of a gateway's profile, with the first of the host's ports that the gateway has. */
@@ -15,7 +15,11 @@ export function macAddressOf(gateway: string): string {
  * Returns the proxy devices that publish a gateway's ports on an address of the host. In NAT mode, they work for virtual
  * machines too, and the packets arrive on the gateway's network interface, from where it can forward them.
  */
-export function proxyDevices(listenAddress: string, ports: GatewayPorts, hasCoordinator: boolean): Devices {
+export function proxyDevices(
+  listenAddress: string,
+  ports: GatewayPorts,
+  { hasCoordinator, isOpen }: InfrastructureSpec,
+): Devices {
   const proxy = (protocol: string, outside: number | string, inside = outside) => ({
     type: 'proxy',
     nat: 'true',
@@ -24,8 +28,10 @@ export function proxyDevices(listenAddress: string, ports: GatewayPorts, hasCoor
     connect: `${protocol}:0.0.0.0:${inside}`,
   })
   const forwarded = `${ports.forwarded.first}-${ports.forwarded.last}`
+  const ssh = { 'muster-ssh': proxy('tcp', ports.ssh, GATEWAY_PORTS.ssh) }
+  if (!isOpen) return ssh
   return {
-    'muster-ssh': proxy('tcp', ports.ssh, GATEWAY_PORTS.ssh),
+    ...ssh,
     'muster-agent': proxy('tcp', ports.agent),
     'muster-forwarded-tcp': proxy('tcp', forwarded),
     'muster-forwarded-udp': proxy('udp', forwarded),

@@ -12,7 +12,7 @@ import type {
   PlannedResource,
   Site,
 } from '../../cloud/infrastructure.ts'
-import { BLOCK_PORTS, portsFrom } from '../../cloud/port-blocks.ts'
+import { formatPorts, portsFrom } from '../../cloud/port-blocks.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { type DriverContext, decodeSettings } from '../driver.ts'
 import { CERTIFICATE, issueAgentCredential, listAgentCertificates } from './agent-certificate.ts'
@@ -64,7 +64,7 @@ export function createIncusInfrastructure(client: IncusClient, given: DriverSett
     async plan(spec, signal) {
       const [{ survey, layout }, existing] = await Promise.all([inspect(spec, signal), list(signal)])
       const own = existing.filter(({ gateway }) => gateway === spec.gateway)
-      return planOf(survey, layout, settings, { gateway: spec.gateway, existing: own })
+      return planOf(survey, layout, settings, { ...spec, existing: own })
     },
     async create(spec, report, signal) {
       const { survey, profile, layout } = await inspect(spec, signal)
@@ -99,7 +99,7 @@ export function createIncusInfrastructure(client: IncusClient, given: DriverSett
       const { published } = layout
       const devices = {
         [name]: layout.canReserveAddress ? { ...nic, 'ipv4.address': address } : nic,
-        ...(published && proxyDevices(published.listenAddress, portsFrom(published.firstPort), spec.hasCoordinator)),
+        ...(published && proxyDevices(published.listenAddress, portsFrom(published.firstPort), spec)),
       }
       await updateProfile(client, profile, { devices, config: configOf(layout) }, signal)
       if (published === undefined) return { public: address, private: address }
@@ -126,7 +126,7 @@ function planOf(
   { server }: Survey,
   { network, isOwnBridge, published, problems }: GatewayLayout,
   { project, credentials }: IncusSettings,
-  { gateway, existing }: { readonly gateway: string; readonly existing: readonly InfrastructureResource[] },
+  { gateway, isOpen, existing }: InfrastructureSpec & { readonly existing: readonly InfrastructureResource[] },
 ): InfrastructurePlan {
   const planned = (kind: string, name: string, detail: string): PlannedResource => {
     return { kind, name, action: existing.some((one) => one.kind === kind) ? 'keep' : 'create', detail }
@@ -134,7 +134,7 @@ function planOf(
   const access =
     published === undefined
       ? "the gateway's network interface"
-      : `ports ${published.firstPort}-${published.firstPort + BLOCK_PORTS - 1} of ${published.address}`
+      : `${formatPorts(portsFrom(published.firstPort), isOpen)} of ${published.address}`
   const isCopy = !isAdministrator(server)
   const noCertificate = {
     message: 'This user can neither add a certificate for the gateway nor give it one',

@@ -26,7 +26,7 @@ const USUAL: Survey = {
 
 function layOut(survey: Partial<Survey>, given: DriverSettings = {}, sshFrom = ['0.0.0.0/0']) {
   const settings = decodeSettings(INCUS_FIELDS, { endpoint: 'https://incus.example.org:8443', ...given })
-  const spec = { gateway, hasCoordinator: true, sshFrom, mayCopyCredential: false }
+  const spec = { gateway, hasCoordinator: true, isOpen: true, sshFrom, mayCopyCredential: false }
   return layOutGateway({ ...USUAL, ...survey }, settings, spec)
 }
 

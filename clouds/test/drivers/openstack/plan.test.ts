@@ -66,6 +66,7 @@ function plan(parts: readonly Part[], text: DriverSettings = {}, sshFrom = ['0.0
     gateway,
     sshFrom,
     hasCoordinator: true,
+    isOpen: true,
     mayCopyCredential: false,
   })
   if (problems.length > 0) return problems.map(({ message, hint }) => `${message}. ${hint}`).join('\n')

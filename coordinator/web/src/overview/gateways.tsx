@@ -2,6 +2,7 @@ import { Alert, Anchor, Paper, Stack, Text, Title } from '@mantine/core'
 import { hourlyCost } from '@muster/clusters/costs/cost-ceiling.ts'
 import { formatRate } from '@muster/clusters/overview/format-overview.ts'
 import { gatewaysFor, type NamedGateway } from '@muster/clusters/overview/gateways.ts'
+import { openPortsHint } from '@muster/clusters/planning/plan-gateways.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -17,6 +18,17 @@ interface GatewaysProps {
 export function useGateways(cluster?: Cluster): GatewaysProps['gateways'] {
   const { data: clouds = [] } = useQuery(cloudsQuery)
   return gatewaysFor(clouds, cluster)
+}
+
+/** Says that machines cannot reach this coordinator, if its gateway accepts only ssh. */
+export function ClosedGatewayAlert() {
+  const closed = useGateways().find(({ hasCoordinator, isOpen }) => hasCoordinator && isOpen === false)
+  if (closed === undefined) return null
+  return (
+    <Alert color="yellow" title="Machines cannot reach this coordinator yet">
+      Its gateway accepts only ssh. {openPortsHint(closed.cloud.name)}
+    </Alert>
+  )
 }
 
 /** Formats a count with its cost, if that is known: `2 gateways (0.04 EUR/h)`. */

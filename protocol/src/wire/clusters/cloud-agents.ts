@@ -100,13 +100,15 @@ export type CloudReport = Static<typeof CloudReport>
 export const NewCloud = Type.Object({ name: ClusterLabel })
 export type NewCloud = Static<typeof NewCloud>
 
-/** The instance that `muster up` has created for a cloud's agent. It outlives clusters. For display only. */
+/** The instance that `muster up` has created for a cloud's agent. It outlives clusters. */
 export const CloudGateway = Type.Object({
   id: Type.String({ pattern: '^gw[0-9a-f]{10}$' }),
   flavor: Type.Optional(Type.String({ maxLength: 255 })),
   address: Address,
   /** Whether this coordinator runs on it. */
   hasCoordinator: Type.Boolean(),
+  /** Whether ports besides ssh are open, for other clouds and outside machines. */
+  isOpen: Type.Optional(Type.Boolean()),
   /** Of its instance, disks and address together. */
   hourlyCost: Type.Optional(Price),
 })

@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
+import { BastionRoute } from './bastion.ts'
 import { CatalogImage } from './clouds.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { MachineName } from './labels.ts'
@@ -223,6 +224,8 @@ export const MachineReport = Type.Object({
   addresses: Type.Array(Type.String({ maxLength: 100 }), { maxItems: 8 }),
   /** Present while a gateway forwards ports to it. */
   forwarded: Type.Optional(ForwardedEndpoint),
+  /** Present while a gateway relays ssh to it. */
+  bastion: Type.Optional(BastionRoute),
   peer: Type.Optional(PeerId),
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(

@@ -4,8 +4,12 @@ import { MachineHome } from './home.ts'
 import { ClusterLabel, MAX_PACKAGES, MachineName, PackageName } from './labels.ts'
 import { Mirrors } from './mirrors.ts'
 import { AddressRange, OverlayNetwork } from './network.ts'
+import { Ipv4Address } from './network-report.ts'
 import { Roster } from './users.ts'
 import { AttachedVolume, MAX_MACHINE_VOLUMES, RemovedVolume, VolumeBackup } from './volumes.ts'
+
+/** Maximum length of `MachineSetup.sshRelays`. */
+export const MAX_SSH_RELAYS = 8
 
 const Credential = Type.String({ pattern: '^[A-Za-z0-9_.+/=@-]+$', maxLength: 4096 })
 
@@ -49,6 +53,8 @@ export const MachineSetup = Type.Object({
   formerUsers: Type.Optional(Roster.properties.former),
   /** Whether this machine creates the users' homes. Others may be unable to, because root is squashed there. */
   createsHomes: Type.Optional(Type.Boolean()),
+  /** The addresses of the gateway, from which all users' ssh connections seem to come. */
+  sshRelays: Type.Optional(Type.Array(Ipv4Address, { maxItems: MAX_SSH_RELAYS })),
   /** The secret that its service's ssh host key is derived from, in hexadecimal. Absent if the cluster has no users. */
   hostKey: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
 })

@@ -37,7 +37,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `backup-scheduled`: says when a volume was last backed up; the machine is ready nevertheless
  * - `network-unavailable`: it has no WireGuard interface, or cannot reach any hub of the overlay network
  * - `network-slow`: its packets to other clouds travel through the mesh
- * - `not-forwarded`: it has public access through a gateway, which does not forward ports to it
+ * - `not-forwarded`: it has public access through a gateway, which does not relay ssh or forward ports to it
  * - `storage-unavailable`: the shared home or a volume is not mounted, or does not respond
  * - `storage-full`: the shared home or a volume has no space left
  * - `storage-low`: one of its volumes is nearly full; it is ready nevertheless

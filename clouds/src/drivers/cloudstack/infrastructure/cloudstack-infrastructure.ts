@@ -104,12 +104,13 @@ export async function openCloudstackInfrastructure(
       const { name = '', projectaccountname: account = name } = await readAccount(client, settings, signal)
       const groupsWith = async (part: GroupPart, others: readonly string[]) =>
         [await ensureGroup(session, { spec, part, account }, report), ...others].join(', ')
+      const machines = await groupsWith('machines', settings.security_groups)
       return {
-        gatewaySettings: { ...placement, security_groups: await groupsWith('gateway', settings.security_groups) },
+        gatewaySettings: { ...placement, security_groups: await groupsWith('gateway', [machines]) },
         agentSettings: {
           ...agentSettingsOf(given),
           ...placement,
-          security_groups: await groupsWith('machines', settings.security_groups),
+          security_groups: machines,
           public_security_groups: await groupsWith('heads', settings.public_security_groups),
         },
         forwardsPorts: false,
@@ -121,7 +122,7 @@ export async function openCloudstackInfrastructure(
       requireNoProblems(problems)
       const own = ownAddressesOf(await cloud.get(instance, signal))
       if (network?.access !== 'forwarding') return own
-      return { ...own, ...(await forwardPorts(session, spec.gateway, instance, addresses)) }
+      return { ...own, ...(await forwardPorts(session, spec, instance, addresses)) }
     },
     async issueCredential({ mayCopyCredential }) {
       if (!mayCopyCredential) {
@@ -154,7 +155,7 @@ async function planResources(
   if (network === undefined) return []
   const reused = { kind: 'network', name: network.name, action: 'reuse' } as const
   if (network.access === 'open') return [{ ...reused, detail: 'it has no security groups, so all ports are open' }]
-  if (network.access === 'forwarding') return [reused, await planForwarding(session, spec.gateway, addresses)]
+  if (network.access === 'forwarding') return [reused, await planForwarding(session, spec, addresses)]
   const existing = (await listGroups(session)).map(({ name }) => name)
   return [reused, ...planSecurityGroups(spec, (part) => existing.includes(resourceName(spec.gateway, part)))]
 }

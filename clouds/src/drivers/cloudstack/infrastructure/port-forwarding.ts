@@ -5,9 +5,10 @@ import {
   GATEWAY_PORTS,
   type GatewayPorts,
   type InfrastructureResource,
+  type InfrastructureSpec,
   type PlannedResource,
 } from '../../../cloud/infrastructure.ts'
-import { chooseFirstPort, portsFrom } from '../../../cloud/port-blocks.ts'
+import { chooseFirstPort, formatPorts, portsFrom } from '../../../cloud/port-blocks.ts'
 import { tagsOf } from '../decode.ts'
 import { type Session, unlessDenied } from './session.ts'
 
@@ -44,7 +45,7 @@ export interface PublicAddress {
 /** The line of the plan. @param addresses - empty if the network gets its address with its first machine */
 export async function planForwarding(
   session: Session,
-  gateway: string,
+  { gateway, isOpen }: InfrastructureSpec,
   addresses: readonly PublicAddress[],
 ): Promise<PlannedResource> {
   const { own, address, ports } = layOut((await unlessDenied(session.list(RULES))) ?? [], gateway, addresses)
@@ -52,30 +53,32 @@ export async function planForwarding(
     kind: `${FORWARDING_RULE}s`,
     name: address?.ipaddress ?? "the network's public IP",
     action: own.length === 0 ? 'create' : 'keep',
-    detail: `ports ${ports.ssh}-${ports.forwarded.last} to the gateway, from anywhere`,
+    detail: `${formatPorts(ports, isOpen)} to the gateway, from anywhere`,
   }
 }
 
 /** Forwards the gateway's ports to its instance, in place of any predecessor. */
 export async function forwardPorts(
   session: Session,
-  gateway: string,
+  { gateway, isOpen }: InfrastructureSpec,
   instance: string,
   addresses: readonly PublicAddress[],
 ): Promise<{ readonly public: string; readonly ports: GatewayPorts }> {
   const { own, address, ports } = layOut(await session.list(RULES), gateway, addresses)
   if (address === undefined) throw new CloudError('unavailable', 'The network has no public IP address yet')
   const { ssh, coordinator, forwarded } = ports
-  const desired = [
+  const rules = [
     { protocol: 'tcp', first: ssh, last: ssh, target: GATEWAY_PORTS.ssh },
     { protocol: 'tcp', first: coordinator, last: forwarded.last, target: coordinator },
     { protocol: 'udp', first: forwarded.first, last: forwarded.last, target: forwarded.first },
   ]
-  for (const { protocol, first, last, target } of desired) {
+  for (const { protocol, first, last, target } of rules) {
+    const isDesired = isOpen || first === ssh
     const existing = own.find((rule) => rule.protocol === protocol && Number(rule.publicport) === first)
-    if (existing?.virtualmachineid === instance) continue
+    if (isDesired && existing?.virtualmachineid === instance) continue
     // A destroyed machine keeps its rules until it is expunged.
     if (existing !== undefined) await deleteForwardingRule(session, existing.id)
+    if (!isDesired) continue
     await session.run('createPortForwardingRule', {
       ipaddressid: address.id,
       virtualmachineid: instance,

@@ -27,7 +27,7 @@ export async function listGroups(session: Session): Promise<readonly Infrastruct
 }
 
 /**
- * Creates a group and its rules if they are missing, revokes ssh from other sources, and returns the group's ID.
+ * Creates a group and its rules if they are missing, revokes the obsolete ones, and returns the group's ID.
  *
  * @param account - the name of the account that owns the group
  */
@@ -55,9 +55,10 @@ export async function ensureGroup(
       ...(source === name ? members : { cidrlist: source }),
     })
   }
-  const obsolete = actual.filter(
-    (rule) => rule.port === GATEWAY_PORTS.ssh && !desired.some((other) => isSameRule(rule, other)),
-  )
+  // Rules have no description, so Muster's are those for ssh, and those that it would have for a second cloud.
+  const possible = rulesOf(part, { ...spec, isOpen: true }, name)
+  const isOwn = (rule: IngressRule) => rule.port === GATEWAY_PORTS.ssh || possible.some((one) => isSameRule(rule, one))
+  const obsolete = actual.filter((rule) => isOwn(rule) && !desired.some((other) => isSameRule(rule, other)))
   for (const { id } of obsolete) await session.run('revokeSecurityGroupIngress', { id })
   return group.id
 }

@@ -130,7 +130,7 @@ async function create(
   // Some images default to gp2, which costs more than the plan says.
   const diskType = settings.disk_type ?? 'gp3'
   return {
-    gatewaySettings: { subnet, security_groups: own, disk_type: diskType },
+    gatewaySettings: { subnet, security_groups: `${own}, ${machines[0]}`, disk_type: diskType },
     // Without a NAT gateway, which costs as much as nine addresses, a machine needs an address to reach the internet.
     agentSettings: {
       ...portable,

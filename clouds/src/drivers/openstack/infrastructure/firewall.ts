@@ -1,4 +1,4 @@
-import { forwardedMeshPort, PUBLIC_MESH_PORT } from '@muster/protocol/wire/clusters/network.ts'
+import { PUBLIC_MESH_PORT } from '@muster/protocol/wire/clusters/network.ts'
 import { resourceName } from '../../../cloud/gateway-names.ts'
 import { GATEWAY_PORTS, type InfrastructureSpec } from '../../../cloud/infrastructure.ts'
 import type { Neutron, Resource } from '../neutron.ts'
@@ -22,10 +22,7 @@ export function isSshOpen({ sshFrom }: InfrastructureSpec): boolean {
   return sshFrom.includes(ANYWHERE)
 }
 
-/**
- * The inbound rules of a group. The gateway masquerades what it forwards, so port security lets it pass, machines see it
- * as coming from the gateway, and `sshFrom` must be enforced at the gateway's forwarded ports.
- */
+/** The inbound rules of a group. The gateway masquerades what it forwards, so machines see it as coming from there. */
 export function rulesOf(part: GroupPart, spec: InfrastructureSpec, ids: GroupIds): readonly Rule[] {
   const { ssh, agent, coordinator, mesh, forwarded } = GATEWAY_PORTS
   // A cluster can choose its WireGuard port.
@@ -36,13 +33,13 @@ export function rulesOf(part: GroupPart, spec: InfrastructureSpec, ids: GroupIds
       allow(ids.gateway, 'tcp', PUBLIC_MESH_PORT),
       allow(ids.gateway, 'udp'),
     ]
-  const { first, last } = forwarded
-  const meshPorts = Array.from({ length: (last - first + 1) / 2 }, (_, pair) => forwardedMeshPort(first + 2 * pair))
-  const openPorts = [agent, ...(spec.hasCoordinator ? [mesh, coordinator] : []), ...(isSshOpen(spec) ? [] : meshPorts)]
+  const sshRules = spec.sshFrom.map((source) => allow(source, 'tcp', ssh))
+  const internal = spec.hasCoordinator ? [mesh, agent] : [agent]
+  if (!spec.isOpen) return [...sshRules, ...internal.map((port) => allow(ids.machines, 'tcp', port))]
   return [
-    ...spec.sshFrom.flatMap((source) => [allow(source, 'tcp', ssh), allow(source, 'tcp', first, last)]),
-    ...openPorts.map((port) => allow(ANYWHERE, 'tcp', port)),
-    allow(ANYWHERE, 'udp', first, last),
+    ...sshRules,
+    ...[...internal, ...(spec.hasCoordinator ? [coordinator] : [])].map((port) => allow(ANYWHERE, 'tcp', port)),
+    ...['tcp', 'udp'].map((protocol) => allow(ANYWHERE, protocol, forwarded.first, forwarded.last)),
   ]
 }
 
@@ -64,6 +61,7 @@ export function formatRules(part: GroupPart, spec: InfrastructureSpec): string {
   if (part === 'machines') return 'open only to each other and to the gateway'
   const { agent, coordinator, mesh, forwarded } = GATEWAY_PORTS
   const ssh = isSshOpen(spec) ? 'ssh' : `ssh from ${spec.sshFrom.join(', ')}`
+  if (!spec.isOpen) return `only ${ssh}`
   const ports = spec.hasCoordinator ? [mesh, agent, coordinator] : [agent]
   return `${ssh}; TCP ${ports.join(', ')}; ${forwarded.first}-${forwarded.last} for heads`
 }

@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { Steps } from '../../applying/steps.tsx'
 import { InstallCommand } from '../../install/install-command.tsx'
 import { useOwner } from '../../orders/owner-query.ts'
+import { ClosedGatewayAlert } from '../../overview/gateways.tsx'
 import { forgetLinkedPin, linkedPin } from '../../pairing/linked-pin.ts'
 import { MachineCard } from '../../pairing/machine-card.tsx'
 import type { PairState } from '../../pairing/pair-state.ts'
@@ -44,6 +45,7 @@ export function PairPage() {
       width={760}
       hasOwnFocus
     >
+      <ClosedGatewayAlert />
       <Steps label="Pairing steps" names={['PIN', 'Machine', 'Context']} position={POSITION[state.step]} />
       {(state.step === 'pin' || state.step === 'claiming') && (
         <PinForm

@@ -1,0 +1,69 @@
+import { join } from 'node:path'
+import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
+import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
+
+/** Why a login has failed. */
+export interface HopFailure {
+  readonly message: string
+  readonly hint: string
+  /** Whether a later attempt can succeed without the user's help. */
+  readonly isPassing: boolean
+}
+
+/** How the gateway's forced command starts its messages. */
+const FROM_GATEWAY = 'muster gateway: '
+
+/** Options of ssh for a login that depends on nothing else, and shows the errors of every hop. */
+export const PROBE_OPTIONS = [
+  '-T',
+  '-a',
+  '-x',
+  '-oBatchMode=yes',
+  '-oControlPath=none',
+  '-oRemoteCommand=none',
+  '-oClearAllForwardings=yes',
+  '-oPermitLocalCommand=no',
+  '-oLogLevel=ERROR',
+]
+
+/** Explains the errors of `ssh HOST`. Undefined if the connection to the head has just broken. @param home - the user's home folder */
+export async function explainHop(home: string, host: string, errors: string): Promise<HopFailure | undefined> {
+  const hasGateway = (await readIfPresent(sshFilesOf(join(home, '.ssh', 'config'), host).hosts)).includes(BASTION_USER)
+  const { hopsBefore, reason } = parseSshFailure(errors)
+  const isDenied = /Permission denied \(|authentication failures|System is booting up/.test(errors)
+  const isImpostor = errors.includes('Host key verification failed')
+  const failure = (message: string, hint: string) => ({ message, hint, isPassing: !isDenied && !isImpostor })
+  if (reason.startsWith(FROM_GATEWAY))
+    return failure(`The gateway of ${host} says: ${reason.slice(FROM_GATEWAY.length)}`, `See "muster status ${host}".`)
+  if (hopsBefore === 0 || errors.includes('System is booting up')) {
+    if (!isDenied && !isImpostor) return undefined
+    return failure(
+      `The head of ${host} ${isImpostor ? "does not show the cluster's host key" : 'refuses your login'}`,
+      `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,
+    )
+  }
+  if (hopsBefore > 1 || !hasGateway) {
+    return failure(
+      `The jump host or proxy in front of ${host} has failed: ${reason}`,
+      'Check ProxyJump or ProxyCommand in ~/.ssh/config, and that you can log in to that host.',
+    )
+  }
+  if (isDenied) {
+    return failure(
+      `The gateway of ${host} does not accept your key`,
+      `A key with a passphrase may need ssh-add. The cluster's owner can check it with: muster cluster user list ${host}`,
+    )
+  }
+  if (isImpostor) {
+    return failure(
+      `The gateway of ${host} does not show its host key`,
+      `If the cluster was created again, run: muster cluster ssh-config ${host}`,
+    )
+  }
+  return failure(
+    `Cannot reach the gateway of ${host}: ${reason}`,
+    'Check your network, and that --ssh-from includes your address. A private address may need a VPN or a ProxyJump. If the gateway is down, "muster up" repairs it.',
+  )
+}

@@ -1,0 +1,50 @@
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import type { GatewayFlags, GatewayTarget, Known, Target } from './targets.ts'
+
+/** The cluster that is planned. Its targets include the cloud with the coordinator, if that may have to change. */
+interface PlannedClouds {
+  readonly name: string
+  readonly targets: readonly Target[]
+  /** Whether it runs on several clouds. */
+  readonly isSpanning: boolean
+}
+
+/**
+ * Returns the gateways, with open ports where another cloud has to reach them. Ports never close by themselves, because
+ * outside machines may have come to use them.
+ *
+ * @throws {CliError} usage - `--no-open-ports` would cut off a cloud
+ */
+export async function withNeededPorts(
+  { signal }: CliDeps,
+  { state, coordinator }: Known,
+  { name, targets, isSpanning }: PlannedClouds,
+  { openPorts }: GatewayFlags,
+): Promise<readonly GatewayTarget[]> {
+  const gateways = targets.filter((target) => target.type === 'gateway')
+  if (gateways.every(({ choices }) => choices.isOpen)) return gateways
+  const listed =
+    coordinator.state === 'ready' ? await allItems((page) => coordinator.api.clouds.list(page), { signal }) : []
+  const all = [...targets.map(({ cloud }) => cloud), ...listed.map((cloud) => cloud.name)]
+
+  function whyNeeded({ cloud, choices }: GatewayTarget): string | undefined {
+    const other = choices.hasCoordinator ? all.find((one) => one !== cloud) : undefined
+    if (other !== undefined) return `the agent of ${other} connects to its coordinator`
+    const sibling = Object.entries(state.clusters).find(
+      ([one, { clouds }]) => one !== name && clouds.length > 1 && clouds.includes(cloud),
+    )
+    const spanning = isSpanning ? name : sibling?.[0]
+    return spanning && `${spanning} runs on several clouds`
+  }
+
+  return gateways.map((target) => {
+    const reason = target.choices.isOpen ? undefined : whyNeeded(target)
+    if (reason === undefined) return target
+    if (openPorts !== false) return { ...target, choices: { ...target.choices, isOpen: true } }
+    throw new CliError('usage', `The gateway of ${target.cloud} needs its ports, because ${reason}`, {
+      hint: 'Leave out --no-open-ports.',
+    })
+  })
+}

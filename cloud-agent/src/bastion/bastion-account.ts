@@ -1,0 +1,62 @@
+import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
+
+/** Holds the agent's tables. It is in /etc, because SELinux lets sshd read little else. */
+export const BASTION_FOLDER = '/etc/muster-bastion'
+/** The forced command. Only root can change it. */
+export const RELAY_SCRIPT = '/usr/local/libexec/muster-relay'
+/** Has a lock file for each open connection. */
+export const BASTION_LOCKS = '/var/lib/muster-ssh'
+/** Maximum number of one user's connections. Each takes about 4 MB of the gateway's memory. */
+const MAX_CONNECTIONS = 40
+const CONNECT_TIMEOUT_SECONDS = 10
+
+/** The account's settings, for the end of an sshd configuration. They override whatever an image or a site has set. */
+export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
+  AllowUsers ${BASTION_USER}
+  AllowGroups ${BASTION_USER}
+  AuthenticationMethods publickey
+  TrustedUserCAKeys none
+  AuthorizedKeysFile none
+  # sshd would not read a file that belongs to the agent's user.
+  AuthorizedKeysCommand /bin/cat ${BASTION_FOLDER}/keys
+  AuthorizedKeysCommandUser ${BASTION_USER}
+  AcceptEnv LANG
+  DisableForwarding yes
+  PermitTunnel no
+  PermitTTY no
+  PermitUserRC no
+  Banner none
+  ClientAliveInterval 60
+  ClientAliveCountMax 10
+`
+
+/** The text of `RELAY_SCRIPT`. Its arguments are the key's accounts, as `USER@CLUSTER`. */
+export const RELAY_SCRIPT_TEXT = `#!/bin/sh
+export LC_ALL=C
+target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= address=
+log() { logger -p "authpriv.$1" -t muster-bastion "\${account:-$accounts} from \${SSH_CLIENT%% *}: $2" 2>/dev/null; }
+refuse() {
+  log warning "refused \\"$(printf %.100s "$target" | tr -c '[:print:]' '?')\\": $1"
+  echo "muster gateway: $1" >&2
+  exit 1
+}
+
+case $target in
+  *[!a-z0-9._-]*) ;;
+  ?*.?*) for one; do [ "\${one#*@}" != "\${target#*.}" ] || account=$one; done ;;
+esac
+[ -n "$account" ] || refuse 'This key only leads to the head of its cluster. See "muster cluster ssh-config --help".'
+while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
+[ -n "$address" ] || refuse "$target is not running. It may be starting, or being replaced."
+
+slot=0
+# A full disk must not lock anybody out.
+while { command exec 3>>"${BASTION_LOCKS}/$account.$slot"; } 2>/dev/null && ! flock -n 3; do
+  slot=$((slot + 1))
+  [ $slot -lt ${MAX_CONNECTIONS} ] || refuse 'You have ${MAX_CONNECTIONS} connections already. Close some, or share one with ControlMaster.'
+done
+log info "connecting to $target"
+exec 4>&1
+problem=$(socat -b 262144 - "TCP4:$address:22,nodelay,keepalive,connect-timeout=${CONNECT_TIMEOUT_SECONDS}" 2>&1 >&4)
+case $problem in *' E connect'*) refuse "$target does not respond (\${problem##*: })." ;; esac
+`

@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest'
+import {
+  type BastionCluster,
+  formatKeys,
+  formatRoutes,
+  parseRoutes,
+  planRoutes,
+} from '../../src/bastion/bastion-tables.ts'
+import { newRecord } from '../../src/lifecycle/instance-record.ts'
+
+const KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
+
+function cluster(owner: string, name: string, ...keys: string[]): BastionCluster {
+  return {
+    ...{ cluster: `clu_${owner}`, name: 'lab', owner },
+    definition: { services: [{ name: 'head', kind: 'singleton', access: 'public' }], clouds: [{ name: 'site' }] },
+    roster: { users: [{ name, keys, admin: false, uid: 1000 }], former: [] },
+  }
+}
+
+function routesOf(reported: string[] | undefined, previous = '', generation = 1): string {
+  const slot = { service: 'head', cloud: 'site', slot: 0, generation }
+  const record = newRecord({ cluster: 'c', slot, specHash: '', size: { flavor: '', cpus: 1, memoryMiB: 1 } }, 0)
+  const routes = planRoutes(parseRoutes(previous), {
+    records: [{ ...record, isSingleton: true, phase: 'joined', instance: 'i', address: '10.0.0.99' }],
+    deploymentOf: () => cluster('ada', 'ada'),
+    instanceOf: () => reported && { addresses: reported },
+    owner: 'ada',
+    ownAddresses: ['10.0.0.2'],
+  })
+  return formatRoutes(routes)
+}
+
+test("a guest who lists the owner's key, in a cluster of the same name, neither hides nor gets the owner's", () => {
+  const text = formatKeys([cluster('eve', 'eve', `${KEY} x`), cluster('ada', 'ada', KEY)], 'ada')
+  expect(text).toBe(`restrict,command="/bin/sh /usr/local/libexec/muster-relay eve@clu_eve ada@lab" ${KEY}\n`)
+})
+
+test('a signed roster cannot add options, lines or commands', () => {
+  const hostile = [cluster('eve', 'eve', `pty ${KEY}`, `${KEY}\n${KEY}`), cluster('eve', '$(id)', KEY)]
+  expect(formatKeys(hostile, 'ada')).toBe('')
+})
+
+test("a head's address comes from the cloud, and outlasts a restart of the agent but not the head", () => {
+  const known = routesOf(['10.0.0.5'])
+  expect(known).toMatch(/^head-0\.lab 10\.0\.0\.5 /)
+  expect(routesOf(undefined, known)).toBe(known)
+  expect(routesOf(undefined, known, 2)).toBe('')
+})
+
+test.each(['10.0.0.2', '127.0.0.1', '169.254.169.254'])('no route leads to %s', (address) => {
+  expect(routesOf([address])).toBe('')
+})

@@ -1,0 +1,30 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+
+/** Where and why a chain of ssh connections has failed. */
+export interface SshFailure {
+  /** How many hops before the destination: 0 is the destination itself, and 1 the host that leads to it. */
+  readonly hopsBefore: number
+  /** The last message of that hop. */
+  readonly reason: string
+}
+
+/** What each ssh adds when its proxy has ended. A proxy has no address, hence the placeholders. */
+const PROXY_ENDED = /^Connection (closed|reset) by UNKNOWN port 65535/
+const NOISE = /^(kex_exchange_identification:|stdio forwarding failed|rsync|$)/
+const MAX_REASON_CHARS = 300
+
+/** Finds the hop that has failed, in the standard error of an ssh that has exited with 255. */
+export function parseSshFailure(errors: string): SshFailure {
+  const lines = errors.split(/\r?\n/).filter((line) => !NOISE.test(line))
+  const ended = lines.filter((line) => PROXY_ENDED.test(line)).length
+  const reason = lines.findLast((line) => !PROXY_ENDED.test(line))
+  // A proxy that has nothing to say, or only that it cannot connect, has worked. The next hop has not.
+  const isNextHop = reason === undefined || reason.includes('open failed: connect failed')
+  return {
+    hopsBefore: Math.max(0, ended - Number(isNextHop)),
+    reason: printable(reason?.replace(/^(ssh|channel \d+: open failed): /, '') ?? 'the connection was closed').slice(
+      0,
+      MAX_REASON_CHARS,
+    ),
+  }
+}
