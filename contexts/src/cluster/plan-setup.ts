@@ -4,6 +4,7 @@ import { CLUSTER_ORIGIN, MIRRORS_FILE, textFile } from '../resources/cluster-set
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { planBackups } from './backups.ts'
+import { planGpuDriver } from './gpu-driver.ts'
 import { planHome } from './home.ts'
 import { planHostName } from './host-name.ts'
 import { planNetwork } from './network.ts'
@@ -14,7 +15,7 @@ import { planVolumes } from './volumes.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, network, volumes, home, users, ssh, backups, packages, mirrors. */
+/** In apply order: host name, network, volumes, home, users, ssh, backups, packages, mirrors, GPU driver. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
   planNetwork,
@@ -25,6 +26,7 @@ const PLANNERS: readonly SetupPlanner[] = [
   planBackups,
   planPackages,
   planMirrors,
+  planGpuDriver,
 ]
 
 /** Plans what a cluster sets up on each of its machines. These resources precede the context's own. */

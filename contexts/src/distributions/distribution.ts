@@ -4,8 +4,11 @@ export const DISTRIBUTION_IDS = [
   'debian-13',
   'ubuntu-22.04',
   'ubuntu-24.04',
+  'ubuntu-26.04',
   'almalinux-9',
+  'almalinux-10',
   'rocky-9',
+  'rocky-10',
   'cernvm-5',
 ] as const
 
@@ -51,6 +54,10 @@ export interface Distribution {
   readonly loginProfile: { readonly comment: string; readonly groups: string }
   /** The Slurm release in its repositories, as `YY.MM`. It may be too old: see `software`. */
   readonly slurmVersion: string
+  /** Whether Muster's tests boot it. @default false */
+  readonly isTested?: boolean
+  /** The NVIDIA kernel modules that it ships prebuilt. The `open` ones need a T4 or newer. @default none */
+  readonly nvidiaModules?: 'all' | 'open'
   readonly layout: Layout
   readonly software: Readonly<Record<SoftwareName, SoftwareSource | MissingSoftware>>
 }
@@ -101,6 +108,8 @@ export interface SignedRepository {
   readonly url: string
   /** apt only. The component is always `main`. */
   readonly suite?: string
+  /** dnf only: further options of dnf.conf(5). */
+  readonly options?: Readonly<Record<string, string>>
   /** An HTTPS address. */
   readonly keyUrl: string
   /** Fingerprints of the keys at `keyUrl`, in uppercase hex. Empty if the publisher lists none. */

@@ -8,12 +8,14 @@ import {
 } from './distribution.ts'
 import {
   apptainerForUbuntu,
-  CONDOR_FOR_EL_9,
   CRB,
-  CVMFS_FOR_EL_9,
   condorForApt,
+  condorForDnf,
   cvmfsForApt,
+  cvmfsForDnf,
   EPEL_9,
+  EPEL_10,
+  OPENHPC_4,
 } from './vendor-repositories.ts'
 
 type Software = Distribution['software']
@@ -67,7 +69,7 @@ const FROM_PYPI = {
 
 function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
   // Debian 13's Slurm depends on it.
-  const pmix = codename === 'trixie' ? [] : [codename === 'noble' ? 'libpmix2t64' : 'libpmix2']
+  const pmix = codename === 'trixie' ? [] : [['bookworm', 'jammy'].includes(codename) ? 'libpmix2' : 'libpmix2t64']
   return {
     'slurm-head': { packages: ['munge', 'slurmctld', 'slurm-client', ...pmix] },
     'slurm-accounting': { packages: ['slurmdbd', 'mariadb-server-core', 'mariadb-client-core'] },
@@ -108,10 +110,10 @@ const EL_9 = {
       repositories: [CRB, EPEL_9],
     },
     'slurm-worker': { packages: ['munge', 'slurm-slurmd', 'slurm'], repositories: [CRB, EPEL_9] },
-    condor: { packages: ['condor'], repositories: [CRB, EPEL_9, CONDOR_FOR_EL_9] },
+    condor: { packages: ['condor'], repositories: [CRB, EPEL_9, condorForDnf(9)] },
     squid: { packages: ['squid'] },
     wireguard: { packages: ['iproute', 'wireguard-tools'] },
-    cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [CVMFS_FOR_EL_9] },
+    cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForDnf(9)] },
     apptainer: { packages: ['apptainer'], repositories: [CRB, EPEL_9] },
     restic: { packages: ['restic'], repositories: [CRB, EPEL_9] },
     desktop: { packages: EL_DESKTOP, repositories: [CRB, EPEL_9] },
@@ -121,6 +123,35 @@ const EL_9 = {
   },
 } as const satisfies Partial<Distribution>
 
+const SLURM_FOR_EL_10 = [CRB, EPEL_10, ...OPENHPC_4]
+
+const EL_10 = {
+  ...EL_9,
+  slurmVersion: '25.05',
+  software: {
+    ...EL_9.software,
+    'slurm-head': { packages: ['munge', 'slurm-slurmctld-ohpc', 'slurm-ohpc'], repositories: SLURM_FOR_EL_10 },
+    'slurm-accounting': {
+      packages: ['slurm-slurmdbd-ohpc', 'mariadb-server', 'mariadb-server-utils'],
+      repositories: SLURM_FOR_EL_10,
+    },
+    'slurm-worker': { packages: ['munge', 'slurm-slurmd-ohpc', 'slurm-ohpc'], repositories: SLURM_FOR_EL_10 },
+    condor: { packages: ['condor'], repositories: [CRB, EPEL_10, condorForDnf(10)] },
+    cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForDnf(10)] },
+    apptainer: { packages: ['apptainer'], repositories: [CRB, EPEL_10] },
+    restic: { packages: ['restic'], repositories: [CRB, EPEL_10] },
+    desktop: { reason: 'it has no X server', hint: 'Use almalinux-9, rocky-9 or debian-13.' },
+  },
+} as const satisfies Partial<Distribution>
+
+const UBUNTU = {
+  packageManager: 'apt',
+  loginUser: 'ubuntu',
+  loginProfile: { comment: 'Ubuntu', groups: 'adm,cdrom,dip,lxd,sudo' },
+  layout: DEBIAN_LAYOUT,
+  nvidiaModules: 'all',
+} as const satisfies Partial<Distribution>
+
 /** Everything that differs between the supported distributions. */
 export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
   'debian-12': {
@@ -128,6 +159,7 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Debian 12',
     os: { id: 'debian', version: '12' },
     codename: 'bookworm',
+    isTested: true,
     packageManager: 'apt',
     loginUser: 'debian',
     loginProfile: { comment: 'Debian', groups: 'adm,audio,cdrom,dialout,dip,floppy,netdev,plugdev,sudo,video' },
@@ -140,6 +172,7 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Debian 13',
     os: { id: 'debian', version: '13' },
     codename: 'trixie',
+    isTested: true,
     packageManager: 'apt',
     loginUser: 'debian',
     loginProfile: { comment: 'Debian', groups: 'adm,audio,cdrom,dialout,dip,floppy,plugdev,sudo,video' },
@@ -148,15 +181,12 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     software: { ...aptSoftware('debian', 'trixie'), condor: { packages: ['condor'] } },
   },
   'ubuntu-22.04': {
+    ...UBUNTU,
     id: 'ubuntu-22.04',
     title: 'Ubuntu 22.04',
     os: { id: 'ubuntu', version: '22.04' },
     codename: 'jammy',
-    packageManager: 'apt',
-    loginUser: 'ubuntu',
-    loginProfile: { comment: 'Ubuntu', groups: 'adm,cdrom,dip,lxd,sudo' },
     slurmVersion: '21.08',
-    layout: DEBIAN_LAYOUT,
     software: {
       ...aptSoftware('ubuntu', 'jammy'),
       'slurm-head': OLD_SLURM,
@@ -165,16 +195,22 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     },
   },
   'ubuntu-24.04': {
+    ...UBUNTU,
     id: 'ubuntu-24.04',
     title: 'Ubuntu 24.04',
     os: { id: 'ubuntu', version: '24.04' },
     codename: 'noble',
-    packageManager: 'apt',
-    loginUser: 'ubuntu',
-    loginProfile: { comment: 'Ubuntu', groups: 'adm,cdrom,dip,lxd,sudo' },
     slurmVersion: '23.11',
-    layout: DEBIAN_LAYOUT,
     software: aptSoftware('ubuntu', 'noble'),
+  },
+  'ubuntu-26.04': {
+    ...UBUNTU,
+    id: 'ubuntu-26.04',
+    title: 'Ubuntu 26.04',
+    os: { id: 'ubuntu', version: '26.04' },
+    codename: 'resolute',
+    slurmVersion: '25.11',
+    software: { ...aptSoftware('ubuntu', 'resolute'), apptainer: { packages: ['apptainer'] } },
   },
   'almalinux-9': {
     ...EL_9,
@@ -182,8 +218,24 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'AlmaLinux 9',
     os: { id: 'almalinux', version: '9' },
     loginUser: 'almalinux',
+    nvidiaModules: 'open',
+  },
+  'almalinux-10': {
+    ...EL_10,
+    id: 'almalinux-10',
+    title: 'AlmaLinux 10',
+    os: { id: 'almalinux', version: '10' },
+    loginUser: 'almalinux',
+    nvidiaModules: 'open',
   },
   'rocky-9': { ...EL_9, id: 'rocky-9', title: 'Rocky Linux 9', os: { id: 'rocky', version: '9' }, loginUser: 'rocky' },
+  'rocky-10': {
+    ...EL_10,
+    id: 'rocky-10',
+    title: 'Rocky Linux 10',
+    os: { id: 'rocky', version: '10' },
+    loginUser: 'rocky',
+  },
   // CernVM 5 keeps the os-release of CentOS Stream 9, on which it is built.
   'cernvm-5': { ...EL_9, id: 'cernvm-5', title: 'CernVM 5', os: { id: 'centos', version: '9' }, loginUser: 'centos' },
 }
@@ -211,6 +263,10 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   'slurm-slurmctld': 'slurmctld',
   'slurm-slurmd': 'slurmd',
   'slurm-slurmdbd': 'slurmdbd',
+  'slurm-ohpc': 'sbatch',
+  'slurm-slurmctld-ohpc': 'slurmctld',
+  'slurm-slurmd-ohpc': 'slurmd',
+  'slurm-slurmdbd-ohpc': 'slurmdbd',
   slurmctld: 'slurmctld',
   slurmd: 'slurmd',
   slurmdbd: 'slurmdbd',

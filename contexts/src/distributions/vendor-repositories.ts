@@ -8,6 +8,32 @@ export const EPEL_9: SignedRepository = {
   fingerprints: ['FF8AD1344597106ECE813B918A3872BF3228467C'],
 }
 
+/** `10z` follows the current minor release. `10` is built for CentOS Stream, which is ahead of it. */
+export const EPEL_10: SignedRepository = {
+  name: 'epel',
+  url: 'https://dl.fedoraproject.org/pub/epel/10z/Everything/$basearch/',
+  keyUrl: 'https://dl.fedoraproject.org/pub/epel/RPM-GPG-KEY-EPEL-10',
+  fingerprints: ['7D8D15CBFC4E62688591FB2633D98517E37ED158'],
+}
+
+const OPENHPC = 'https://repos.openhpc.community/OpenHPC/4'
+const OPENHPC_KEY = {
+  keyUrl:
+    'https://raw.githubusercontent.com/openhpc/ohpc/4.x/components/admin/ohpc-release/SOURCES/RPM-GPG-KEY-OpenHPC-4',
+  fingerprints: ['5E333CA3A1BDBBC9DF149D7409ADFAE4D722A692'],
+}
+
+/** OpenHPC 4. Its updates are limited to one Slurm release, because a head rejects workers that are newer than itself. */
+export const OPENHPC_4: readonly SignedRepository[] = [
+  { name: 'openhpc', url: `${OPENHPC}/EL_10/`, ...OPENHPC_KEY },
+  {
+    name: 'openhpc-updates',
+    url: `${OPENHPC}/updates/EL_10/`,
+    options: { includepkgs: 'slurm*-25.05.*' },
+    ...OPENHPC_KEY,
+  },
+]
+
 /** CodeReady Builder, on which many of EPEL's packages depend. */
 export const CRB: VendorRepository = { name: 'crb', isPredefined: true }
 
@@ -22,10 +48,8 @@ export function condorForApt(os: 'debian' | 'ubuntu', codename: string): SignedR
 }
 
 /** The repository that the package `htcondor-release` defines. */
-export const CONDOR_FOR_EL_9: SignedRepository = {
-  name: 'htcondor',
-  url: `${HTCONDOR}/${HTCONDOR_CHANNEL}/el9/$basearch/release`,
-  ...HTCONDOR_KEY,
+export function condorForDnf(release: number): SignedRepository {
+  return { name: 'htcondor', url: `${HTCONDOR}/${HTCONDOR_CHANNEL}/el${release}/$basearch/release`, ...HTCONDOR_KEY }
 }
 
 const CVMFS_HOST = 'cvmrepo.s3.cern.ch/cvmrepo'
@@ -46,11 +70,13 @@ export function cvmfsForApt(codename: string): SignedRepository {
 }
 
 /** @see "Package Repositories" at https://cvmfs.readthedocs.io/ */
-export const CVMFS_FOR_EL_9: SignedRepository = {
-  name: 'cernvm',
-  url: `http://${CVMFS_HOST}/yum/cvmfs/EL/9/$basearch/`,
-  keyUrl: `https://${CVMFS_HOST}/yum/RPM-GPG-KEY-CernVM-2048`,
-  fingerprints: [CVMFS_KEY],
+export function cvmfsForDnf(release: number): SignedRepository {
+  return {
+    name: 'cernvm',
+    url: `http://${CVMFS_HOST}/yum/cvmfs/EL/${release}/$basearch/`,
+    keyUrl: `https://${CVMFS_HOST}/yum/RPM-GPG-KEY-CernVM-2048`,
+    fingerprints: [CVMFS_KEY],
+  }
 }
 
 const APPTAINER_KEY = 'F6B0F5193D4F3301EF491FF0AFE36534FC6218AE'

@@ -62,6 +62,12 @@ describe('on AlmaLinux', () => {
     expect(planText(ALL, factsOf('ubuntu-24.04')).of('user')).toEqual([])
   })
 
+  it('release 10 gets Slurm from OpenHPC, whose packages find the account', () => {
+    const order = planText(ALL, factsOf('almalinux-10')).resources.map(addressOf)
+    const expected = ['user:slurm', 'repository:openhpc', 'package:slurm-slurmd-ohpc']
+    expect(order.filter((address) => expected.includes(address))).toEqual(expected)
+  })
+
   it('caches in other folders get the labels of the default ones', () => {
     const subs = '/etc/selinux/targeted/contexts/files/file_contexts.subs'
     expect(planned.file(subs, '/web /var/www\n')).toBe(
@@ -98,7 +104,7 @@ describe('where software cannot be installed', () => {
 
   it.each([
     [{ id: 'linuxmint', version: '22', name: 'Mint', like: ['ubuntu'] }, 'proxy'],
-    [{ id: 'almalinux', version: '10.0', name: 'AlmaLinux 10' }, 'squid'],
+    [{ id: 'almalinux', version: '11.0', name: 'AlmaLinux 11' }, 'squid'],
   ])('%j still gets what its whole family has', (os, user) => {
     const planned = planText(ALL, { os })
     expect(planned.of('package').map(({ name }) => name)).toEqual(['squid'])

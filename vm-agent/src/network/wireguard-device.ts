@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -77,9 +78,24 @@ export interface Device {
 
 type Argv = readonly [string, ...string[]]
 
+/** Gives a program real pipes. Node's are sockets, which cannot be opened as /dev/stdin, and which AppArmor mediates. */
+function withPipes(argv: Argv): Argv {
+  return ['bash', '--norc', '-o', 'pipefail', '-c', 'cat | "$@" 2>&1 | cat', 'bash', ...argv]
+}
+
 async function run(clock: Clock, argv: Argv, input = ''): Promise<string> {
+  // Ubuntu confines wg from 25.04 on.
+  const isConfined = () => existsSync('/etc/apparmor.d/wg') && existsSync('/usr/bin/wg')
+  const command = argv[0] === 'wg' && (input !== '' || isConfined()) ? withPipes(argv) : argv
   const env = { PATH: SYSTEM_PATH, LC_ALL: 'C' }
-  const result = await runProgram({ argv, env, input, clock, timeoutMs: TIMEOUT_MS, outputLimit: MAX_OUTPUT_BYTES })
+  const result = await runProgram({
+    argv: command,
+    env,
+    input,
+    clock,
+    timeoutMs: TIMEOUT_MS,
+    outputLimit: MAX_OUTPUT_BYTES,
+  })
   const output = new TextDecoder().decode(result.output)
   if (result.exitCode === 0) return output
   if (result.startError === 'ENOENT') throw new DeviceError(`${argv[0]} is not installed`, true)
@@ -112,8 +128,7 @@ export async function openDevice(clock: Clock, spec: DeviceSpec): Promise<Device
     if (current === undefined) await createInterface(clock)
     await ip([`address flush dev ${NAME}`, `route flush dev ${NAME}`, `address add ${cidr} dev ${NAME} noprefixroute`])
   }
-  // wg reads the key from a path, and /dev/stdin cannot be opened if it is a socket, as Node's pipes are.
-  await run(clock, ['sh', '-c', `cat | wg set ${NAME} private-key /dev/stdin`], spec.secret.reveal())
+  await run(clock, ['wg', 'set', NAME, 'private-key', '/dev/stdin'], spec.secret.reveal())
   // Setting the port closes the socket, even if it is the same one.
   if (Number(await run(clock, ['wg', 'show', NAME, 'listen-port'])) !== port)
     await run(clock, ['wg', 'set', NAME, 'listen-port', `${port}`])

@@ -12,10 +12,14 @@ const GENERATED = '# Generated whenever slurmd starts. Remove this line to keep 
  */
 export function detectIsolation(tmpFolder: string): string {
   return `release=$(slurmd -V | sed -E 's/^[^0-9]*([0-9]+)\\.([0-9]+).*/\\1\\2/')
+# EPEL installs Slurm's example, which turns all limits off, as cgroup.conf.
+is_as_packaged() { rpm -qf "$1" >/dev/null 2>&1 && ! rpm -Vf "$1" | grep -q "^..5.* $1$"; }
 generate() {
   file=/etc/slurm/$1
   shift
-  if [ ! -s "$file" ] || grep -qxF '${GENERATED}' "$file"; then printf '%s\\n' '${GENERATED}' "$@" >"$file"; fi
+  if [ ! -s "$file" ] || grep -qxF '${GENERATED}' "$file" || is_as_packaged "$file"; then
+    printf '%s\\n' '${GENERATED}' "$@" >"$file"
+  fi
 }
 
 cgroups=/sys/fs/cgroup
@@ -33,7 +37,7 @@ if [ -z "$problem" ]; then
   if grep -q ' 4294967295$' /proc/self/uid_map; then devices=yes; else devices=no; fi
   generate cgroup.conf CgroupPlugin=cgroup/v2 ConstrainCores=yes ConstrainRAMSpace=yes ConstrainSwapSpace=yes ConstrainDevices=$devices
 else
-  echo "${NO_LIMITS_COMMENT}$problem"
+  echo "${NO_LIMITS_COMMENT}$problem, so CPUs are not limited, and memory only by polling"
   echo ProctrackType=proctrack/linuxproc
   echo JobAcctGatherParams=UsePss,OverMemoryKill
   echo JobAcctGatherFrequency=task=10
@@ -44,7 +48,7 @@ mkdir -p -m 755 ${tmpFolder}
 # Before 23.02, a job with a private /tmp cannot use an automounter, which CernVM-FS needs.
 if { [ "$release" -ge 2302 ] || ! command -v automount >/dev/null; } &&
   unshare --mount sh -c 'mount --bind ${tmpFolder} /tmp && mount -t tmpfs tmpfs /dev/shm' 2>/dev/null; then
-  echo JobContainerType=job_container/tmpfs
+  if [ "$release" -ge 2511 ]; then echo NamespaceType=namespace/tmpfs; else echo JobContainerType=job_container/tmpfs; fi
   if [ "$release" -ge 2302 ]; then options='Shared=true Dirs=/tmp,/var/tmp,/dev/shm'; else options=; fi
   generate job_container.conf AutoBasePath=true "BasePath=${tmpFolder} $options"
 fi`
@@ -92,7 +96,7 @@ if ! grep -qx ProctrackType=proctrack/cgroup ${DETECTED_CONFIG}; then
 fi
 
 shared='/tmp /var/tmp /dev/shm'
-if grep -qx JobContainerType=job_container/tmpfs ${DETECTED_CONFIG}; then
+if grep -q 'Type=.*/tmpfs$' ${DETECTED_CONFIG}; then
   if grep -q Dirs= /etc/slurm/job_container.conf; then shared=; else shared=/var/tmp; fi
 fi
 if [ -n "$is_last" ] && [ -n "$shared" ]; then

@@ -32,9 +32,9 @@ export const slurmPlugin = defineContextPlugin<SlurmSettings>({
   ],
 })
 
-/** What Debian's packages create and EPEL's do not. */
+/** What Debian's packages create and EPEL's do not. It comes first, because OpenHPC's would choose another ID. */
 const SLURM_ACCOUNT: readonly Resource[] = [
-  { kind: 'group', name: 'slurm', isSystem: true, gid: SLURM_ID, origin: ORIGIN },
+  { kind: 'group', name: 'slurm', isSystem: true, gid: SLURM_ID, stage: 'early', origin: ORIGIN },
   {
     kind: 'user',
     name: 'slurm',
@@ -46,6 +46,7 @@ const SLURM_ACCOUNT: readonly Resource[] = [
     whenPresent: 'keep',
     groups: [],
     groupsWhenCreated: [],
+    stage: 'early',
     origin: ORIGIN,
   },
   { kind: 'directory', path: SPOOL_FOLDER, mode: 0o755, owner: {}, origin: ORIGIN },

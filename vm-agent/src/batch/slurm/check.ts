@@ -13,7 +13,7 @@ export interface SlurmCheckDeps extends Omit<CheckDeps, 'root'> {
 interface WorkerSettings {
   readonly name: string
   readonly head: string
-  /** Why Slurm cannot use cgroups here, if it cannot. */
+  /** Why jobs can use more than they have requested, if they can. */
   readonly noLimits?: string | undefined
 }
 
@@ -129,6 +129,6 @@ function checkNode(node: SlurmNode, { noLimits }: WorkerSettings, isProbed: bool
   if (noLimits === undefined) return { state: 'usable' }
   return {
     state: 'usable',
-    unenforcedLimits: `CPU limits are not enforced, and memory limits only by polling: ${noLimits}`,
+    unenforcedLimits: `some job limits are not enforced: ${noLimits}`,
   }
 }

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { DETECTED_CONFIG, NO_LIMITS_COMMENT, SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
+import { SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { BatchSystem } from '../batch-system.ts'
 import { createSlurmCheck } from './check.ts'
 import { createSlurmJobs } from './drain.ts'
+import { whyNoLimits } from './limits.ts'
 
 /** Slurm, controlled through `squeue`, `sinfo` and `scontrol`. */
 export const slurm: BatchSystem = {
@@ -23,7 +24,7 @@ export const slurm: BatchSystem = {
         return {
           name: nodeName(),
           head,
-          noLimits: whyNoLimits(await readFile(DETECTED_CONFIG, 'utf8').catch(() => '')),
+          noLimits: await whyNoLimits(deps.root),
         }
       },
     }),
@@ -37,14 +38,6 @@ export const slurm: BatchSystem = {
 /** Returns the head's address if the `[slurm]` plugin has written this configuration for a worker. */
 export function headOfWorker(config: string): string | undefined {
   return /^# The head is at (\S+)\.$/m.exec(config)?.[1]
-}
-
-/** Returns why Slurm cannot use cgroups on a worker, given the text of `DETECTED_CONFIG`. */
-export function whyNoLimits(detected: string): string | undefined {
-  return detected
-    .split('\n')
-    .find((line) => line.startsWith(NO_LIMITS_COMMENT))
-    ?.slice(NO_LIMITS_COMMENT.length)
 }
 
 async function readConfig(root: string): Promise<string> {

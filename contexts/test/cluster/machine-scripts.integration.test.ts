@@ -1,0 +1,80 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { planSetup } from '../../src/cluster/plan-setup.ts'
+import type { DistributionId } from '../../src/distributions/distribution.ts'
+import { detectIsolation } from '../../src/plugins/slurm/isolation.ts'
+import { factsOf } from '../example-facts.ts'
+import { contentOf } from '../plugins/plan-text.ts'
+
+/** Runs a script in a folder that stands in for a machine. The files in `bin` replace its programs. */
+function runOn(files: Record<string, string>, script: string) {
+  const root = mkdtempSync(join(tmpdir(), 'muster-script-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true })
+    writeFileSync(join(root, path), text, { mode: 0o755 })
+  }
+  const moved = script.replaceAll(/\/(sys|etc|proc\/driver)\//g, `${root}$&`)
+  const env = { PATH: `${root}/bin:/usr/bin:/bin` }
+  return { root, ...spawnSync('sh', ['-ec', moved], { cwd: root, env, encoding: 'utf8' }) }
+}
+
+describe('the GPU driver', () => {
+  const GPU = 'sys/bus/pci/devices/0000:00:05.0'
+  const WITH_T4 = {
+    [`${GPU}/vendor`]: '0x10de',
+    [`${GPU}/class`]: '0x030200',
+    [`${GPU}/device`]: '0x1eb8',
+    'bin/systemd-detect-virt': 'false',
+    'bin/modinfo': 'false',
+    'bin/modprobe': 'true',
+    'bin/uname': 'echo 6.8.0-9-generic',
+    'bin/apt-get': 'echo "$@"',
+    'bin/dnf': 'echo "$@"',
+    'bin/nvidia-smi': 'echo GPU 0',
+  }
+  const install = (id: DistributionId, changes = {}) => {
+    const cluster = { cluster: 'lab', name: 'gpu-0', service: 'gpu', cloud: 'site', gpus: { count: 1 } }
+    const [script = 'false'] = planSetup({ ...factsOf(id), cluster }).flatMap((one) =>
+      one.kind === 'file' && one.path.endsWith('gpu-driver') ? contentOf(one.content) : [],
+    )
+    return runOn({ ...WITH_T4, ...changes }, script)
+  }
+
+  test.each<[DistributionId, object, RegExp]>([
+    ['ubuntu-24.04', {}, /linux-modules-nvidia-580-server-open-6.8.0-9-generic \S+\nGPU 0/],
+    ['ubuntu-26.04', { [`${GPU}/device`]: '0x1db4' }, /linux-modules-nvidia-580-server-6.8/],
+    ['ubuntu-24.04', { 'bin/apt-get': 'echo "$@" | grep -v linux-modules' }, /linux-headers-6.8.*\nGPU 0/],
+    ['almalinux-10', {}, /nvidia-open-kmod.*\nGPU 0/],
+    ['ubuntu-24.04', { 'bin/modinfo': 'true' }, /^GPU 0/],
+    ['ubuntu-24.04', { 'proc/driver/nvidia/version': '' }, /^$/],
+    ['ubuntu-24.04', { [`${GPU}/vendor`]: '0x1002' }, /^$/],
+  ])('on %s with %j prints %s', (id, changes, output) => {
+    expect(install(id, changes)).toMatchObject({ status: 0, stdout: expect.stringMatching(output) })
+  })
+
+  test('fails if it does not load', () => {
+    expect(install('almalinux-9', { 'bin/modprobe': 'false' }).status).toBe(1)
+  })
+})
+
+describe("Slurm's isolation", () => {
+  const EXAMPLE = 'ConstrainCores=no\nConstrainRAMSpace=no\n'
+  const WORKER = { 'etc/slurm/cgroup.conf': EXAMPLE, 'bin/slurmd': 'echo slurm 25.11.2', 'bin/unshare': 'true' }
+
+  test.each([
+    ["a package's unchanged", false, '[ $1 = -qf ] || echo "S.5....T.  c /etc/slurm/slurm.conf"'],
+    ['an edited', true, '[ $1 = -qf ] || echo "S.5....T.  c $2"'],
+    ["the owner's", true, 'false'],
+  ])('keeps %s cgroup.conf: %s', (_, isKept, rpm) => {
+    const { root, status } = runOn({ ...WORKER, 'bin/rpm': rpm }, detectIsolation('tmp'))
+    expect([status, readFileSync(join(root, 'etc/slurm/cgroup.conf'), 'utf8') === EXAMPLE]).toEqual([0, isKept])
+  })
+
+  test('uses the name that the plugin for a private /tmp has since 25.11', () => {
+    expect(runOn(WORKER, detectIsolation('tmp')).stdout).toContain('NamespaceType=namespace/tmpfs')
+  })
+})
