@@ -52,8 +52,10 @@ export function assignAddressBlocks(
 type BlockOwner = Pick<AddressBlock, 'service' | 'cloud'>
 
 function requiredSlots({ services, clouds }: ClusterDefinition): readonly (BlockOwner & { readonly slots: number })[] {
-  return services.flatMap(({ name: service, kind, count, max }) => {
-    const bound = (kind === 'scalable' ? max : count) ?? UNBOUNDED_SLOTS
+  return services.flatMap(({ name: service, kind, count, max, demand, volumes }) => {
+    // Every slot is a line in /etc/hosts, and no machines join a service with a queue or a volume by hand.
+    const isSingle = kind === 'singleton' && (demand ?? volumes) !== undefined
+    const bound = (kind === 'scalable' ? max : count) ?? (isSingle ? 1 : UNBOUNDED_SLOTS)
     if (kind === 'singleton') return [{ service, slots: withSurge(bound) }]
     return clouds.map(({ name, max = bound }) => ({ service, cloud: name, slots: withSurge(Math.min(bound, max)) }))
   })

@@ -9,8 +9,9 @@ import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_FALLBACK_FLAVORS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import { formatGpus, gpusOfService, hasGpus } from '../definition/gpus.ts'
-import { chooseImage, commonArchitecture } from './choose-image.ts'
+import { chooseImage, commonArchitecture, DEFAULT_DISTRIBUTIONS, isSpecificImage, runsOn } from './choose-image.ts'
 import { formatMemory, formatSize } from './format-catalog.ts'
+import { DRIVER_SOURCES, driverFor, driverSource } from './gpu-drivers.ts'
 
 /** Maximum number of alternatives in a refusal. */
 const MAX_CHOICES = 6
@@ -30,7 +31,8 @@ export type FlavorAndImageResult = FlavorAndImage | { readonly refusal: string }
 
 /**
  * Chooses the image and flavor for a service in one cloud: the cheapest flavor that is large enough, or the smallest if
- * prices are unknown. A flavor with GPUs is used only if the service requests them.
+ * prices are unknown. A flavor with GPUs is used only if the service requests them, and if possible with an image that
+ * gets their driver.
  *
  * @param distributions - in order of preference, for a service that names no image in a cloud without a default
  */
@@ -38,7 +40,7 @@ export function chooseFlavorAndImage(
   service: ClusterService,
   cloud: string,
   catalog: CloudCatalog,
-  distributions?: readonly string[],
+  distributions: readonly string[] = DEFAULT_DISTRIBUTIONS,
 ): FlavorAndImageResult {
   const name = service.flavor?.names?.[cloud]
   const named = catalog.flavors.find((flavor) => flavor.name === name || flavor.id === name)
@@ -59,9 +61,44 @@ export function chooseFlavorAndImage(
       refusal: `the flavor ${named.name} is ${named.architecture}, but ${image.name} is for ${image.architecture}`,
     }
   }
-  const flavor = named ?? rankFlavors(service, image, candidates)[0]
+  const flavorsFor = (one: CatalogImage) => (named === undefined ? rankFlavors(service, one, candidates) : [named])
+  const [flavor] = flavorsFor(image)
   if (flavor === undefined) return { refusal: formatNoFlavor(service, image, candidates) }
-  return { flavor, image, fallbackFlavors: chooseFallbackFlavors(service, cloud, { flavor, image }, candidates) }
+  const groups = gpus === undefined ? [] : alternativeImages(service, cloud, catalog, image, distributions)
+  const choice = chooseWithDriver(groups, flavorsFor) ?? { flavor, image }
+  return { ...choice, fallbackFlavors: chooseFallbackFlavors(service, cloud, choice, candidates) }
+}
+
+/** The images that a service's `image` allows besides `first`, grouped by distribution in order of preference. */
+function alternativeImages(
+  { image: spec = {} }: ClusterService,
+  cloud: string,
+  { images }: CloudCatalog,
+  first: CatalogImage,
+  distributions: readonly string[],
+): readonly (readonly CatalogImage[])[] {
+  if (isSpecificImage(spec, cloud)) return [[first]]
+  const stockOf = (os: string | undefined) =>
+    images.filter((one) => one.isStock === true && one.os === os && runsOn(one, first.architecture ?? 'x86_64'))
+  return [[first, ...stockOf(first.os)], ...(spec.os === undefined ? distributions.map(stockOf) : [])]
+}
+
+/** Within the first distribution that can get a GPU driver, chooses the best source of it. */
+function chooseWithDriver(
+  groups: readonly (readonly CatalogImage[])[],
+  flavorsFor: (image: CatalogImage) => readonly CatalogFlavor[],
+): Pick<FlavorAndImage, 'flavor' | 'image'> | undefined {
+  for (const images of groups) {
+    const choices = images.flatMap((image) => {
+      const flavor = flavorsFor(image).find((one) => driverSource(one, image) !== 'none')
+      return flavor === undefined ? [] : { flavor, image }
+    })
+    const [best] = DRIVER_SOURCES.flatMap((source) =>
+      choices.filter((one) => driverSource(one.flavor, one.image) === source),
+    )
+    if (best !== undefined) return best
+  }
+  return undefined
 }
 
 /**
@@ -82,6 +119,7 @@ export function chooseFallbackFlavors(
       other.architecture === flavor.architecture &&
       other.gpus?.count === flavor.gpus?.count &&
       other.gpus?.model === flavor.gpus?.model &&
+      (flavor.gpus === undefined || driverFor(other) === driverFor(flavor)) &&
       other.cpus >= flavor.cpus &&
       other.memoryMiB >= flavor.memoryMiB &&
       (isBurstable(flavor) || !isBurstable(other)) &&

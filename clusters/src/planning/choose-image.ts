@@ -2,6 +2,7 @@ import type { Architecture, CatalogImage, CloudCatalog } from '@muster/protocol/
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ResolvedImage } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { driversIn } from './gpu-drivers.ts'
 
 /** The images of a catalog. */
 export type ImageCatalog = Pick<CloudCatalog, 'images' | 'defaultImage'>
@@ -13,6 +14,9 @@ export const DEFAULT_DISTRIBUTIONS: readonly string[] = [
   'ubuntu-24.04',
   'almalinux-9',
   'rocky-9',
+  'ubuntu-26.04',
+  'almalinux-10',
+  'rocky-10',
   'ubuntu-22.04',
 ]
 
@@ -60,6 +64,11 @@ export function chooseImage(
   )
 }
 
+/** Whether a service's `image` selects one image, as opposed to leaving the choice within a distribution to Muster. */
+export function isSpecificImage({ names, cernvm, tags = [] }: ImageSpec, cloud: string): boolean {
+  return names?.[cloud] !== undefined || cernvm !== undefined || tags.length > 0
+}
+
 /** The architecture of some flavors, if the cloud reports the same one for all of them. */
 export function commonArchitecture(
   flavors: readonly { readonly architecture?: Architecture | undefined }[],
@@ -70,8 +79,8 @@ export function commonArchitecture(
 
 /** The image that the cloud's owner has set as the default, or else the only one. */
 export function defaultImageOf({ images, defaultImage }: ImageCatalog): CatalogImage | undefined {
-  const [only] = images.length === 1 ? images.filter(({ isThirdParty }) => isThirdParty !== true) : []
-  return images.find(({ id }) => id === defaultImage) ?? only
+  const trusted = images.filter(({ isThirdParty }) => isThirdParty !== true)
+  return images.find(({ id }) => id === defaultImage) ?? (trusted.length === 1 ? trusted[0] : undefined)
 }
 
 /** The preferred stock image of a distribution. */
@@ -94,23 +103,28 @@ export function toResolvedImage({ name, os, architecture, isStock }: CatalogImag
 }
 
 /**
- * Finds the image for new machines after the pinned one was withdrawn. It has the same distribution and architecture, so
- * that the new machines can work with the running ones.
+ * Finds the image for new machines after the pinned one was withdrawn. It has the same distribution, architecture and
+ * GPU driver, so that the new machines can work with the running ones.
  */
 export function findSuccessorImage(
   spec: ImageSpec,
   cloud: string,
   catalog: ImageCatalog,
-  { os, architecture }: ResolvedImage,
+  { name, os, architecture }: ResolvedImage,
 ): CatalogImage | undefined {
+  const isSpecific = isSpecificImage(spec, cloud)
+  const [driver] = isSpecific ? [] : driversIn({ name, tags: [] })
+  if (driver !== undefined) {
+    const withDriver = catalog.images.filter((one) => driversIn(one).includes(driver))
+    return findStockImage(withDriver, os, architecture ?? 'x86_64')
+  }
   const image = chooseImage(spec, cloud, catalog, { architecture, distributions: os === undefined ? [] : [os] })
   if (typeof image !== 'string' && image.os === os && runsOn(image, architecture ?? 'x86_64')) return image
-  const isSpecific = spec.names?.[cloud] !== undefined || spec.cernvm !== undefined || (spec.tags ?? []).length > 0
   return isSpecific ? undefined : findStockImage(catalog.images, os, architecture ?? 'x86_64')
 }
 
 /** Clouds rarely label their x86 images, so an image without an architecture counts as one. */
-function runsOn({ architecture = 'x86_64' }: CatalogImage, expected: Architecture): boolean {
+export function runsOn({ architecture = 'x86_64' }: CatalogImage, expected: Architecture): boolean {
   return architecture === expected
 }
 
@@ -135,7 +149,10 @@ function findNamedImage(images: readonly CatalogImage[], name: string, preferred
   if (found !== undefined) return found
   return named.length === 0
     ? `there is no image "${name}"`
-    : `the image "${name}" belongs to another account; if you trust it, use its ID instead of its name`
+    : `the image "${name}" belongs to another account; if you trust it, use its ID instead of its name: ${named
+        .slice(0, 3)
+        .map(({ id }) => id)
+        .join(' or ')}`
 }
 
 function findMatchingImage(

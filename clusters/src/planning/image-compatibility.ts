@@ -5,18 +5,21 @@ import {
   type SoftwareName,
 } from '@muster/contexts/distributions/distribution.ts'
 import { DISTRIBUTIONS, isDistributionId } from '@muster/contexts/distributions/distributions.ts'
-import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import { DEFAULT_DISTRIBUTIONS, defaultImageOf, findStockImage, type ImageCatalog } from './choose-image.ts'
+import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
+import { DEFAULT_DISTRIBUTIONS, defaultImageOf, findStockImage } from './choose-image.ts'
+import { DRIVER_SOURCES, driverFor, driverSource } from './gpu-drivers.ts'
 import type { PlanProblem } from './plan-problem.ts'
-import type { ServiceSoftware } from './service-software.ts'
+import { GPU_DRIVER_PACKAGES, type ServiceSoftware } from './service-software.ts'
 
 /** The image of a service in a cloud in which it runs or may scale up. */
 export interface UsedImage {
   readonly service: string
   readonly cloud: string
   readonly image: CatalogImage
+  readonly flavor: CatalogFlavor
 }
 
 /** One piece of software on one distribution, and where it runs. */
@@ -59,25 +62,97 @@ export function findImageProblems(used: readonly UsedImage[], software: ServiceS
   return [...missing, ...skews]
 }
 
+/** Points out the images of a plan that nobody has vouched for. */
+export function findUntestedImages(used: readonly UsedImage[]): readonly PlanProblem[] {
+  const untested = Object.values(DISTRIBUTIONS).filter(
+    ({ id, isTested }) => isTested !== true && used.some(({ image }) => image.os === id),
+  )
+  const foreign = used.flatMap(({ image: { id, name, isThirdParty } }) => (isThirdParty ? `${name} (${id})` : []))
+  return [
+    ...untested.map(({ title }) => ({
+      message: `Muster's tests have never booted ${title}`,
+      hint: 'It is expected to work. Only Debian 12 and 13 are tested.',
+    })),
+    ...[...new Set(foreign)].map((image) => ({
+      message: `The image ${image} belongs to another account, which controls all that runs on it`,
+      hint: "Anybody can use any name, so compare the ID with the one from the image's owner.",
+    })),
+  ].map((problem) => ({ ...problem, severity: 'warning' }))
+}
+
+/** Finds out whether machines with GPUs would lack their driver. @param distributions - in order of preference */
+export function findDriverProblems(
+  { cloud, flavor, image }: UsedImage,
+  service: ClusterService,
+  catalog: CloudCatalog | undefined,
+  { software, distributions }: { readonly software: ServiceSoftware; readonly distributions: readonly string[] },
+): readonly PlanProblem[] {
+  const { name, packages = [] } = service
+  if (service.flavor?.gpus === undefined || catalog === undefined) return []
+  const source = driverSource(flavor, image)
+  const hasOwn = software.get(name)?.some((one) => one.hasGpuDriver) || GPU_DRIVER_PACKAGES.test(packages.join())
+  if (source === 'included' || hasOwn) return []
+  const subject = `${name} in ${cloud} would boot ${image.name}`
+  const driver = driverFor(flavor)
+  const tagIt = `An image counts as having the driver if "${driver}" is in its name or its tags.`
+  if (source === 'prebuilt')
+    return [
+      { severity: 'warning', message: `${subject}, and spend some minutes installing the NVIDIA driver`, hint: tagIt },
+    ]
+  // A site may put its vGPU driver into every image, and users cannot tag those.
+  if (source === 'unknown' || (driver !== 'nvidia' && service.image?.names?.[cloud] !== undefined))
+    return [
+      {
+        severity: 'warning',
+        message: `${subject}, and runs no job unless that has the driver for ${flavor.name}`,
+        hint: tagIt,
+      },
+    ]
+  const os = distributions.find((one) => driverSourceOn(one, service, cloud, catalog) !== 'none')
+  const upload = driver === 'nvidia' ? `, or upload one of Ubuntu 24.04. ${tagIt}` : '.'
+  const hint =
+    os === undefined
+      ? `Ask the cloud's operators for an image with the driver and name it with --image${upload}`
+      : `Use --image ${os}, or set "image: { os: ${os} }" for ${name}.`
+  return [{ severity: 'error', message: `${subject}, which has no driver for the GPUs of ${flavor.name}`, hint }]
+}
+
+function driverSourceOn(os: string, service: ClusterService, cloud: string, catalog: CloudCatalog) {
+  const choice = chooseFlavorAndImage({ ...service, image: { os } }, cloud, catalog)
+  return 'refusal' in choice ? 'none' : driverSource(choice.flavor, choice.image)
+}
+
 /**
  * Orders the distributions for services that name no image, so that a cluster gets one distribution in all clouds: first
- * those that have its software, then those that it uses already, then those that the most clouds offer.
+ * those that have its software, then those that it uses already, then those that suit its GPUs, then those that the most
+ * clouds offer.
  */
 export function preferredDistributions(
   { services }: Pick<ClusterDefinition, 'services'>,
-  catalogs: readonly ImageCatalog[],
+  catalogsByCloud: ReadonlyMap<string, CloudCatalog>,
   running: readonly DeployedMachines[],
   software: ServiceSoftware,
 ): readonly string[] {
+  const catalogs = [...catalogsByCloud.values()]
   const needed = [...software.values()].flat().filter(({ hasOwnSource }) => !hasOwnSource)
   const used = [
     running.map(({ resolvedImage }) => resolvedImage?.os),
     services.map(({ image }) => image?.os),
     catalogs.map((catalog) => defaultImageOf(catalog)?.os),
   ]
+  const head = used.flat().find((os) => os !== undefined) ?? ''
+  const gpuServices = services.filter(({ flavor }) => flavor?.gpus !== undefined)
+  const isRejected = (os: string) =>
+    isDistributionId(head) && isDistributionId(os) && whyRejected(DISTRIBUTIONS[head], DISTRIBUTIONS[os]) !== undefined
+  const driverPenalty = (os: string) =>
+    gpuServices
+      .flatMap((service) => [...catalogsByCloud].map(([cloud, catalog]) => driverSourceOn(os, service, cloud, catalog)))
+      .reduce((sum, source) => sum + DRIVER_SOURCES.indexOf(source), 0)
   const penaltiesOf = (os: string) => [
     Number(isDistributionId(os) && needed.some(({ name }) => missingSoftware(DISTRIBUTIONS[os], name))),
     ...used.map((distributions) => Number(!distributions.includes(os))),
+    Number(gpuServices.length > 0 && isRejected(os)),
+    driverPenalty(os),
     catalogs.filter(({ images }) => findStockImage(images, os) === undefined).length,
   ]
   return DEFAULT_DISTRIBUTIONS.map((os) => ({ os, penalties: penaltiesOf(os) }))
@@ -110,13 +185,19 @@ function slurmSkew(head: Installation, worker: Installation): PlanProblem | unde
     `${location} gets Slurm ${distribution.slurmVersion} from ${distribution.title}`
   const versions = `${format(head)}, but ${format(worker)}`
   const hint = `Use one distribution for both, for example "image: { os: ${head.distribution.id} }".`
-  const age = SLURM_RELEASES.indexOf(headVersion) - SLURM_RELEASES.indexOf(workerVersion)
-  const maxAge = headVersion >= WIDER_WINDOW_SINCE ? 3 : 2
-  if (age > 0 && age <= maxAge) {
+  const rule = whyRejected(head.distribution, worker.distribution)
+  if (rule === undefined) {
     return { severity: 'warning', message: `${versions}. Batch jobs work, but srun on the head may fail`, hint }
   }
-  const rule = age < 0 ? 'that are newer than itself' : `that are more than ${maxAge} releases older`
   const message = `${versions}. A head rejects workers ${rule}`
   if (head.isCertain && worker.isCertain) return { severity: 'error', message, hint }
   return { severity: 'warning', message, hint: `${hint} Ignore this if your images or contexts bring their own Slurm.` }
+}
+
+/** Completes "A head rejects workers", if it does. */
+function whyRejected(head: Distribution, worker: Distribution): string | undefined {
+  const age = SLURM_RELEASES.indexOf(head.slurmVersion) - SLURM_RELEASES.indexOf(worker.slurmVersion)
+  const maxAge = head.slurmVersion >= WIDER_WINDOW_SINCE ? 3 : 2
+  if (age < 0) return 'that are newer than itself'
+  return age > maxAge ? `that are more than ${maxAge} releases older` : undefined
 }

@@ -3,7 +3,7 @@ import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { chooseFallbackFlavors, type FlavorAndImageResult } from './choose-flavor-and-image.ts'
-import { findSuccessorImage } from './choose-image.ts'
+import { findSuccessorImage, isSpecificImage } from './choose-image.ts'
 
 /** The flavor and image of a deployed service, which the next deployment keeps. */
 export interface KeptPin {
@@ -73,14 +73,15 @@ function isStillValid(
   const isSame = (serialize: typeof serializeImage) =>
     deployedService !== undefined && serialize(deployedService, cloud) === serialize(service, cloud)
   if (isSame(serializeFlavor) && isSame(serializeImage)) return true
+  // Another image of the same distribution may have the GPU driver.
+  if (service.flavor?.gpus !== undefined) return chosen?.flavor.id === flavor && chosen.image.id === image.id
   return chosen?.flavor.id === flavor && (isSame(serializeImage) || isSatisfiedBy(service, cloud, image, chosen.image))
 }
 
 /** Whether a changed `image` only asks for the distribution that the pinned image has anyway. */
 function isSatisfiedBy({ image = {} }: ClusterService, cloud: string, pinned: CatalogImage, chosen: CatalogImage) {
-  const isSpecific = image.names?.[cloud] !== undefined || image.cernvm !== undefined || (image.tags ?? []).length > 0
   const keyOf = ({ isStock, os, architecture = 'x86_64' }: CatalogImage) => `${isStock} ${os} ${architecture}`
-  return !isSpecific && pinned.isStock === true && keyOf(pinned) === keyOf(chosen)
+  return !isSpecificImage(image, cloud) && pinned.isStock === true && keyOf(pinned) === keyOf(chosen)
 }
 
 /** Stands in for a deployed flavor that is not in its cloud's catalog. */

@@ -11,7 +11,13 @@ import { budgetMismatch } from '../costs/budget.ts'
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
 import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
-import { findImageProblems, preferredDistributions, type UsedImage } from './image-compatibility.ts'
+import {
+  findDriverProblems,
+  findImageProblems,
+  findUntestedImages,
+  preferredDistributions,
+  type UsedImage,
+} from './image-compatibility.ts'
 import { findImpossibleServices } from './impossible-services.ts'
 import { type KeptPin, keepPinned } from './keep-pinned.ts'
 import { type CountOverride, isCloudEnabled, type MachineTarget, machineTargetOf } from './machine-targets.ts'
@@ -134,9 +140,9 @@ export function planDeployment(
   const { services, clouds, budget, endsAt } = definition
   const enabledCatalogs = clouds.filter(isCloudEnabled).flatMap(({ name }) => {
     const result = catalogs.get(name)
-    return result !== undefined && 'catalog' in result ? [result.catalog] : []
+    return result !== undefined && 'catalog' in result ? [[name, result.catalog] as const] : []
   })
-  const distributions = preferredDistributions(definition, enabledCatalogs, running?.machines ?? [], software)
+  const distributions = preferredDistributions(definition, new Map(enabledCatalogs), running?.machines ?? [], software)
   const inputs = { running, updateImages, distributions }
   const serviceAllocations: readonly ServiceAllocations[] = services.map((service) => ({
     target: machineTargetOf(service, clouds, running?.machines ?? [], counts),
@@ -241,13 +247,23 @@ export function planDeployment(
     ({ flavor, cloud, count, reason }) =>
       flavor !== undefined && (count > 0 || reason === undefined || 'unavailable' in (catalogs.get(cloud) ?? NO_AGENT)),
   )
+  const used = usedImages(serviceAllocations)
+  const changed = used.filter((one) => !isDeployedWith(running, one))
   const plan = {
     machines,
     quotas: remainingQuotas,
     missing,
     problems: [
       ...findImpossibleServices(services, { machines, missing }, usable),
-      ...findImageProblems(usedImages(serviceAllocations), software),
+      ...findImageProblems(used, software),
+      ...services.flatMap((service) =>
+        changed
+          .filter((one) => one.service === service.name)
+          .flatMap((one) =>
+            findDriverProblems(one, service, catalogIn(catalogs, one.cloud), { software, distributions }),
+          ),
+      ),
+      ...findUntestedImages(changed),
     ],
     ...costsOf(definition, machines),
     ...(endsAt === undefined ? {} : { endsAt }),
@@ -355,11 +371,16 @@ function allocationIn(
 /** The images that machines boot from now or when they scale up. Clouds that a head could move to do not count. */
 function usedImages(serviceAllocations: readonly ServiceAllocations[]): readonly UsedImage[] {
   return serviceAllocations.flatMap(({ target, allocations }) =>
-    allocations.flatMap(({ service, cloud, count, image }) => {
+    allocations.flatMap(({ service, cloud, count, image, flavor }) => {
       const isUsed = count > 0 || (target.kind !== 'singleton' && target.maxIn(cloud) > 0)
-      return isUsed && image !== undefined ? [{ service, cloud, image }] : []
+      return isUsed && image !== undefined && flavor !== undefined ? [{ service, cloud, image, flavor }] : []
     }),
   )
+}
+
+function isDeployedWith(running: RunningCluster | undefined, { service, cloud, flavor, image }: UsedImage): boolean {
+  const entry = running?.machines.find((one) => one.service === service && one.cloud === cloud)
+  return entry?.flavor === flavor.id && entry.image === image.id
 }
 
 /** The quota available for new machines: what is free now, plus what the machines being removed will release. */

@@ -165,7 +165,7 @@ function gatewayProblems(survey: CloudSurvey, { choice, action }: GatewayMachine
     { severity: 'error', message: `${cloud}: ${message}`, hint } as const,
   ]
   if ('refusal' in choice)
-    return action === 'keep'
+    return action === 'keep' && !survey.resources.some((one) => one.action === 'update')
       ? []
       : error(`The gateway cannot start: ${choice.refusal}`, 'Choose with --image and --gateway-flavor.')
   const { quota, volumes } = catalogAfterGateway(survey)

@@ -9,6 +9,8 @@ export interface NeededSoftware {
   readonly name: SoftwareName
   /** Whether the context may install it from a source of its own, so that the distribution's version is irrelevant. */
   readonly hasOwnSource: boolean
+  /** Set if the context seems to install a GPU driver as well. */
+  readonly hasGpuDriver?: boolean
 }
 
 /** The needed software by service name. */
@@ -18,6 +20,9 @@ export type ServiceSoftware = ReadonlyMap<string, readonly NeededSoftware[]>
 const INSTALLING_PLUGINS = ['condor', 'squid', 'cvmfs', 'apptainer'] as const
 /** Matches a repository's address in INI, or a list of repositories in cloud-config. */
 const REPOSITORIES = /^([\w-]+\.url[ \t]*[=:]|yum_repos:|[ \t]+sources:)/m
+
+/** Matches the names of GPU drivers' packages and installers. */
+export const GPU_DRIVER_PACKAGES = /nvidia-(driver|open|headless|kernel|linux|vgpu)|cuda-drivers|ubuntu-drivers|amdgpu/i
 
 /**
  * Finds the software that each service needs.
@@ -49,9 +54,10 @@ function softwareIn(text: string): readonly NeededSoftware[] {
   )
   // Naming Slurm's package installs the distribution's version all the same.
   const isListed = (plugin: string) => plugin !== 'slurm' && packages.some((name) => name.includes(plugin))
+  const driver = GPU_DRIVER_PACKAGES.test(text) ? { hasGpuDriver: true } : {}
   const needed = (plugin: string, name: SoftwareName) =>
     plugins.includes(plugin) && ini.sections.has(plugin)
-      ? [{ name, hasOwnSource: REPOSITORIES.test(text) || isInstalledByScript(plugin) || isListed(plugin) }]
+      ? [{ name, hasOwnSource: REPOSITORIES.test(text) || isInstalledByScript(plugin) || isListed(plugin), ...driver }]
       : []
   const isHead = ini.sections.get('slurm')?.options.get('role')?.value.trim().toLowerCase() === 'head'
   return [

@@ -91,7 +91,8 @@ const MAX_NAMED_MACHINES = 3
 export function clusterStatus(input: StatusInput): ClusterStatus {
   const { name } = input
   const reported = input.deployment?.clouds.flatMap((cloud) => cloud.machines) ?? []
-  const steps = nextStepsFor({ name, machines: reported })
+  const gateways = input.deployment?.clouds.flatMap((cloud) => (cloud.hasGateway ? cloud.name : [])) ?? []
+  const steps = nextStepsFor({ name, machines: reported, gateways })
   const machines = assessMachines(input, steps)
   const services = countServices(input, machines)
   const facts = { ...input, steps, machines, services }

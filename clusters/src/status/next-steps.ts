@@ -9,6 +9,8 @@ export interface CommandTarget {
   readonly name: string
   /** All machines that the cloud agents report. */
   readonly machines: readonly Machine[]
+  /** The clouds whose agent runs on a gateway, where users run no commands themselves. */
+  readonly gateways: readonly string[]
 }
 
 type Machine = Pick<MachineReport, 'name' | 'generation'>
@@ -17,7 +19,7 @@ type Machine = Pick<MachineReport, 'name' | 'generation'>
 export type NextSteps = ReturnType<typeof nextStepsFor>
 
 /** Builds the next steps for a cluster. All names are DNS labels, so the commands need no quoting. */
-export function nextStepsFor({ name, machines }: CommandTarget) {
+export function nextStepsFor({ name, machines, gateways }: CommandTarget) {
   const namesakes = Map.groupBy(machines, (machine) => machine.name)
   const nameOf = (machine: Machine) =>
     namesakes.get(machine.name)?.some(({ generation }) => generation > machine.generation) === true
@@ -31,6 +33,10 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
     text,
     command: ['muster machine', verb, `${name}/${machine}`, ...flags].join(' '),
   })
+  const onAgent = (cloud: string, byHand: NextStep): NextStep =>
+    gateways.includes(cloud)
+      ? { text: `Check and repair the gateway of ${cloud}, from the computer that created it.`, command: 'muster up' }
+      : byHand
   return {
     nameOf,
     events: (text = 'See what happened.') => step(text, 'events'),
@@ -65,14 +71,16 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
     readmit: ({ service, cloud, slot }: ClusterSlot) =>
       step('Give it a new [muster] section.', 'join', `--service ${service} --cloud ${cloud} --slot ${slot}`),
     revoke: (peer: string) => machineStep('If it is gone for good, remove it from the cluster.', 'delete', peer),
-    doctor: (cloud: string): NextStep => ({
-      text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,
-      command: 'muster-cloud-agent doctor',
-    }),
-    testBoot: (cloud: string): NextStep => ({
-      text: `Boot a test machine from the host of the agent of ${cloud}.`,
-      command: 'muster-cloud-agent doctor --machine',
-    }),
+    doctor: (cloud: string) =>
+      onAgent(cloud, {
+        text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,
+        command: 'muster-cloud-agent doctor',
+      }),
+    testBoot: (cloud: string) =>
+      onAgent(cloud, {
+        text: `Boot a test machine from the host of the agent of ${cloud}.`,
+        command: 'muster-cloud-agent doctor --machine',
+      }),
     onMachine: (): NextStep => ({ text: 'Check the agent on that machine.', command: 'muster-agent status' }),
   }
 }

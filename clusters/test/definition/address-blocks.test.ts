@@ -74,3 +74,8 @@ test.each([
 ])('the range %s is refused', (range, message) => {
   expect(findClusterProblems({ ...BATCH, network: { range } })).toMatchObject([{ path: ['network', 'range'], message }])
 })
+
+test('a head without a count gets the smallest block', () => {
+  const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
+  expect(assignAddressBlocks({ ...BATCH, services: [head] }, undefined)?.blocks).toMatchObject([{ size: 16 }])
+})

@@ -169,6 +169,7 @@ describe('a pinned image', () => {
 })
 
 describe('Slurm versions', () => {
+  const isAboutSlurm = ({ message }: { readonly message: string }) => message.includes('Slurm')
   const mixed = (head: string, worker: string, workerText?: string, images = ALL) =>
     plan(
       { a: catalogOf(images) },
@@ -186,7 +187,7 @@ describe('Slurm versions', () => {
   ])('a head on %s with workers on %s: %j', (head, worker, severities) => {
     for (const workerText of [context('slurm-worker'), undefined]) {
       const result = mixed(head, worker, workerText)
-      expect(result.problems.map(({ severity }) => severity)).toEqual(severities)
+      expect(result.problems.filter(isAboutSlurm).map(({ severity }) => severity)).toEqual(severities)
       expect(isDeployable(result)).toBe(!severities.includes('error'))
     }
   })
@@ -229,7 +230,7 @@ describe('Slurm versions', () => {
   })
 
   test('do not matter for a service without Slurm', () => {
-    expect(mixed('debian-13', 'ubuntu-22.04', context('squid-cache')).problems).toEqual([])
+    expect(mixed('debian-13', 'ubuntu-22.04', context('squid-cache')).problems.filter(isAboutSlurm)).toEqual([])
   })
 })
 
@@ -240,4 +241,65 @@ test.each([
 ])('image: %s is refused', (image, message, hint) => {
   const text = `apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: a }\nclouds: [{ agent: a }]\nservices:\n  - { name: a, type: fixed, image: ${image} }`
   expect(decodeClusterFile(text).diagnostics).toMatchObject([{ message, hint: expect.stringContaining(hint) }])
+})
+
+describe('workers with GPUs', () => {
+  const T4 = flavor('g1', 5, { gpus: { count: 1, model: 't4' } })
+  const V100 = flavor('g2', 5, { gpus: { count: 1, model: 'v100' } })
+  const SHARE = flavor('g3', 4, { gpus: { count: 1 }, tags: ['vgpu'] })
+  const AMD = flavor('g4', 5, { gpus: { count: 1, model: 'mi210' } })
+  const CUDA = stock('ubuntu-24.04', 'Deep Learning Base OSS Nvidia Driver GPU AMI (Ubuntu 24.04) 20260922')
+  const VGPU = stock('ubuntu-24.04', 'Ubuntu 24.04 (NVIDIA vGPU)')
+  const worker = { flavor: { gpus: 1 } }
+  const site = (images: CatalogImage[], ...gpus: CatalogFlavor[]) => ({
+    site: catalogOf(images, { flavors: [flavor('small', 1), ...gpus] }),
+  })
+
+  test.each([
+    ['an image with the driver', site([...ALL, VGPU, CUDA], T4), ['ubuntu-24.04', CUDA.id]],
+    ["the site's image for a share", site([...ALL, CUDA, VGPU], SHARE), ['ubuntu-24.04', VGPU.id]],
+    ['a prebuilt driver, and no share', site(ALL, SHARE, V100), ['ubuntu-24.04', 'ubuntu-24.04']],
+    ['open modules', site([stock('debian-13'), stock('almalinux-10')], T4), ['almalinux-10', 'almalinux-10']],
+    ["the host's driver", site([stock('debian-13', 'c', { tags: ['container'] }), ...ALL], T4), ['c', 'c']],
+  ])('get %s, and a head of the same distribution', (_, catalogs, images) => {
+    const planned = plan(catalogs, { worker })
+    expect([isDeployable(planned), imagesOf(planned)]).toEqual([true, images])
+  })
+
+  test.each([
+    ['Debian and Rocky', site([stock('debian-13'), stock('rocky-9')], T4)],
+    ['open modules for an old GPU', site([stock('almalinux-9')], V100)],
+    ['plain images for a share', site(ALL, SHARE)],
+    ["NVIDIA's driver for AMD", site([...ALL, CUDA], AMD)],
+  ])('are refused with only %s', (_, catalogs) => {
+    expect(plan(catalogs, { worker }).problems[0]).toMatchObject({
+      severity: 'error',
+      message: expect.stringContaining('no driver'),
+    })
+  })
+
+  test('are accepted after following the hint, or with their own driver', () => {
+    const on = (os: string, more = {}) =>
+      plan(site(ALL, T4), { head: { image: { os } }, worker: { ...worker, image: { os }, ...more } })
+    const [, os = 'none'] = /--image (\S+),/.exec(on('debian-13').problems[0]?.hint ?? '') ?? []
+    expect([on(os), on('debian-13', { packages: ['nvidia-driver'] })].map(isDeployable)).toEqual([true, true])
+  })
+
+  test('join a running head with a Slurm that it accepts', () => {
+    const { running } = plan(site([stock('debian-12')]))
+    expect(imagesOf(plan(site([...ALL, CUDA], T4), { worker }, { running }))).toEqual(['debian-12', 'almalinux-9'])
+  })
+
+  test('keep the driver when their image is withdrawn', () => {
+    const { running } = plan(site([...ALL, VGPU], SHARE), { worker })
+    const { machines } = plan(site([...ALL, { ...VGPU, id: 'next' }], SHARE), { worker }, { running })
+    expect(machines[1]?.successorImage?.id).toBe('next')
+  })
+})
+
+test.each(['ubuntu-26.04', 'almalinux-10', 'rocky-10'])('%s is chosen if need be, and called untested once', (os) => {
+  const catalogs = { site: catalogOf([stock('ubuntu-22.04'), stock(os)]) }
+  const { problems, running } = plan(catalogs)
+  expect(problems).toMatchObject([{ severity: 'warning', message: expect.stringContaining('never booted') }])
+  expect(plan(catalogs, {}, { running }).problems).toEqual([])
 })

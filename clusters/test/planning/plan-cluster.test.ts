@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { MONTH_HOURS } from '../../src/costs/format-costs.ts'
 import { termsOf } from '../../src/deploy/definition-changes.ts'
 import { draftDeployment, packDraft, requireDeployable } from '../../src/deploy/deploy-cluster.ts'
+import { fitQuota } from '../../src/planning/fit-quota.ts'
 import type { CloudSurvey } from '../../src/planning/plan-gateways.ts'
 
 const euros = (amount: number) => ({ currency: 'EUR', amount })
@@ -96,6 +97,20 @@ test.each<[Partial<CloudCatalog>, string]>([
 ])('%j is refused', async (catalog, message) => {
   const planned = await draft([survey('a', 10, catalog)])
   expect(() => requireDeployable(planned)).toThrow(message)
+})
+
+test.each<[Partial<CloudCatalog>, object]>([
+  [{}, {}],
+  [{ quota: { cpus: 5 } }, { cpus: 1 }],
+  [{ volumes: { ...VOLUMES, freeGiB: 9 } }, { homeSize: 5 }],
+  [
+    { quota: { memoryMiB: 8192 }, volumes: { ...VOLUMES, freeGiB: 9 } },
+    { cpus: 1, homeSize: 5 },
+  ],
+  [{ quota: { instances: 2 } }, {}],
+])('%j needs the smaller sizes %j', (catalog, sizes) => {
+  const definition = { services: [HEAD, WORKER], clouds: [{ name: 'a' }], home: { volume: 'home' } }
+  expect(fitQuota('lab', definition, survey('a', 10, catalog))).toEqual(sizes)
 })
 
 test('a quota for only some of the workers is a warning', async () => {

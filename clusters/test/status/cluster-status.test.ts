@@ -214,6 +214,10 @@ describe('a cloud', () => {
     expect(commandsOf(status)).toEqual(['muster-cloud-agent doctor', 'muster machine replace lab/head --old-is-gone'])
   })
 
+  test('whose gateway is offline names a command that its owner has', () => {
+    expect(commandsOf(statusOf(HEALTHY, { north: { isOnline: false, hasGateway: true } }))[0]).toBe('muster up')
+  })
+
   test('without machines is mentioned when it is offline, but changes nothing', () => {
     expect(statusOf(HEALTHY, { south: { isOnline: false, revision: 1 } })).toMatchObject({
       ...{ state: 'ready', isSettled: true },

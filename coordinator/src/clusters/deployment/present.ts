@@ -94,6 +94,7 @@ function presentPart(
     cloudId,
     isOnline: cloud !== undefined && !isReplaced && isCloudOnline(cloud, now),
     ...(isReplaced && agent !== undefined ? { hasNewAgent: true } : {}),
+    ...(cloud?.gateway ? { hasGateway: true } : {}),
     ...(agent === undefined ? {} : { seenAt: wireTime(agent.seenAt) }),
     ...(reportedRevision === null || reportedRevision === 0 ? {} : { revision: reportedRevision }),
     machines: [...report.machines],

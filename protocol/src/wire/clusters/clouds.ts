@@ -25,6 +25,9 @@ export const DistributionName = Type.String({
 /** Tag of a flavor that is throttled or costs extra under constant load. */
 export const BURSTABLE_TAG = 'burstable'
 
+/** Tag of a flavor with a share of a GPU, which works only with the guest driver that matches its host. */
+export const VGPU_TAG = 'vgpu'
+
 /** A machine size in a cloud's catalog. */
 export const CatalogFlavor = Type.Object({
   id: Text(255),

@@ -274,6 +274,8 @@ export const DeployedCloud = Type.Object({
   isOnline: Type.Boolean(),
   /** Set if another agent has enrolled than the one in the signed deployment. `isOnline` is then false. */
   hasNewAgent: Type.Optional(Type.Boolean()),
+  /** Set if its agent runs on a gateway that `muster up` has created. */
+  hasGateway: Type.Optional(Type.Boolean()),
   /** When its agent last made contact. */
   seenAt: Type.Optional(Timestamp),
   /** The revision that its agent is reconciling. It lags until the agent has received the current one. */

@@ -1,0 +1,55 @@
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { findHomeVolume } from '../definition/volumes.ts'
+import { planCluster } from './plan-cluster.ts'
+import { isDeployable } from './plan-deployment.ts'
+import type { CloudSurvey } from './plan-gateways.ts'
+import { findServiceSoftware } from './service-software.ts'
+
+/** Changes to a cluster's workers and its home. Sizes are in GiB. */
+export interface SmallerSizes {
+  readonly cpus?: number
+  readonly memory?: number
+  readonly homeSize?: number
+}
+
+const HOME_SIZES_GIB = [1000, 500, 200, 100, 50, 40, 30, 20, 10, 5]
+/** With less, a worker cannot install its software. */
+const MIN_WORKER_MIB = 1000
+
+/**
+ * Finds the least reduction with which a cluster that is not deployed yet can run a job in its only cloud.
+ *
+ * @returns no sizes if it fits as it is, or if no reduction helps
+ */
+export function fitQuota(name: string, definition: ClusterDefinition, survey: CloudSurvey): SmallerSizes {
+  const [worker, other] = definition.services.filter(({ kind }) => kind === 'scalable')
+  if (worker === undefined || other !== undefined || definition.clouds.length !== 1) return {}
+  const home = findHomeVolume(definition)?.volume
+  const resize = (service: ClusterService, { cpus, memory, homeSize }: SmallerSizes): ClusterService => {
+    if (service === worker)
+      return {
+        ...service,
+        flavor: { ...service.flavor, ...withoutUndefined({ cpus, memoryMiB: memory && memory * 1024 }) },
+      }
+    const volumes = service.volumes?.map((one) => (one === home && homeSize ? { ...one, sizeGiB: homeSize } : one))
+    return { ...service, ...withoutUndefined({ volumes }) }
+  }
+  const fits = (sizes: SmallerSizes) => {
+    const { plan } = planCluster({
+      ...{ name, id: undefined, accountId: undefined, running: undefined },
+      ...{ clouds: [], catalogs: new Map(), reports: [], counts: [], updateImages: [] },
+      definition: { ...definition, services: definition.services.map((service) => resize(service, sizes)) },
+      software: findServiceSoftware(definition, new Map()),
+      surveys: [{ ...survey, hasAgent: false, problems: [] }],
+    })
+    return isDeployable(plan)
+  }
+  const { flavors } = survey.catalog
+  const { cpus: requested = 1, memoryMiB } = worker.flavor ?? {}
+  const floor = memoryMiB === undefined && flavors.some((one) => one.memoryMiB < MIN_WORKER_MIB) ? { memory: 1 } : {}
+  const counts = [...new Set(flavors.map(({ cpus }) => cpus))].filter((cpus) => cpus < requested)
+  const workers = counts.toSorted((left, right) => right - left).map((cpus) => ({ cpus, ...floor }))
+  const homes = HOME_SIZES_GIB.filter((size) => size < (home?.sizeGiB ?? 0)).map((homeSize) => ({ homeSize }))
+  return [{}, ...workers].flatMap((size) => [{}, ...homes].map((one) => ({ ...size, ...one }))).find(fits) ?? {}
+}
