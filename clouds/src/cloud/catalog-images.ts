@@ -1,4 +1,4 @@
-import { chooseImage, findStockImage } from '@muster/clusters/planning/choose-image.ts'
+import { chooseImage, defaultImageOf, findStockImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Image } from './cloud.ts'
@@ -34,7 +34,7 @@ export function rankImages(
     .map((image) => ({ isPublic: image.isPublic, image: toCatalogImage(image) }))
   const all = sorted.map(({ image }) => image)
   const configured = requested === undefined ? undefined : findConfiguredImage(all, requested)
-  const fallback = all.length === 1 && requested === undefined ? all[0] : configured
+  const fallback = requested === undefined ? defaultImageOf({ images: all }) : configured
   const patterns = guestImages.map((pattern) => new RegExp(`^${pattern.split('*').map(RegExp.escape).join('.*')}$`))
   const isListed = ({ id, name }: CatalogImage) => patterns.some((pattern) => pattern.test(id) || pattern.test(name))
   const images = sorted.map(({ image, isPublic }) =>

@@ -7,7 +7,7 @@ import type { CloudVolumes } from './volumes.ts'
 
 /**
  * The driver interface: operations on one cloud account. A driver knows nothing about clusters, the journal or limits,
- * and never retries.
+ * and never retries an operation.
  *
  * Every method honors its abort signal and throws `CloudError`. Any other error from `create` is treated as
  * `ambiguous`. Calls may run concurrently, but never for the same instance.
@@ -87,6 +87,8 @@ export interface CloudTraits {
 export interface CloudAccount {
   /** Account, project or tenant. */
   readonly id: string
+  /** For people, if the ID is not. It can change. */
+  readonly name?: string
   readonly region: string | undefined
 }
 

@@ -43,6 +43,20 @@ export const GATEWAY_CREDENTIALS_FOLDER = '/var/lib/muster-gateway/credentials'
 export interface Infrastructure {
   /** Determines what `create`, `expose` and `issueCredential` would do, without changing anything. */
   plan(spec: InfrastructureSpec, signal: AbortSignal): Promise<InfrastructurePlan>
+  /** Tests launches against the account's rules, where the cloud has dry runs. */
+  checkLaunches?(
+    spec: InfrastructureSpec,
+    launches: readonly Launch[],
+    signal: AbortSignal,
+  ): Promise<InfrastructurePlan['problems']>
+  /** Returns a document with which an administrator creates the role for gateways, where the cloud has roles. */
+  describeRole?(signal: AbortSignal): Promise<{ readonly document: object; readonly instructions: string }>
+  /**
+   * Moves on to the next DNS servers after the gateway could not resolve a name, unless the user has chosen them.
+   *
+   * @returns the servers that apply after a reboot, or undefined if the network is not Muster's own
+   */
+  switchDns?(spec: InfrastructureSpec, signal: AbortSignal): Promise<string | undefined>
   /** Creates what is missing before the gateway's instance can start. */
   create(spec: InfrastructureSpec, report: (step: string) => void, signal: AbortSignal): Promise<Site>
   /** Makes the gateway's running instance reachable. A rebuilt gateway keeps an address that is not the instance's own. */
@@ -76,6 +90,13 @@ export interface InfrastructureSpec {
   readonly mayCopyCredential: boolean
 }
 
+/** A kind of machine that a plan would launch, by the catalog's IDs. */
+export interface Launch {
+  readonly flavor: string
+  readonly image: string
+  readonly isGateway: boolean
+}
+
 /** A kind of resource, in the cloud's own lowercase term: `network`, `router`, `floating IP`, `IAM role`. */
 export type ResourceKind = string
 
@@ -96,7 +117,7 @@ export interface PlannedResource {
   readonly kind: ResourceKind
   readonly name: string
   /** `keep`: an earlier run created it. `reuse`: it belongs to the account, and is never deleted. */
-  readonly action: 'create' | 'keep' | 'reuse'
+  readonly action: 'create' | 'keep' | 'reuse' | 'update'
   /** Such as an address range, or the ports that a security group opens. */
   readonly detail?: string | undefined
   /** Per hour. */
@@ -109,6 +130,8 @@ export interface Site {
   readonly gatewaySettings: DriverSettings
   /** The agent's driver settings, except those of `AgentCredential`. They name no file on the user's computer. */
   readonly agentSettings: DriverSettings
+  /** The URLs that the agent must reach. @default the setting `endpoint` */
+  readonly apiUrls?: readonly string[]
   /** Whether other clouds reach machines with public access through ports of the gateway, instead of their own addresses. */
   readonly forwardsPorts: boolean
   /** `CreateRequest.isPublic` for the gateway's instance. False if `expose` provides the address. */

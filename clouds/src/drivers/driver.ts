@@ -12,6 +12,8 @@ export interface DriverContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   /** The agent's state folder. A driver that stores files uses its own subfolder. */
   readonly stateFolder: string
+  /** Whether the driver may repeat single requests, for a caller that has no backoff of its own. @default false */
+  readonly isRetrying?: boolean
 }
 
 /** What `muster up` needs in order to create a gateway in one kind of cloud. */

@@ -11,10 +11,15 @@ const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 /** Timeout for one request, after which the response is considered lost. */
 const RESPONSE_TIMEOUT_MS = 60_000
 const MAX_CONNECTIONS = 8
+const RETRY_DELAYS_MS = [200, 1000, 3000]
+/** AWS reports throttling with the statuses 400 and 503. */
+const THROTTLED = /(<Code>|["#])(RequestLimitExceeded|Throttling|TooManyRequests)/
 
 /** TLS and transport options for a cloud's API. */
 export interface CloudHttpOptions {
   readonly clock: Clock
+  /** Whether throttled requests and failed reads are sent again a few times. @default false */
+  readonly isRetrying?: boolean | undefined
   /** CA certificates (PEM) to trust instead of the system's. */
   readonly ca?: string
   /** SHA-256 fingerprint (64 hex digits) of the server certificate to pin. Its name and issuer are then not checked. */
@@ -40,6 +45,8 @@ export interface CloudRequest {
    * true for GET and HEAD
    */
   readonly isRepeatable?: boolean
+  /** Whether it changes nothing, so that it may share a connection. @default true for GET and HEAD */
+  readonly isReadOnly?: boolean
   readonly signal: AbortSignal
 }
 
@@ -51,7 +58,7 @@ export interface CloudResponse {
 }
 
 /**
- * Sends one request and reads the full response. It never retries.
+ * Sends one request and reads the full response. It retries only with `isRetrying`.
  *
  * @throws {CloudError} unavailable - no connection was established, so the request had no effect; also for any failure
  * of a repeatable request
@@ -78,7 +85,7 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
   const reads = createTransport({ ...common, keepAliveMs: RESPONSE_TIMEOUT_MS })
   // The server may close a kept-alive connection just as a request is sent, leaving the outcome of a write unknown.
   const writes = createTransport(common)
-  return async (request) => {
+  const send: CloudHttp = async (request) => {
     const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
     let isSent = false
     const onSend = () => {
@@ -107,10 +114,32 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
       deadline.cancel()
     }
   }
+  return options.isRetrying === true ? retrying(send, options.clock) : send
 }
 
-function isReadOnly({ method }: CloudRequest): boolean {
-  return method === 'GET' || method === 'HEAD'
+/** Under a steady rate limit, a step with dozens of requests would never succeed if only whole steps were repeated. */
+function retrying(send: CloudHttp, clock: Clock): CloudHttp {
+  return async (request) => {
+    for (const delayMs of RETRY_DELAYS_MS) {
+      const response = await send(request).catch((error: unknown) => {
+        const isCut = error instanceof CloudError && /ECONNRESET|EPIPE|socket hang up/.test(error.message)
+        if (!isCut || !isReadOnly(request)) throw error
+        return undefined
+      })
+      if (response !== undefined && !isWorthRetrying(request, response)) return response
+      await clock.sleep(delayMs, request.signal)
+    }
+    return await send(request)
+  }
+}
+
+function isWorthRetrying(request: CloudRequest, { status, text }: CloudResponse): boolean {
+  if (status === 429 || (status >= 400 && THROTTLED.test(text.slice(0, 1000)))) return true
+  return isReadOnly(request) && [502, 503, 504].includes(status)
+}
+
+function isReadOnly(request: CloudRequest): boolean {
+  return request.isReadOnly ?? ['GET', 'HEAD'].includes(request.method)
 }
 
 function verifyFingerprint(raw: Uint8Array, fingerprint: string): void {

@@ -21,6 +21,9 @@ test.each([
   ['AlmaLinux OS 9.6.20250522 aarch64', 'almalinux-9', 'arm64'],
   ['Rocky-9-EC2-Base-9.5-20241118.0.x86_64', 'rocky-9', 'x86_64'],
   ['rockylinux/9/cloud', 'rocky-9', undefined],
+  ['resolute-server-cloudimg-amd64.img', 'ubuntu-26.04', 'x86_64'],
+  ['ALMA10 - x86_64', 'almalinux-10', 'x86_64'],
+  ['Rocky-10-EC2-Base-10.0-20250609.1.aarch64', 'rocky-10', 'arm64'],
   ['CernVM v5.1', 'cernvm-5', undefined],
 ])('%s is a plain %s', (name, os, architecture) => {
   const identity = identify(name, { source: 'own' })
@@ -37,7 +40,7 @@ test.each([
     'ubuntu-2004',
     'Kubuntu 24.04',
   ],
-  ...['AlmaLinux 8.9', 'AlmaLinux 10', 'Rocky 8 (2023-09-09)', 'CentOS Stream 9', 'CernVM 4.5', 'almanac 9', ''],
+  ...['AlmaLinux 8.9', 'AlmaLinux 11', 'Rocky 8 (2023-09-09)', 'CentOS Stream 9', 'CernVM 4.5', 'almanac 9', ''],
 ])('"%s" is no supported distribution', (name) => {
   expect(identify(name)).not.toHaveProperty('os')
   expect(identify(name)).not.toHaveProperty('stockRank')

@@ -187,6 +187,26 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
     expect(await (await openEc2Infrastructure(settingsOf('eu-west-1'), contextOf())).list(signal)).toEqual([])
   })
 
+  test('a role gets a new boundary, and is removed without its settings although a policy was attached to it', async () => {
+    const region = 'ca-central-1'
+    const settings = { ...settingsOf(region), vpc: 'new', iam_path: '/lab/', iam_prefix: 'x-' }
+    const policy = JSON.stringify({
+      Version: '2012-10-17',
+      Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }],
+    })
+    const arn = await aws(region, `iam create-policy --policy-name limit --policy-document ${policy}`, 'Policy.Arn')
+    const role = `--role-name x-muster-${SPEC.gateway}-${region}`
+    await up(settings)
+    await up({ ...settings, permissions_boundary: 'limit' })
+    expect(await aws(region, `iam get-role ${role}`, 'Role')).toMatchObject({
+      Path: '/lab/',
+      PermissionsBoundary: { PermissionsBoundaryArn: arn },
+    })
+    await aws(region, `iam attach-role-policy ${role} --policy-arn ${arn}`)
+    await down(settingsOf(region))
+    await expect(aws(region, `iam get-role ${role}`)).rejects.toThrow('NoSuchEntity')
+  })
+
   test('without flavors in the settings, the catalog has current types, and no price that it could not read', async () => {
     const cloud = await openCloud({ region: 'eu-west-1', endpoint: moto.endpoint, stock_images: 'off' })
     const flavors = new Map((await cloud.catalog(signal)).flavors.map((flavor) => [flavor.id, flavor]))
@@ -219,7 +239,7 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
     const infrastructure = await openEc2Infrastructure(settingsOf('eu-north-1'), context)
     expect(await infrastructure.plan(SPEC, signal)).toMatchObject({
       credential: { isCopy: true },
-      problems: [{ message: 'Missing permissions: ec2:AllocateAddress' }],
+      problems: [{ message: 'AWS denies ec2:AllocateAddress' }],
     })
     await expect(infrastructure.issueCredential(SPEC, 'i-1', signal)).rejects.toMatchObject({
       code: 'denied',

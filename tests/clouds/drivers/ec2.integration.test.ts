@@ -200,6 +200,9 @@ describe('stock images', () => {
     add(10, '792107900819', 'Rocky-9-EC2-Base-9.7-20260110.0.x86_64')
     add(11, '792107900819', 'Rocky-9-EC2-Base-9.7-20260111.0.x86_64', { productCodes: [{ productCode: 'paid' }] })
     add(12, STRANGER, 'debian-13-amd64-20260112-2012', { imageOwnerAlias: 'aws-marketplace' })
+    const withDriver = 'Deep Learning Base OSS Nvidia Driver GPU AMI (Ubuntu 24.04) 20260113'
+    add(13, '898082745236', withDriver, { imageOwnerAlias: 'amazon' })
+    add(14, STRANGER, withDriver, { isPublic: false })
     return { server, cloud: await openCloud(server, EC2_KEY, systemClock, line) }
   }
 
@@ -209,6 +212,14 @@ describe('stock images', () => {
     expect(await Promise.all(distributions.map((os) => chosenImage(cloud, { os })))).toEqual([
       ...[2, 8, 9, 10].map(ami),
       expect.stringContaining('it has no debian-13 image'),
+    ])
+  })
+
+  test("include AWS's image for GPUs, but a shared namesake is only a third party's", async () => {
+    const { images } = await (await start()).cloud.catalog(new AbortController().signal)
+    expect(images.filter(({ name }) => name.includes('Nvidia'))).toMatchObject([
+      { id: ami(13), os: 'ubuntu-24.04', stockRank: expect.any(Number) },
+      { id: ami(14), isThirdParty: true },
     ])
   })
 

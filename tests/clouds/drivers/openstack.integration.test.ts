@@ -126,6 +126,15 @@ describe('the OpenStack driver', () => {
     })
   })
 
+  test('keeps its token, and lists all images again only after a change', async () => {
+    const { server, cloud } = await start()
+    const poll = async () => (await Promise.all([cloud.catalog(signal), cloud.account(signal)]))[0].images
+    for (const _ of [1, 2, 3]) await poll()
+    expect(server.targets.filter((target) => /auth\/tokens|images.*limit=1000/.test(target))).toHaveLength(2)
+    server.images.push({ id: 'new', name: 'Debian 13', visibility: 'community' })
+    expect((await poll()).at(-1)).toMatchObject({ id: 'new', isThirdParty: true })
+  })
+
   test('signs in again when its token is no longer valid', async () => {
     const { server, cloud } = await start()
     const id = await cloud.create(newOrder(MACHINE), signal)

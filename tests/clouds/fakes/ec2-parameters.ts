@@ -1,5 +1,5 @@
 const TAGS = String.raw`TagSpecification\.\d+\.(ResourceType|Tag\.\d+\.(Key|Value))`
-const DISK = String.raw`BlockDeviceMapping\.\d+\.(DeviceName|Ebs\.(DeleteOnTermination|VolumeSize|VolumeType))`
+const DISK = String.raw`BlockDeviceMapping\.\d+\.(DeviceName|Ebs\.(DeleteOnTermination|VolumeSize|VolumeType|Encrypted|KmsKeyId))`
 const NETWORK = String.raw`NetworkInterface\.\d+\.(DeviceIndex|DeleteOnTermination|SubnetId|AssociatePublicIpAddress|SecurityGroupId\.\d+)`
 const MARKET = String.raw`InstanceMarketOptions\.(MarketType|SpotOptions\.(MaxPrice|SpotInstanceType|InstanceInterruptionBehavior))`
 const FILTER = String.raw`Filter\.\d+\.(Name|Value\.\d+)`
@@ -9,7 +9,7 @@ const RUN = 'ImageId|InstanceType|MinCount|MaxCount|ClientToken|UserData|Instanc
 export const PARAMETERS: Readonly<Record<string, RegExp>> = {
   RunInstances: only(
     RUN,
-    String.raw`SecurityGroupId\.\d+|MetadataOptions\.HttpTokens|Placement\.AvailabilityZone`,
+    String.raw`SecurityGroupId\.\d+|MetadataOptions\.Http(Tokens|PutResponseHopLimit)|Placement\.AvailabilityZone`,
     TAGS,
     DISK,
     NETWORK,
@@ -29,7 +29,7 @@ export const PARAMETERS: Readonly<Record<string, RegExp>> = {
   ),
   DescribeSecurityGroups: only(String.raw`GroupId\.\d+`, FILTER),
   DescribeInstanceTypeOfferings: only('LocationType', FILTER),
-  CreateVolume: only('AvailabilityZone|Size|VolumeType|ClientToken', TAGS),
+  CreateVolume: only('AvailabilityZone|Size|VolumeType|ClientToken|Encrypted|KmsKeyId', TAGS),
   DescribeVolumes: only(String.raw`VolumeId\.\d+|MaxResults|NextToken`, FILTER),
   AttachVolume: only('VolumeId|InstanceId|Device'),
   DetachVolume: only('VolumeId|InstanceId|Device|Force'),

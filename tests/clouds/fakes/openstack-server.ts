@@ -39,6 +39,8 @@ export type OpenstackServer = PlayedServer &
   Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes'> & {
     /** Names of the existing ports and floating IPs. */
     readonly images: OpenstackWorld['images']
+    /** The path and query of every request so far. */
+    readonly targets: string[]
     networkParts(): readonly string[]
     /** Simulates a cloud whose networks need no floating IPs. */
     removeRouters(): void
@@ -58,7 +60,12 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   '/network/v2.0': NETWORK,
   [`/volume/v3/${PROJECT_ID}`]: VOLUME,
   '/image/v2': {
-    'GET /images': (world, { query }) => pageOf(world, 'images', world.images, query),
+    'GET /images'(world, { query }) {
+      const listed = world.images.filter(
+        ({ visibility }) => visibility !== 'community' || query.get('visibility') === 'all',
+      )
+      return pageOf(world, 'images', query.get('sort') === 'updated_at:desc' ? listed.toReversed() : listed, query)
+    },
     'GET /images/ID': () => ({ status: 200, body: IMAGE }),
   },
 }
@@ -82,12 +89,15 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     token: 'token-1',
     role: 'member',
   }
+  const targets: string[] = []
   const server = await startPlayedServer((request) => {
+    targets.push(request.target)
     machines.tick()
     return respond(world, request)
   })
   return Object.assign(machines, server, {
     images: world.images,
+    targets,
     volumes: world.volumes,
     volumeZones: world.volumeZones,
     fixedVolumes: world.fixedVolumes,

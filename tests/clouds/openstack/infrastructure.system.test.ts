@@ -186,6 +186,19 @@ test.each(LAYOUTS.map((layout) => [layout.title, layout] as const))('a project w
   expect(await site.inventory()).toEqual(before)
 })
 
+test("guessed DNS servers give way to the cloud's, and both to the user's", async () => {
+  const site = await openSite()
+  const subnetOf = async (user: User) => (await plan(user)).resources.find(({ kind }) => kind === 'subnet')
+  await (await open(site)).create(SPEC, () => undefined, signal)
+  await (await open(site)).switchDns?.(SPEC, signal)
+  expect(await subnetOf(site)).toMatchObject({ action: 'keep', detail: expect.stringContaining('DNS of the cloud') })
+  const user = { ...site, settings: { dns_servers: '192.0.2.53' } }
+  expect(await subnetOf(user)).toMatchObject({ action: 'update' })
+  await (await open(user)).create(SPEC, () => undefined, signal)
+  expect(await subnetOf(site)).toMatchObject({ action: 'keep', detail: expect.stringContaining('DNS 192.0.2.53') })
+  await down(site)
+})
+
 test('a rebuilt gateway gets its reused address back, and revokes the old credential', async () => {
   const site = await openSite()
   const floating_ip = await site.giveAddress('in DNS')

@@ -19,7 +19,11 @@ export interface AwsServices {
     signal: AbortSignal,
   ): Promise<string>
   /** Sends a request in the JSON protocol, and returns the response's text. */
-  json(action: `${'pricing' | 'servicequotas'}:${string}`, input: object, signal: AbortSignal): Promise<string>
+  json(
+    action: `${'pricing' | 'servicequotas' | 'freetier'}:${string}`,
+    input: object,
+    signal: AbortSignal,
+  ): Promise<string>
 }
 
 /** The clients for one account and region. */
@@ -29,12 +33,13 @@ export interface AwsConnection {
   readonly credentials: AwsCredentials
 }
 
-type Context = Pick<DriverContext, 'clock' | 'environment'>
+type Context = Omit<DriverContext, 'stateFolder'>
 
 /** The API versions of the query protocol, and the target prefixes of the JSON protocol. */
 const VERSIONS: Readonly<Record<string, string>> = {
   iam: '2010-05-08',
   sts: '2011-06-15',
+  freetier: 'AWSFreeTierService',
   pricing: 'AWSPriceListService',
   servicequotas: 'ServiceQuotasV20190624',
 }
@@ -46,7 +51,7 @@ export async function connectAws(settings: Ec2Settings, context: Context): Promi
   const ca = certificates === undefined ? {} : { ca: await readCertificates(certificates) }
   const http = createCloudHttp({ ...context, ...ca })
   const credentials = await openCredentials(settings, context, http)
-  const call = await createEc2Client({ region, endpoint, credentials }, http, clock)
+  const call = await createEc2Client({ region, endpoint, credentials, tags: settings.tags }, http, clock)
   return { call, credentials, services: createAwsServices(settings, credentials, http, context) }
 }
 
@@ -58,7 +63,7 @@ export function readCertificates(path: string): Promise<string> {
   })
 }
 
-/** Creates the client for IAM, STS, prices and quotas. It never retries. */
+/** Creates the client for IAM, STS, prices and quotas. */
 export function createAwsServices(
   settings: Ec2Settings,
   credentials: AwsCredentials,
@@ -80,6 +85,7 @@ export function createAwsServices(
       headers: signed.headers,
       body,
       isRepeatable: true,
+      isReadOnly: /:(Get|List|Simulate)/.test(action),
       signal,
     })
     if (response.status === 200) return response.text
@@ -96,7 +102,10 @@ export function createAwsServices(
     },
     json(action, input, signal) {
       const [service = '', name] = action.split(':')
-      const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': `${VERSIONS[service]}.${name}` }
+      const headers = {
+        'content-type': `application/x-amz-json-${service === 'freetier' ? '1.0' : '1.1'}`,
+        'x-amz-target': `${VERSIONS[service]}.${name}`,
+      }
       return send(action, headers, JSON.stringify(input), signal)
     },
   }
@@ -107,6 +116,7 @@ function locate(service: string, region: string): { readonly host: string; reado
   const isChina = region.startsWith('cn-')
   const domain = isChina ? 'amazonaws.com.cn' : 'amazonaws.com'
   if (service === 'pricing') return { host: 'api.pricing.us-east-1.amazonaws.com', region: 'us-east-1' }
+  if (service === 'freetier') return { host: 'freetier.us-east-1.api.aws', region: 'us-east-1' }
   if (service !== 'iam') return { host: `${service}.${region}.${domain}`, region }
   if (isChina) return { host: `iam.cn-north-1.${domain}`, region: 'cn-north-1' }
   if (region.startsWith('us-gov-')) return { host: `iam.us-gov.${domain}`, region: 'us-gov-west-1' }

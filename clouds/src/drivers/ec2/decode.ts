@@ -131,7 +131,10 @@ export function decodeFlavors(
 }
 
 /** @param source - `provider` for the publishers' images, `own` for those that the settings select */
-export function decodeImages(images: readonly Ec2Image[], source: 'provider' | 'own'): readonly Image[] {
+export function decodeImages(
+  images: readonly Ec2Image[],
+  source: 'provider' | 'own' | 'third-party',
+): readonly Image[] {
   return images.flatMap((image) => {
     const { ImageId: id, Name: name, Architecture, RootDeviceName, BlockDeviceMappings = [] } = image
     if (id === undefined) return []

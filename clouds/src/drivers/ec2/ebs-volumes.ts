@@ -17,7 +17,7 @@ import type { AwsPrices } from './aws-prices.ts'
 import { AGENT_TAG, type ListedInstance } from './decode.ts'
 import type { SendEc2Request } from './ec2-client.ts'
 import { ignoreError, PROPAGATION_MS } from './ec2-error.ts'
-import type { Ec2Settings } from './ec2-settings.ts'
+import { type Ec2Settings, encryptionOf } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 
 const LABEL_TAG = 'muster-label'
@@ -85,6 +85,7 @@ export function createEbsVolumes(
         AvailabilityZone: zone,
         Size: sizeGiB,
         VolumeType: settings.volume_type,
+        ...encryptionOf(settings),
         ClientToken: tags.name,
         TagSpecifications: [{ ResourceType: 'volume' as const, Tags }],
       }

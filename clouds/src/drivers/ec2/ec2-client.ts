@@ -1,4 +1,4 @@
-import { EC2, type EC2ClientConfig } from '@aws-sdk/client-ec2'
+import { EC2, type EC2ClientConfig, type Tag, type TagSpecification } from '@aws-sdk/client-ec2'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
@@ -9,6 +9,8 @@ import { toCloudError } from './ec2-error.ts'
 export interface Ec2Access {
   readonly region: string
   readonly endpoint: string | undefined
+  /** Added to every resource that a request tags. */
+  readonly tags?: readonly Tag[]
   readonly credentials: NonNullable<EC2ClientConfig['credentials']>
 }
 
@@ -44,7 +46,7 @@ export function urlOf({ protocol, hostname, port, path, query }: SignedRequest):
  * EC2 driver imports this file.
  */
 export async function createEc2Client(
-  { region, credentials, endpoint }: Ec2Access,
+  { region, credentials, endpoint, tags = [] }: Ec2Access,
   http: CloudHttp,
   clock: Clock,
 ): Promise<SendEc2Request> {
@@ -57,6 +59,9 @@ export async function createEc2Client(
     disableClockSkewCorrection: true,
     requestHandler: createHandler(http, clock),
   })
+  client.middlewareStack.add((next) => (args) => next({ ...args, input: withTags(args.input, tags) }), {
+    step: 'initialize',
+  })
   return async (request, signal) => {
     try {
       return await request(client, { abortSignal: signal })
@@ -65,6 +70,11 @@ export async function createEc2Client(
       throw error instanceof CloudError ? error : fromSdkError(error)
     }
   }
+}
+
+function withTags<Input extends object>(input: Input, tags: readonly Tag[]): Input {
+  const { TagSpecifications: all } = input as { readonly TagSpecifications?: readonly TagSpecification[] }
+  return { ...input, TagSpecifications: all?.map((one) => ({ ...one, Tags: [...(one.Tags ?? []), ...tags] })) }
 }
 
 /**
@@ -92,6 +102,7 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
         headers,
         body,
         isRepeatable,
+        isReadOnly: /^(Describe|Get)/.test(action) || new URLSearchParams(body).has('DryRun'),
         signal,
       })
       // Some EC2-compatible servers send errors with a success status.

@@ -1,4 +1,4 @@
-import type { Image as Ec2Image, InstanceTypeInfo } from '@aws-sdk/client-ec2'
+import type { InstanceTypeInfo } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
@@ -27,7 +27,7 @@ import { createInstanceTypes } from './instance-types.ts'
 import { launchInstance } from './launch.ts'
 import { readTokenPages } from './read-pages.ts'
 import { readSpotPrices } from './spot-prices.ts'
-import { describeImages, listStockImages } from './stock-images.ts'
+import { describeImage, describeImages, listSharedImages, listStockImages } from './stock-images.ts'
 
 const MAX_USER_DATA_BYTES = 16 * 1024
 const PAGE_SIZE = 1000
@@ -39,10 +39,7 @@ const LISTED_STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-do
  *
  * @throws {ConfigError} if the credentials or certificates cannot be read
  */
-export async function openEc2Cloud(
-  settings: Ec2Settings,
-  context: Pick<DriverContext, 'clock' | 'environment'>,
-): Promise<Cloud> {
+export async function openEc2Cloud(settings: Ec2Settings, context: Omit<DriverContext, 'stateFolder'>): Promise<Cloud> {
   const { call, services } = await connectAws(settings, context)
   return createEc2Cloud(call, settings, context.clock, services)
 }
@@ -59,7 +56,7 @@ export function createEc2Cloud(
   services?: AwsServices,
 ): Cloud {
   const prices = services && createAwsPrices(services, settings, clock)
-  const listTypes = createInstanceTypes(call, settings, clock)
+  const listTypes = createInstanceTypes(call, settings, clock, services)
   const createdIds = new RecentIds<{ readonly tags: InstanceTags; readonly createdAt: number }>()
   const deletedIds = new RecentIds<true>()
   const stockImages = cachePublishedImages(
@@ -106,8 +103,8 @@ export function createEc2Cloud(
       hasSpot: true,
       machineExtras: {
         billedRootDiskGiB: settings.disk_gib ?? DEFAULT_DISK_GIB,
-        addressPrice: ADDRESS_PRICE,
-        isAlwaysPublic: settings.public_addresses,
+        ...(settings.public_addresses !== false && { addressPrice: ADDRESS_PRICE }),
+        isAlwaysPublic: settings.public_addresses === true,
         otherCharges: 'tax, data transfer, and CPU credits for T instances under constant load',
       },
     },
@@ -116,7 +113,8 @@ export function createEc2Cloud(
     async catalog(signal) {
       // This goes first, because a new role takes a while to work, and the cached lists would remember its failure.
       const configured = await describeImages(call, settings.image_owners, settings.images, signal)
-      const [types, stock, listPrices] = await Promise.all([
+      const [shared, types, stock, listPrices] = await Promise.all([
+        listSharedImages(call, settings.images, signal),
         listTypes(signal),
         stockImages.list(signal),
         prices?.instances(signal),
@@ -126,9 +124,14 @@ export function createEc2Cloud(
       const flavors = decodeFlavors(types, settings, spotPrices, listPrices)
       const bootable = stock.filter((image) => flavors.some(({ architecture }) => architecture === image.architecture))
       const stockIds = new Set(bootable.map(({ id }) => id))
+      const knownIds = new Set([...stockIds, ...configured.map(({ ImageId }) => ImageId)])
       return {
         flavors,
-        images: [...decodeImages(configured, 'own').filter(({ id }) => !stockIds.has(id)), ...bootable],
+        images: [
+          ...decodeImages(configured, 'own').filter(({ id }) => !stockIds.has(id)),
+          ...bootable,
+          ...shared.filter(({ id }) => !knownIds.has(id)),
+        ],
         quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
       }
     },
@@ -221,13 +224,6 @@ async function describeInstance(
   const found = decodeInstances(response.Reservations).find((instance) => instance.id === id)
   if (found !== undefined) return found
   throw new CloudError('unavailable', `EC2's response did not include the requested instance ${id}`)
-}
-
-async function describeImage(call: SendEc2Request, id: string, signal: AbortSignal): Promise<Ec2Image> {
-  const { Images } = await call((ec2, options) => ec2.describeImages({ ImageIds: [id] }, options), signal)
-  const found = Images?.find(({ ImageId }) => ImageId === id)
-  if (found !== undefined) return found
-  throw new CloudError('invalid', `EC2 has no image ${id} in this region for this account`)
 }
 
 /**

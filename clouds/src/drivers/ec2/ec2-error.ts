@@ -18,7 +18,7 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
   ],
   [
     'unavailable',
-    /^(Incorrect(Instance|Modification)?State|DependencyViolation|VolumeInUse|VolumeModificationRateExceeded)$/,
+    /^(Incorrect(Instance|Modification)?State|DependencyViolation|VolumeInUse|ConcurrentModification|InvalidGroup\.Duplicate|VolumeModificationRateExceeded)$/,
   ],
 ]
 
@@ -37,9 +37,36 @@ const SPECIFIC_HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
   ],
   [
     /not eligible for Free Tier/,
-    "This account is on AWS's free plan. Upgrade it, or use only eligible types: --set flavors=t3.micro,t3.small,m7i-flex.large",
+    "This account is on AWS's free plan. Upgrade it, or use only eligible types: --set flavors=t3.micro,t3.small,m7i-flex.large --cpus 2",
+  ],
+  [
+    /Invalid IAM Instance Profile/,
+    'Correct --set instance_profile=NAME. It is the name of an instance profile, not of a role.',
   ],
 ]
+
+const TAGS = 'tags (--set tags=KEY=VALUE)'
+/** How to get a role for the gateway. */
+export const ROLE_HINT = `If roles need a boundary, a path, a prefix or tags, add --set permissions_boundary=POLICY, iam_path=/PATH/, iam_prefix=TEXT or tags=KEY=VALUE. Or send the output of "muster up --print-role" to the administrator, and then add --set instance_profile=NAME.`
+
+/** What organizations commonly require, by the type of the resource in a denial. AWS does not reveal the actual rule. */
+const RULES: readonly (readonly [type: RegExp, requirement: string])[] = [
+  [/^instance$/, `${TAGS}, or certain instance types (--set flavors=TYPE,TYPE)`],
+  [/^volume$/, `${TAGS}, or its own key (--set kms_key=ARN)`],
+  [/^(image|snapshot)$/, 'its own images (--set image_owners=ACCOUNT --image AMI)'],
+  [/^(network-interface|elastic-ip)$/, `private subnets (--set public_addresses=off --set subnet=ID), or ${TAGS}`],
+  [/^(vpc|subnet|internet-gateway)$/, `its own network (--set subnet=ID), or ${TAGS}`],
+  [/^security-group/, `its own groups (--set create_security_groups=off --set security_groups=ID), or ${TAGS}`],
+]
+
+function denialHint(action: string, response: string): string {
+  const text = response.slice(0, 2000)
+  const denied = /not authorized to perform: (\w+:\w+)/.exec(text)?.[1] ?? action
+  if (/^iam:(Create|Tag|Put|Add|Pass)/.test(denied)) return `${permissionHint([denied])} ${ROLE_HINT}`
+  const type = /SecurityGroup/.test(action) ? 'security-group' : /on resource: arn:[^\s/]*:([a-z-]+)\//.exec(text)?.[1]
+  const rule = /:(Run|Create|Allocate|Authorize)/.test(action) ? RULES.find(([one]) => one.test(type ?? '')) : undefined
+  return `${rule === undefined ? '' : `Your organization may require ${rule[1]}. `}${permissionHint([denied])}`
+}
 
 /** How long after its creation EC2 may still deny that a resource exists. Its API is eventually consistent. */
 export const PROPAGATION_MS = 300_000
@@ -75,7 +102,7 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
     })
   }
   const isUnauthorized = action !== undefined && /^(UnauthorizedOperation|AccessDenied)/.test(name ?? '')
-  const general = isUnauthorized ? permissionHint([action]) : HINTS[code]
+  const general = isUnauthorized ? denialHint(action, response.text) : HINTS[code]
   const message = `${service} returned ${name ?? response.status}: ${extractMessage(response.text)}`
   const hint = SPECIFIC_HINTS.find(([pattern]) => pattern.test(message))?.[1] ?? general
   return new CloudError(code, message, hint === undefined ? {} : { hint })

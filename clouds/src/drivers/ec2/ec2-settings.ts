@@ -6,6 +6,26 @@ import { volumePrice } from '../settings/volume-settings.ts'
 const region: FieldDecoder<string> = (value) =>
   /^[a-z0-9-]{2,40}$/i.test(value) ? { value } : { problem: 'must be a region such as eu-west-1' }
 
+/** AWS's limits on a tag. Muster sets `Name` and `muster-…` itself. */
+const TAG = /^(?!Name\s*=|muster-|aws:)([^=]{1,128}?)\s*=\s*(.{0,256})$/
+
+const tags: FieldDecoder<readonly Tag[]> = (value) => {
+  const items = value.split(',').map((item) => TAG.exec(item.trim()))
+  if (!items.every((item) => item !== null))
+    return { problem: 'must be a comma-separated list of KEY=VALUE, without the keys Name, muster-* and aws:*' }
+  return { value: items.map(([, Key = '', Value = '']) => ({ Key, Value })) }
+}
+
+function matching(pattern: RegExp, example: string): FieldDecoder<string> {
+  return (value) => (pattern.test(value) ? { value } : { problem: `must be ${example}` })
+}
+
+/** A tag that the user has chosen. */
+export interface Tag {
+  readonly Key: string
+  readonly Value: string
+}
+
 /** Size of a root disk unless one is requested. The 8 GiB of most images leave little room for packages and scratch files. */
 export const DEFAULT_DISK_GIB = 20
 
@@ -36,8 +56,25 @@ export const EC2_FIELDS = {
   vpc: optionalText,
   /** IDs of subnets in one VPC, tried in this order. By default EC2 chooses among the default subnets. */
   subnet: { decode: names, default: [] } as Field<readonly string[]>,
-  /** Whether every machine gets a public address, for subnets whose only way out is an internet gateway. */
-  public_addresses: { decode: flag, default: false } as Field<boolean>,
+  /** For `muster up`: a public subnet for the gateway alone. */
+  gateway_subnet: optionalText,
+  /** Whether every machine gets a public address, or none. By default the subnet decides for those without public access. */
+  public_addresses: { decode: flag, default: undefined } as Field<boolean | undefined>,
+  /** For `muster up`: whether it creates security groups, or uses only `security_groups`. */
+  create_security_groups: { decode: flag, default: true } as Field<boolean>,
+  /** For `muster up`: the name or ARN of the gateway's instance profile, if an administrator has created it. */
+  instance_profile: optionalText,
+  /** For the role that `muster up` creates otherwise: a policy's name or ARN, the role's path, and the start of its name. */
+  permissions_boundary: optionalText,
+  iam_path: { decode: matching(/^\/([\w+=,.@-]+\/)*$/, 'a path such as /research/'), default: '/' } as Field<string>,
+  iam_prefix: {
+    decode: matching(/^[\w+=,.@-]{1,24}$/, 'up to 24 characters such as lab-'),
+    default: '',
+  } as Field<string>,
+  /** Added to everything that is created. */
+  tags: { decode: tags, default: [] } as Field<readonly Tag[]>,
+  /** The ID, ARN or `alias/NAME` of the key for disks and volumes, or `none`. Defaults to the account's key for EBS. */
+  kms_key: optionalText,
   /** Security group IDs. Defaults to the VPC's default group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
   /** Added to `security_groups` for machines with public access. */
@@ -65,4 +102,14 @@ export type Ec2Settings = ConfigOf<typeof EC2_FIELDS>
 export function foreignEndpointOf({ endpoint }: Pick<Ec2Settings, 'endpoint'>): string | undefined {
   const isAws = endpoint === undefined || /\.(amazonaws\.com(\.cn)?|api\.aws)$/.test(new URL(endpoint).hostname)
   return isAws ? undefined : endpoint
+}
+
+/** The parameters that encrypt a disk or a volume. Organizations often deny requests without them. */
+export function encryptionOf({ kms_key: key }: Pick<Ec2Settings, 'kms_key'>): { Encrypted?: true; KmsKeyId?: string } {
+  return key === 'none' ? {} : { Encrypted: true, ...(key !== undefined && { KmsKeyId: key }) }
+}
+
+/** Whether a region is in China or GovCloud, or is isolated. Those have other accounts, and fewer services. */
+export function isOtherPartition(region: string): boolean {
+  return /^(cn|eusc|us-gov|\w+-iso\w?)-/.test(region)
 }

@@ -1,8 +1,10 @@
 import type { Filter, InstanceTypeInfo } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { CloudError } from '../../cloud/cloud-error.ts'
 import { cachePublishedImages } from '../../cloud/published-images.ts'
+import type { AwsServices } from './aws-services.ts'
 import type { SendEc2Request } from './ec2-client.ts'
-import type { Ec2Settings } from './ec2-settings.ts'
+import { type Ec2Settings, isOtherPartition } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 
 /** The largest page that `DescribeInstanceTypes` returns. */
@@ -18,15 +20,21 @@ const BURSTABLE_TYPE = /^t[3-9][a-z]?\.(micro|small)$/
 /** Returns a function that lists the configured instance types, or else the region's types that suit a cluster. */
 export function createInstanceTypes(
   call: SendEc2Request,
-  { flavors }: Pick<Ec2Settings, 'flavors'>,
+  { flavors, region }: Pick<Ec2Settings, 'flavors' | 'region'>,
   clock: Pick<Clock, 'now'>,
+  services: AwsServices | undefined,
 ): (signal: AbortSignal) => Promise<readonly InstanceTypeInfo[]> {
   if (flavors !== undefined) {
     return (signal) => describeTypes(call, { Name: 'instance-type', Values: [...flavors.keys()] }, signal)
   }
   // The whole list takes about ten requests, and rarely changes.
   const cache = cachePublishedImages(async (signal) => {
-    const types = await describeTypes(call, { Name: 'current-generation', Values: ['true'] }, signal)
+    const isFree = services !== undefined && !isOtherPartition(region) && (await isOnFreePlan(services, signal))
+    const types = await describeTypes(
+      call,
+      { Name: isFree ? 'free-tier-eligible' : 'current-generation', Values: ['true'] },
+      signal,
+    )
     return types.filter(({ InstanceType: id = '' }) => STEADY_TYPE.test(id) || BURSTABLE_TYPE.test(id))
   }, clock)
   return async (signal) => {
@@ -34,6 +42,16 @@ export function createInstanceTypes(
     const error = cache.error()
     if (types.length > 0 || error === undefined) return types
     cache.expire()
+    throw error
+  }
+}
+
+/** An account on the free plan can launch only a few types. Older accounts have no plan, and respond with an error. */
+async function isOnFreePlan(services: AwsServices, signal: AbortSignal): Promise<boolean> {
+  try {
+    return /"accountPlanType"\s*:\s*"FREE"/.test(await services.json('freetier:GetAccountPlanState', {}, signal))
+  } catch (error) {
+    if (error instanceof CloudError) return false
     throw error
   }
 }

@@ -3,7 +3,9 @@ import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { securityGroupsFor } from '../settings/guest-settings.ts'
 import { AGENT_TAG } from './decode.ts'
-import { DEFAULT_DISK_GIB, type Ec2Settings } from './ec2-settings.ts'
+import { DEFAULT_DISK_GIB, type Ec2Settings, encryptionOf } from './ec2-settings.ts'
+
+type LaunchRequest = Omit<CreateRequest, 'reservation' | 'reserve'>
 
 /**
  * Builds the `RunInstances` request. It must be deterministic: the instance name is the idempotency token, and EC2
@@ -12,7 +14,7 @@ import { DEFAULT_DISK_GIB, type Ec2Settings } from './ec2-settings.ts'
  * @throws {CloudError} invalid - the disk must be kept, but EC2 could not stop such an instance
  */
 export function runInstancesRequest(
-  request: CreateRequest,
+  request: LaunchRequest,
   image: Ec2Image,
   settings: Ec2Settings,
   subnet?: string,
@@ -35,21 +37,22 @@ export function runInstancesRequest(
     InstanceInitiatedShutdownBehavior: keepsDisk ? 'stop' : 'terminate',
     // Require IMDSv2: the user-data contains a join token, which a misconfigured proxy on the machine could otherwise
     // leak.
-    MetadataOptions: { HttpTokens: 'required' },
+    MetadataOptions: { HttpTokens: 'required', HttpPutResponseHopLimit: 1 },
     BlockDeviceMappings: disksOf(
       image,
       settings,
       Math.max(request.diskGiB ?? 0, settings.disk_gib ?? 0) || DEFAULT_DISK_GIB,
     ),
     NetworkInterfaces: [networkOf(request, settings, subnet)],
-    TagSpecifications: tagSpecificationsOf(request),
+    TagSpecifications: tagSpecificationsOf(request, settings),
     ...(request.zone === undefined ? {} : { Placement: { AvailabilityZone: request.zone } }),
     ...(isSpot ? { InstanceMarketOptions: spotOptions(settings) } : {}),
   }
 }
 
 /** Sets `DeleteOnTermination` on all of the image's disks, because some images would leave billable volumes behind. */
-function disksOf(image: Ec2Image, { disk_type: type }: Ec2Settings, minGiB: number) {
+function disksOf(image: Ec2Image, settings: Ec2Settings, minGiB: number) {
+  const { disk_type: type } = settings
   return (image.BlockDeviceMappings ?? []).flatMap(({ DeviceName, Ebs }) => {
     if (DeviceName === undefined || Ebs === undefined) return []
     const isRoot = DeviceName === image.RootDeviceName
@@ -57,7 +60,7 @@ function disksOf(image: Ec2Image, { disk_type: type }: Ec2Settings, minGiB: numb
       ...(isRoot ? { VolumeSize: Math.max(minGiB, Ebs.VolumeSize ?? 0) } : {}),
       ...(isRoot && type !== undefined ? { VolumeType: type } : {}),
     }
-    return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...overrides } }]
+    return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...encryptionOf(settings), ...overrides } }]
   })
 }
 
@@ -65,27 +68,31 @@ function disksOf(image: Ec2Image, { disk_type: type }: Ec2Settings, minGiB: numb
  * For private machines the subnet decides whether to assign a public IP, since many subnets have no other route to the
  * internet.
  */
-function networkOf(request: CreateRequest, settings: Ec2Settings, subnet: string | undefined) {
+function networkOf(request: LaunchRequest, settings: Ec2Settings, subnet: string | undefined) {
   const isOwnHead = request.isPublic && request.isGuest !== true
   const groups = [...securityGroupsFor(request, settings), ...(isOwnHead ? settings.public_security_groups : [])]
+  const hasAddress = settings.public_addresses ?? (request.isPublic || undefined)
   return {
     DeviceIndex: 0,
     DeleteOnTermination: true,
     ...(subnet === undefined ? {} : { SubnetId: subnet }),
     ...(groups.length === 0 ? {} : { Groups: groups }),
-    ...(request.isPublic || settings.public_addresses ? { AssociatePublicIpAddress: true } : {}),
+    ...(hasAddress === undefined ? {} : { AssociatePublicIpAddress: hasAddress }),
   }
 }
 
-function tagSpecificationsOf({ tags: { name, agent } }: CreateRequest): TagSpecification[] {
+function tagSpecificationsOf(
+  { tags: { name, agent }, isSpot }: LaunchRequest,
+  settings: Ec2Settings,
+): TagSpecification[] {
   const tags = [
     { Key: 'Name', Value: name },
     { Key: AGENT_TAG, Value: agent },
   ]
-  return [
-    { ResourceType: 'instance', Tags: tags },
-    { ResourceType: 'volume', Tags: tags },
-  ]
+  // A rule that requires tags may cover all that a launch creates. The client adds those of the settings.
+  const others = ['network-interface', ...(isSpot ? (['spot-instances-request'] as const) : [])] as const
+  const types = ['instance', 'volume', ...(settings.tags.length > 0 ? others : [])] as const
+  return types.map((ResourceType) => ({ ResourceType, Tags: tags }))
 }
 
 function spotOptions({ spot_price: price }: Ec2Settings): RunInstancesCommandInput['InstanceMarketOptions'] {

@@ -1,9 +1,10 @@
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { CloudCatalog, Image, Quota } from '../../cloud/cloud.ts'
 import { identifyImage } from '../../cloud/identify-image.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { type FlavorSettings, listFlavors, usableFlavors } from './flavors.ts'
-import type { OpenstackClient } from './openstack-client.ts'
+import type { OpenstackClient, Row } from './openstack-client.ts'
 
 const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
 const ImageRow = Type.Object({
@@ -32,15 +33,50 @@ const Limits = Type.Object({ limits: Type.Object({ absolute: Type.Record(Type.St
 /** Disk formats of installers, kernels and ramdisks. */
 const NOT_A_DISK = ['iso', 'aki', 'ari']
 
+/** How long a list of images is used while no image is added or changed. Withdrawals and new shares show after this. */
+const IMAGES_MAX_AGE_MS = 15 * 60_000
+const ACTIVE_IMAGES = '/images?status=active'
+/** By default, Glance omits community images, and shared ones that the project has not accepted. */
+const ALL_IMAGES = `${ACTIVE_IMAGES}&visibility=all&member_status=all`
+
+/** Creates a cached list of the images that the project can boot. A large cloud has thousands. */
+export function createImageList(client: OpenstackClient, clock: Pick<Clock, 'now'>) {
+  let path = ALL_IMAGES
+  let cached: { readonly rows: readonly Row[]; readonly newest: string; readonly expiresAt: number } | undefined
+  const list = async (signal: AbortSignal): Promise<readonly Row[]> => {
+    // Releases before 2019 reject `visibility=all`.
+    const toleratedStatuses = path === ALL_IMAGES ? [400, 403] : []
+    const probe = { service: 'image', path: `${path}&sort=updated_at:desc&limit=1`, toleratedStatuses } as const
+    const response = await client.call(probe, signal)
+    if (response === undefined) {
+      path = ACTIVE_IMAGES
+      return await list(signal)
+    }
+    const newest = JSON.stringify(response)
+    if (cached?.newest !== newest || clock.now() >= cached.expiresAt) {
+      const rows = await client.list({ service: 'image', path, key: 'images' }, signal)
+      cached = { rows, newest, expiresAt: clock.now() + IMAGES_MAX_AGE_MS }
+    }
+    return cached.rows
+  }
+  return {
+    list,
+    expire() {
+      cached = undefined
+    },
+  }
+}
+
 /** Fetches the flavors, the images and the project's remaining quota. */
 export async function readCatalog(
   client: OpenstackClient,
+  imageList: ReturnType<typeof createImageList>,
   settings: FlavorSettings,
   signal: AbortSignal,
 ): Promise<CloudCatalog> {
   const [flavorRows, images, limits] = await Promise.all([
     listFlavors(client, signal),
-    client.list({ service: 'image', path: '/images?status=active', key: 'images' }, signal),
+    imageList.list(signal),
     client.call({ service: 'compute', path: '/limits' }, signal),
   ])
   const { project, services } = await client.session(signal)

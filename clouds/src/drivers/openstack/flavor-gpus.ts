@@ -23,3 +23,10 @@ export function gpusOfSpecs(specs: Readonly<Record<string, unknown>> = {}): Gpus
   const virtual = Object.keys(specs).reduce((sum, key) => sum + (GPU_RESOURCE.test(key) ? Number(spec(key)) : 0), 0)
   return identifyGpus(passedThrough, aliases[0]?.[0]) ?? identifyGpus(virtual)
 }
+
+/** Whether a flavor's GPUs are shares of a card. Its name is not considered. */
+export function hasVirtualGpus(specs: Readonly<Record<string, unknown>> = {}): boolean {
+  return Object.entries(specs).some(
+    ([key, value]) => /vgpu/i.test(`${key} ${value}`) && !/^(0|false|forbidden)$/i.test(String(value)),
+  )
+}

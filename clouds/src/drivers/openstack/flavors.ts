@@ -1,10 +1,10 @@
 import { posix } from 'node:path'
-import type { Architecture } from '@muster/protocol/wire/clusters/clouds.ts'
+import { type Architecture, VGPU_TAG } from '@muster/protocol/wire/clusters/clouds.ts'
 import { type Static, Type } from 'typebox'
 import type { Flavor } from '../../cloud/cloud.ts'
 import { architectureOf } from '../../cloud/identify-image.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { gpusOfSpecs } from './flavor-gpus.ts'
+import { gpusOfSpecs, hasVirtualGpus } from './flavor-gpus.ts'
 import type { OpenstackClient } from './openstack-client.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 
@@ -51,7 +51,7 @@ export function usableFlavors(rows: readonly Row[], settings: FlavorSettings, ha
       diskGiB: needsVolume ? undefined : row.disk,
       gpus: gpusOfSpecs(row.extra_specs) ?? (GPU_NAME.test(name) ? { count: 1 } : undefined),
       architecture: architectureOfFlavor(row),
-      tags: [],
+      tags: hasVirtualGpus(row.extra_specs) ? [VGPU_TAG] : [],
       price: amount === undefined ? undefined : { amount, currency },
     }
   })

@@ -89,13 +89,18 @@ export interface Keystone {
 /** Reads the credentials and prepares a session. It sends no request. @throws {ConfigError} unreadable, invalid, missing */
 export async function connectOpenstack(
   settings: CredentialSettings & EndpointSettings,
-  { clock, environment }: Pick<DriverContext, 'clock' | 'environment'>,
+  { clock, environment, isRetrying }: Omit<DriverContext, 'stateFolder'>,
 ): Promise<{ readonly credentials: OpenstackCredentials; readonly http: CloudHttp; readonly keystone: Keystone }> {
   const loaded = await loadCredentials(settings, environment)
   const credentials = { ...loaded, ...filterOf(loaded, settings) }
   const { ca, client, isInsecure } = credentials.tls ?? {}
   const clientCertificate = client && { certificate: client.reveal(), key: client.reveal() }
-  const http = createCloudHttp({ clock, environment, ...withoutUndefined({ ca, clientCertificate, isInsecure }) })
+  const http = createCloudHttp({
+    clock,
+    environment,
+    isRetrying,
+    ...withoutUndefined({ ca, clientCertificate, isInsecure }),
+  })
   return { credentials, http, keystone: createKeystone(credentials, settings, http) }
 }
 

@@ -66,7 +66,6 @@ const PAGE_SIZE = 1000
 const Version = Type.Object({ version: Type.Object({ version: Type.String({ pattern: '^(2\\.\\d{1,4})?$' }) }) })
 
 export function createOpenstackClient(keystone: Keystone, http: CloudHttp): OpenstackClient {
-  let lastSession: Session | undefined
   /** Nova's microversion, once negotiated. */
   let microversion: string | undefined
 
@@ -94,12 +93,11 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   }
 
   const call = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
-    lastSession = await keystone.session(undefined, signal)
-    let response = await send(lastSession, request, signal)
+    const session = await keystone.session(undefined, signal)
+    let response = await send(session, request, signal)
     if (response.status === 401) {
       // The token has expired or was revoked. The request had no effect, so it is safe to resend.
-      lastSession = await keystone.session(lastSession, signal)
-      response = await send(lastSession, request, signal)
+      response = await send(await keystone.session(session, signal), request, signal)
     }
     const { service, isRepeatable = true, secrets = [], toleratedStatuses = [] } = request
     if (toleratedStatuses.includes(response.status)) return undefined
@@ -120,7 +118,7 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   }
 
   return {
-    signIn: (signal) => keystone.session(lastSession, signal),
+    signIn: async (signal) => keystone.session(await keystone.session(undefined, signal), signal),
     session: (signal) => keystone.session(undefined, signal),
     call: sendWithVersion,
     list: ({ path, key, ...request }, signal) =>

@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/runtime/time/clock.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
@@ -6,12 +6,13 @@ import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { readCatalog } from './catalog.ts'
+import type { DriverContext } from '../driver.ts'
+import { createImageList, readCatalog } from './catalog.ts'
 import { checkVolumeSettings, createCinderVolumes } from './cinder-volumes.ts'
 import { connectOpenstack, createKeystone } from './keystone.ts'
 import { checkLaunchSettings, launchServer } from './launch.ts'
 import { createOpenstackClient, type OpenstackClient } from './openstack-client.ts'
-import type { OpenstackCredentials, OpenstackVariables } from './openstack-credentials.ts'
+import type { OpenstackCredentials } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
 import { tagRootVolumes } from './root-volumes.ts'
@@ -27,15 +28,15 @@ const Console = Type.Object({ output: Type.String() })
 /**
  * Opens the driver for one OpenStack project.
  *
- * @param environment - its `OS_*` variables are used if no credentials file is configured
+ * @param context - its `OS_*` variables are used if no credentials file is configured
  * @throws {ConfigError} if the credentials are unreadable or incomplete
  */
 export async function openOpenstackCloud(
   settings: OpenstackSettings,
-  { clock, environment }: { readonly clock: Clock; readonly environment: OpenstackVariables },
+  context: Omit<DriverContext, 'stateFolder'>,
 ): Promise<Cloud> {
-  const { credentials, http } = await connectOpenstack(settings, { clock, environment })
-  return createOpenstackCloud(credentials, settings, http)
+  const { credentials, http } = await connectOpenstack(settings, context)
+  return createOpenstackCloud(credentials, settings, http, context.clock)
 }
 
 /**
@@ -46,9 +47,11 @@ export function createOpenstackCloud(
   credentials: OpenstackCredentials,
   settings: OpenstackSettings,
   http: CloudHttp,
+  clock: Clock = systemClock,
 ): Cloud {
   const client = createOpenstackClient(createKeystone(credentials, settings, http), http)
   const ports = createPorts(client, settings)
+  const images = createImageList(client, clock)
   const zones = new ZoneOrder(settings.availability_zones)
 
   const get = async (id: string, signal: AbortSignal) => {
@@ -74,15 +77,16 @@ export function createOpenstackCloud(
     },
     volumes: createCinderVolumes(client, settings, get),
     async account(signal) {
-      const { project, region, roles } = await client.signIn(signal)
-      if (roles.length > 0 && roles.every((role) => role === 'reader')) {
+      const { project, region, roles } = await client.session(signal)
+      // A role that has been granted since shows only in a new token.
+      if (isReadOnly(roles) && isReadOnly((await client.signIn(signal)).roles)) {
         throw new CloudError('denied', `These credentials have read-only access to project ${project.name}`, {
           hint: 'Creating and deleting machines requires the `member` role. Create new credentials with that role.',
         })
       }
-      return { id: project.id, region }
+      return { id: project.id, name: project.name, region }
     },
-    catalog: (signal) => readCatalog(client, settings, signal),
+    catalog: (signal) => readCatalog(client, images, settings, signal),
     checkSettings: async (signal) => [
       ...(await ports.checkSettings(signal)),
       ...(await checkLaunchSettings(client, settings, signal)),
@@ -92,7 +96,17 @@ export function createOpenstackCloud(
       if (request.reservation !== undefined) {
         throw new CloudError('ambiguous', 'An earlier request for this machine may still be in progress')
       }
-      return await launchServer(client, ports, { ...request, zone: request.zone ?? zones.next }, settings, signal)
+      return await launchServer(
+        client,
+        ports,
+        { ...request, zone: request.zone ?? zones.next },
+        settings,
+        signal,
+      ).catch((error: unknown) => {
+        // Its image may have been withdrawn.
+        if (error instanceof CloudError && error.code === 'invalid') images.expire()
+        throw error
+      })
     },
     async find({ name }, reservation, signal) {
       const tagged = (await listTagged(name, signal)).filter(({ tags }) => tags?.name === name)
@@ -133,6 +147,10 @@ export function createOpenstackCloud(
     release: ({ name }, reservation, signal) => ports.release(name, reservation?.['port'], signal),
     console: (id, signal) => readConsole(client, id, signal),
   }
+}
+
+function isReadOnly(roles: readonly string[]): boolean {
+  return roles.length > 0 && roles.every((role) => role === 'reader')
 }
 
 /** Statuses returned by hypervisors without a console and for servers that are still building. */

@@ -46,9 +46,12 @@ test('the settings select a VPC or subnets', () => {
   expect(choose({ vpc: 'lab' })).toEqual({ vpc: 'lab', subnets: ['public'] })
   expect(choose({ subnet: 'extra' })).toEqual({ vpc: 'default', subnets: ['extra'] })
   expect(choose({ vpc: 'new' })).toBeUndefined()
+  expect(choose({ public_addresses: 'off', gateway_subnet: 'public' })).toEqual({ vpc: 'lab', subnets: ['private'] })
 })
 
 test.each([
+  [{ public_addresses: 'off', subnet: 'public' }, 'with a NAT or transit gateway'],
+  [{ public_addresses: 'off', gateway_subnet: 'one' }, 'one is not a public subnet of lab'],
   [{ vpc: 'typo' }, 'There is no VPC typo'],
   [{ vpc: 'closed' }, 'closed has no public subnet'],
   [{ subnet: 'public, private' }, 'Not a public subnet of the VPC: private'],

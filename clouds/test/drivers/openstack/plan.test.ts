@@ -174,3 +174,15 @@ test.each([
 ])('of the roles %j, the gateway gets %j', (roles, expected) => {
   expect(chooseRoles(roles)).toEqual(expected)
 })
+
+test.each<[readonly Part[], DriverSettings, RegExp]>([
+  [[routed(OWN)], { dns_servers: 'none' }, /update subnet .*DNS of the cloud/],
+  [[routed(OWN)], { dns_servers: '192.168.64.2, 192.0.2.53' }, /keep subnet/],
+  [[routed(OWN)], { subnet_range: '10.0.0.0/20' }, /Set "subnet_range" to 192.168.64.0\/24/],
+  [[routed(OWN)], { subnet_range: '192.168.64.0/24' }, /keep subnet/],
+  [[routed('lab')], { dns_servers: 'none' }, /does not apply to lab.*set "network" to new/],
+  [[routed('lab')], { dns_servers: 'none', network: 'new' }, /create subnet .*DNS of the cloud/],
+  [[address('a', { description: OWN }), address('b')], { floating_ip: 'b' }, /Set "floating_ip" to a/],
+])('a setting is applied or refused (%#)', (parts, settings, expected) => {
+  expect(plan([PUBLIC, ...parts], settings)).toMatch(expected)
+})

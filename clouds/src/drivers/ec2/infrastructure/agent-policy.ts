@@ -1,6 +1,6 @@
 import { AGENT_TAG } from '../decode.ts'
 
-/** What a gateway's agent may use. */
+/** What a gateway's agent may use. IDs may contain IAM's wildcards. */
 export interface PolicyScope {
   readonly partition: string
   readonly region: string
@@ -19,6 +19,9 @@ const READS = [
   'SpotPriceHistory',
   'Volumes',
 ]
+const KEY_USES = ['CreateGrant', 'Decrypt', 'DescribeKey', 'GenerateDataKeyWithoutPlaintext', 'ReEncrypt*'].map(
+  (name) => `kms:${name}`,
+)
 const CHANGES = [
   'TerminateInstances',
   'StartInstances',
@@ -37,30 +40,39 @@ const CHANGES = [
  */
 export function agentPolicy({ partition, region, gateway, subnets, groups }: PolicyScope): object {
   const arn = (resource: string) => `arn:${partition}:ec2:${region}:*:${resource}`
-  const allow = (Action: readonly string[], Resource: readonly string[], equals?: object) => ({
+  const allow = (Action: readonly string[], Resource: readonly string[], like?: object) => ({
     Effect: 'Allow',
     Action,
     Resource,
-    ...(equals === undefined ? {} : { Condition: { StringEquals: equals } }),
+    ...(like === undefined ? {} : { Condition: { StringLike: like } }),
   })
   const ec2 = (names: readonly string[], prefix = '') => names.map((name) => `ec2:${prefix}${name}`)
   const owned = [arn('instance/*'), arn('volume/*')]
+  const parts = ['network-interface/*', 'spot-instances-request/*'].map(arn)
   const creates = ['RunInstances', 'CreateVolume']
   return {
     Version: '2012-10-17',
     Statement: [
-      allow([...ec2(READS, 'Describe'), 'pricing:GetProducts'], ['*']),
+      allow([...ec2(READS, 'Describe'), 'pricing:GetProducts', 'freetier:GetAccountPlanState'], ['*']),
       allow(ec2(['RunInstances']), [
         ...['image', 'snapshot'].map((type) => `arn:${partition}:ec2:${region}::${type}/*`),
-        ...['network-interface/*', 'spot-instances-request/*'].map(arn),
+        ...parts,
         ...subnets.map((id) => arn(`subnet/${id}`)),
         ...groups.map((id) => arn(`security-group/${id}`)),
       ]),
       allow(ec2(creates), owned, { [`aws:RequestTag/${AGENT_TAG}`]: gateway }),
-      allow(ec2(['CreateTags']), owned, { 'ec2:CreateAction': creates }),
+      allow(ec2(['CreateTags']), [...owned, ...parts], { 'ec2:CreateAction': creates }),
       allow(ec2(CHANGES), owned, { [`ec2:ResourceTag/${AGENT_TAG}`]: gateway }),
+      // The account's default key and that of a shared image are not known here. Only EC2 can use them for the role.
+      allow(KEY_USES, ['*'], { 'kms:ViaService': `ec2.${region}.amazonaws.com*` }),
       // EC2 creates this role with an account's first spot instance.
       allow(['iam:CreateServiceLinkedRole'], ['*'], { 'iam:AWSServiceName': 'spot.amazonaws.com' }),
     ],
   }
+}
+
+/** The policy that lets instances assume a role. */
+export function trustPolicy(region: string): object {
+  const Service = region.startsWith('cn-') ? 'ec2.amazonaws.com.cn' : 'ec2.amazonaws.com'
+  return { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: { Service }, Action: 'sts:AssumeRole' }] }
 }

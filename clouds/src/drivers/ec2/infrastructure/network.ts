@@ -1,4 +1,4 @@
-import type { RouteTable, Subnet } from '@aws-sdk/client-ec2'
+import type { Route, RouteTable, Subnet } from '@aws-sdk/client-ec2'
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { resourceName } from '../../../cloud/gateway-names.ts'
 import type { PlannedResource } from '../../../cloud/infrastructure.ts'
@@ -28,15 +28,20 @@ export function chooseNetwork(inventory: Inventory, settings: Ec2Settings, gatew
   const named = settings.vpc ?? inventory.subnets.find(({ SubnetId }) => SubnetId === settings.subnet[0])?.VpcId
   if (current !== undefined && named !== undefined && (named === 'new' ? own : named) !== current) {
     throw new CloudError('invalid', `The gateway is in ${current}, and cannot move to another VPC`, {
-      hint: 'Leave out "vpc" and "subnet", or run "muster down" first.',
+      hint: 'Reset them with --set vpc= --set subnet=, or run "muster down" first.',
     })
   }
+  if (settings.public_addresses === false) return choosePrivateNetwork(inventory, settings, current ?? named)
+  if (settings.gateway_subnet !== undefined)
+    throw new CloudError('invalid', '"gateway_subnet" is for clusters in private subnets', {
+      hint: 'Add --set public_addresses=off.',
+    })
   if (own !== undefined || named === 'new') return undefined
   const vpc = current ?? named ?? inventory.vpcs.find(({ IsDefault }) => IsDefault)?.VpcId
   const usable = publicSubnets(inventory, vpc, settings.subnet.length === 0)
   const unusable = settings.subnet.filter((id) => !usable.includes(id))
   const hint =
-    'Name a VPC or subnets with a route to an internet gateway, or let Muster create them with: --set vpc=new'
+    'Name a VPC or subnets with a route to an internet gateway, or let Muster create them (--set vpc=new --set subnet=). For private subnets, add --set public_addresses=off.'
   if (unusable.length > 0)
     throw new CloudError('invalid', `Not a public subnet of the VPC: ${unusable.join(', ')}`, { hint })
   if (vpc !== undefined && usable.length > 0)
@@ -44,6 +49,53 @@ export function chooseNetwork(inventory: Inventory, settings: Ec2Settings, gatew
   if ((current ?? named) === undefined) return undefined
   const exists = inventory.vpcs.some(({ VpcId }) => VpcId === vpc)
   throw new CloudError('invalid', exists ? `${vpc} has no public subnet` : `There is no VPC ${vpc}`, { hint })
+}
+
+/** Machines without public addresses need subnets with another way out, which Muster does not create. */
+function choosePrivateNetwork(
+  { subnets, routeTables }: Inventory,
+  settings: Ec2Settings,
+  requested: string | undefined,
+): Network {
+  const usable = subnets.filter((subnet) => {
+    const hasWayOut = tableOf(subnet, routeTables)?.Routes?.some(isDefaultRoute) === true
+    return hasWayOut && !isPublic(subnet, routeTables)
+  })
+  const isRequested = ({ SubnetId = '', VpcId }: Subnet) =>
+    VpcId === (requested ?? VpcId) && (settings.subnet.length === 0 || settings.subnet.includes(SubnetId))
+  const chosen = usable.filter(isRequested)
+  const [vpc, otherVpc] = new Set(chosen.map(({ VpcId }) => VpcId))
+  if (vpc === undefined || otherVpc !== undefined || chosen.length < settings.subnet.length) {
+    const choices = usable.slice(0, 6).map(({ SubnetId, VpcId }) => `${SubnetId} (${VpcId})`)
+    throw new CloudError(
+      'invalid',
+      'Machines without public addresses need subnets of one VPC with a NAT or transit gateway',
+      {
+        hint:
+          choices.length === 0
+            ? "Ask the account's administrator for one."
+            : `Choose with --set subnet=ID: ${choices.join(', ')}.`,
+      },
+    )
+  }
+  const { gateway_subnet: own } = settings
+  if (
+    own !== undefined &&
+    !subnets.some((one) => one.SubnetId === own && one.VpcId === vpc && isPublic(one, routeTables))
+  ) {
+    throw new CloudError('invalid', `${own} is not a public subnet of ${vpc}`, {
+      hint: 'Name one with a route to an internet gateway. If you reach the VPC through a VPN, use: --set gateway_subnet=',
+    })
+  }
+  return {
+    vpc,
+    subnets: settings.subnet.length > 0 ? settings.subnet : chosen.flatMap(({ SubnetId }) => SubnetId ?? []).sort(),
+  }
+}
+
+/** Whether the gateway gets an Elastic IP. Otherwise the user reaches its private address. */
+export function isGatewayPublic({ public_addresses, gateway_subnet }: Ec2Settings): boolean {
+  return public_addresses !== false || gateway_subnet !== undefined
 }
 
 /** Sorted by zone. Volumes go to the first zone, and traffic to machines in another one costs money. */
@@ -56,24 +108,43 @@ function publicSubnets({ subnets, routeTables }: Inventory, vpc: string | undefi
     .flatMap(({ SubnetId }) => SubnetId ?? [])
 }
 
-function isPublic({ SubnetId, VpcId }: Subnet, tables: readonly RouteTable[]): boolean {
-  const table =
+function tableOf({ SubnetId, VpcId }: Subnet, tables: readonly RouteTable[]): RouteTable | undefined {
+  return (
     tables.find(({ Associations }) => Associations?.some((one) => one.SubnetId === SubnetId)) ??
     tables.find((one) => one.VpcId === VpcId && one.Associations?.some(({ Main }) => Main))
-  return table !== undefined && hasInternetRoute(table)
-}
-
-function hasInternetRoute({ Routes = [] }: RouteTable): boolean {
-  return Routes.some(
-    ({ DestinationCidrBlock, GatewayId, State }) =>
-      DestinationCidrBlock === ANYWHERE && GatewayId?.startsWith('igw-') && State !== 'blackhole',
   )
 }
 
+function isPublic(subnet: Subnet, tables: readonly RouteTable[]): boolean {
+  return hasInternetRoute(tableOf(subnet, tables) ?? {})
+}
+
+function isDefaultRoute({ DestinationCidrBlock, State }: Route): boolean {
+  return DestinationCidrBlock === ANYWHERE && State !== 'blackhole'
+}
+
+function hasInternetRoute({ Routes = [] }: RouteTable): boolean {
+  return Routes.some((route) => isDefaultRoute(route) && route.GatewayId?.startsWith('igw-'))
+}
+
 /** The lines of the plan for the result of `chooseNetwork`. */
-export function planNetwork(network: Network | undefined, inventory: Inventory, gateway: string): PlannedResource[] {
+export function planNetwork(
+  network: Network | undefined,
+  inventory: Inventory,
+  gateway: string,
+  settings: Ec2Settings,
+): PlannedResource[] {
   if (network !== undefined) {
-    return [{ kind: 'VPC', name: network.vpc, action: 'reuse', detail: `public subnets: ${network.subnets.length}` }]
+    const kind = settings.public_addresses === false ? 'private' : 'public'
+    const access = isGatewayPublic(settings) ? '' : '; you need a VPN or a jump host to reach the gateway'
+    return [
+      {
+        kind: 'VPC',
+        name: network.vpc,
+        action: 'reuse',
+        detail: `${kind} subnets: ${network.subnets.length}${access}`,
+      },
+    ]
   }
   const line = (kind: string, all: readonly Parameters<typeof gatewayOf>[0][], detail?: string): PlannedResource => {
     const action = all.some((one) => gatewayOf(one) === gateway) ? 'keep' : 'create'

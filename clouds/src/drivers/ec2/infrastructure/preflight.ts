@@ -1,13 +1,16 @@
 import type { CpuQuota } from '@muster/clusters/planning/plan-gateways.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { CloudError } from '../../../cloud/cloud-error.ts'
-import { ownTag } from '../../../cloud/gateway-names.ts'
-import type { InfrastructurePlan, PlannedResource } from '../../../cloud/infrastructure.ts'
+import { gatewayInstanceTags, ownTag } from '../../../cloud/gateway-names.ts'
+import type { InfrastructurePlan, Launch, PlannedResource } from '../../../cloud/infrastructure.ts'
 import { AGENT_TAG } from '../decode.ts'
-import { isAwsError, permissionHint } from '../ec2-error.ts'
-import { foreignEndpointOf } from '../ec2-settings.ts'
-import { listStockImages } from '../stock-images.ts'
+import { isAwsError } from '../ec2-error.ts'
+import { type Ec2Settings, encryptionOf, foreignEndpointOf } from '../ec2-settings.ts'
+import { runInstancesRequest } from '../run-request.ts'
+import { describeImage } from '../stock-images.ts'
 import type { Inventory } from './inventory.ts'
 import { type Network, VPC_RANGE } from './network.ts'
+import { profileName } from './role.ts'
 import { type Session, tagged } from './session.ts'
 
 type Problems = InfrastructurePlan['problems']
@@ -31,30 +34,95 @@ function creates({ resources }: Draft, kind: string): boolean {
   return resources.some((one) => one.kind === kind && one.action === 'create')
 }
 
+/** Sends a dry run, and returns its error. `DryRunOperation` means success. */
+async function dryRun(session: Session, request: Parameters<Session['ec2']>[0]): Promise<CloudError | undefined> {
+  try {
+    await session.ec2(request)
+    return undefined
+  } catch (error) {
+    if (!(error instanceof CloudError) || error.code === 'throttled') throw error
+    return error
+  }
+}
+
+/**
+ * Sends each launch as a dry run. The rules of an organization apply to the gateway's role as they do to the user.
+ *
+ * @param settingsOf - returns the settings that the gateway, or its agent, will launch with
+ */
+export async function checkLaunches(
+  session: Session,
+  gateway: string,
+  launches: readonly Launch[],
+  settingsOf: (isGateway: boolean) => Ec2Settings,
+): Promise<Problems> {
+  // Another implementation of the API may ignore the flag, and launch the instance.
+  const probe = await dryRun(session, (api, options) => api.describeInstances({ DryRun: true }, options))
+  if (!isAwsError(probe, 'DryRunOperation')) return []
+  const checks = launches.map(async ({ flavor, image, isGateway }) => {
+    const settings = settingsOf(isGateway)
+    const details = await describeImage(session.call, image, session.signal).catch((error: unknown) => {
+      // A running cluster may be pinned to an image that was withdrawn.
+      if (!(error instanceof CloudError && error.code === 'invalid')) throw error
+      return undefined
+    })
+    if (details === undefined) return []
+    const request = {
+      flavor,
+      image,
+      tags: gatewayInstanceTags(gateway, 0),
+      userData: new Secret(''),
+      isPublic: false,
+      isSpot: false,
+    }
+    // This also tests iam:PassRole.
+    const profile = isGateway && settings.instance_profile ? { Name: profileName(session, gateway) } : undefined
+    const input = {
+      ...runInstancesRequest(request, details, settings, settings.subnet[0]),
+      ClientToken: undefined,
+      IamInstanceProfile: profile,
+      DryRun: true,
+    }
+    const error = await dryRun(session, (api, options) => api.runInstances(input, options))
+    // Other errors may come from a network that does not exist yet, or concern only this zone.
+    const isRefused =
+      error?.hint !== undefined &&
+      ['denied', 'invalid'].includes(error.code) &&
+      !isAwsError(error, 'PendingVerification')
+    return isRefused
+      ? [{ message: `AWS refuses to launch ${flavor} from ${image}: ${error.message}`, hint: error.hint }]
+      : []
+  })
+  const problems = (await Promise.all(checks)).flat()
+  return problems.filter(({ hint }, index) => problems.findIndex((one) => one.hint === hint) === index)
+}
+
 /** Finds missing permissions with dry runs. Actions on resources that do not exist yet cannot be tried. */
 export async function checkPermissions(session: Session, draft: Draft): Promise<Problems> {
   const { gateway, network, inventory } = draft
   const DryRun = true
-  const denied: string[] = []
   const attempt = async (action: string, isNeeded: boolean, request: Parameters<Session['ec2']>[0]) => {
-    if (!isNeeded) return
-    await session.ec2(request).catch((error: unknown) => {
-      // Any other error says nothing about the permission. `DryRunOperation` means success.
-      if (!(error instanceof CloudError)) throw error
-      if (isAwsError(error, /^(UnauthorizedOperation|AccessDenied)$/)) denied.push(`ec2:${action}`)
-    })
+    const error = isNeeded ? await dryRun(session, request) : undefined
+    // Any other error says nothing about the permission.
+    if (!isAwsError(error, /^(UnauthorizedOperation|AccessDenied)$/)) return []
+    return [{ message: `AWS denies ec2:${action}`, hint: error?.hint ?? '' }]
   }
   // Other implementations of the API may ignore the flag for some actions, and create the resource.
   const isAws = foreignEndpointOf(session.settings) === undefined
-  const images =
-    isAws && network !== undefined ? await listStockImages(session.call, session.settings.region, session.signal) : []
-  const ImageId = images.find(({ architecture }) => architecture === 'x86_64')?.id
   const SubnetId = network?.subnets[0]
   const AvailabilityZone =
     inventory.subnets.find((one) => one.SubnetId === SubnetId)?.AvailabilityZone ?? `${session.settings.region}a`
-  const own = (ResourceType: 'instance' | 'volume') => ({
-    TagSpecifications: [{ ResourceType, Tags: [{ Key: AGENT_TAG, Value: ownTag(gateway) }] }],
-  })
+  const Tags = [
+    { Key: 'Name', Value: gateway },
+    { Key: AGENT_TAG, Value: ownTag(gateway) },
+  ]
+  const volume = {
+    DryRun,
+    AvailabilityZone,
+    Size: 1,
+    VolumeType: session.settings.volume_type,
+    ...encryptionOf(session.settings),
+  }
   const group = {
     DryRun,
     GroupName: gateway,
@@ -62,7 +130,7 @@ export async function checkPermissions(session: Session, draft: Draft): Promise<
     VpcId: network?.vpc,
     ...tagged('security-group', gateway),
   }
-  await Promise.all([
+  const problems = await Promise.all([
     attempt('CreateVpc', isAws && creates(draft, 'VPC'), (api, options) =>
       api.createVpc({ DryRun, CidrBlock: VPC_RANGE, ...tagged('vpc', gateway) }, options),
     ),
@@ -76,28 +144,10 @@ export async function checkPermissions(session: Session, draft: Draft): Promise<
       api.allocateAddress({ DryRun, Domain: 'vpc', ...tagged('elastic-ip', gateway) }, options),
     ),
     attempt('CreateVolume', true, (api, options) =>
-      api.createVolume({ DryRun, AvailabilityZone, Size: 1, VolumeType: 'gp3', ...own('volume') }, options),
-    ),
-    attempt('RunInstances', ImageId !== undefined, (api, options) =>
-      api.runInstances(
-        {
-          DryRun,
-          ImageId,
-          SubnetId,
-          InstanceType: 't3.micro',
-          MinCount: 1,
-          MaxCount: 1,
-          MetadataOptions: { HttpTokens: 'required' },
-          ...own('instance'),
-        },
-        options,
-      ),
+      api.createVolume({ ...volume, TagSpecifications: [{ ResourceType: 'volume', Tags }] }, options),
     ),
   ])
-  denied.sort()
-  return denied.length === 0
-    ? []
-    : [{ message: `Missing permissions: ${denied.join(', ')}`, hint: permissionHint(denied) }]
+  return problems.flat()
 }
 
 /** Compares what a new gateway needs with the account's quotas. A quota that cannot be read is not checked. */

@@ -26,7 +26,16 @@ import { ensureGroups, type GroupIds, type GroupPart } from './firewall.ts'
 import { readInventory } from './inventory.ts'
 import { ALTERNATIVES, canDoWithoutOwnGroups, chooseFirewall, planNetworking } from './plan.ts'
 import { createdResources, deleteResource } from './removal.ts'
-import { chooseAddress, chooseSubnet, chooseTopology, lacksDhcp, type OwnNetwork, type Situation } from './topology.ts'
+import {
+  chooseAddress,
+  chooseDns,
+  chooseSubnet,
+  chooseTopology,
+  hasOtherDns,
+  lacksDhcp,
+  type OwnNetwork,
+  type Situation,
+} from './topology.ts'
 
 /** Settings that make sense only on the user's computer. */
 const LOCAL_SETTINGS = new Set([
@@ -51,7 +60,7 @@ type Report = (step: string) => void
 /** Opens the infrastructure of one project in one region. @throws {ConfigError} if the settings are invalid */
 export async function openOpenstackInfrastructure(
   text: DriverSettings,
-  context: Pick<DriverContext, 'clock' | 'environment'>,
+  context: Omit<DriverContext, 'stateFolder'>,
 ): Promise<Infrastructure> {
   const settings = decodeSettings(OPENSTACK_FIELDS, text)
   const { credentials, http, keystone } = await connectOpenstack(settings, context)
@@ -80,6 +89,7 @@ export async function openOpenstackInfrastructure(
     },
     create: async (spec, report, signal) => create(await begin(spec, signal), spec, portable, report),
     expose: async (spec, instance, signal) => expose(await begin(spec, signal), instance),
+    switchDns: async (spec, signal) => switchDns(await begin(spec, signal)),
     issueCredential: (spec, _instance, signal) => issueCredential(access, spec, signal),
     async list(signal) {
       const [inventory, issued, rootVolumes] = await Promise.all([
@@ -117,8 +127,10 @@ async function create(
       ...(lacksDhcp(inventory, network) && { config_drive: portable['config_drive'] ?? 'true' }),
     }
   }
+  const { authUrl, services } = await operation.client.session(operation.signal)
   return {
     gatewaySettings: settingsOf('gateway'),
+    apiUrls: [authUrl, ...Object.values(services)],
     agentSettings: { ...portable, ...settingsOf('machines') },
     // Also in a directly reachable network, so that no machine but the gateway has an open port.
     forwardsPorts: true,
@@ -143,8 +155,23 @@ async function ensureNetwork(operation: Operation, parts: OwnNetwork, report: Re
   const network = parts.network ?? (await add('network'))
   const subnet =
     parts.subnet ?? (await add('subnet', { network_id: network.id, ip_version: 4, ...chooseSubnet(operation) }))
+  if (hasOtherDns(operation, subnet)) await setDns(operation, subnet.id, chooseDns(operation))
   if (!parts.isConnected) await neutron.put(`/routers/${router.id}/add_router_interface`, { subnet_id: subnet.id })
   return network
+}
+
+function setDns({ neutron }: Operation, subnet: string, dns_nameservers: readonly string[]): Promise<void> {
+  return neutron.put(`/subnets/${subnet}`, { subnet: { dns_nameservers } })
+}
+
+/** Alternates between the guessed servers and the cloud's resolver, so that every run tries both. */
+async function switchDns(operation: Operation): Promise<string | undefined> {
+  const topology = chooseTopology(operation)
+  if (topology.type !== 'own' || topology.subnet === undefined) return undefined
+  const { id, dns_nameservers = [] } = topology.subnet
+  const servers = operation.settings.dns_servers === undefined && dns_nameservers.length > 0 ? [] : chooseDns(operation)
+  await setDns(operation, id, servers)
+  return servers.join(', ') || "the cloud's resolver"
 }
 
 async function ensureOwnGroups(

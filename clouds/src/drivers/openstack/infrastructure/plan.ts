@@ -5,7 +5,17 @@ import { isPlaceholder, requireNamed } from '../networks.ts'
 import type { NeutronKind } from '../neutron.ts'
 import { diffRules, findGroup, formatRules, GROUP_PARTS, isSshOpen } from './firewall.ts'
 import { hasQuota, type Inventory } from './inventory.ts'
-import { chooseAddress, chooseSubnet, chooseTopology, networkInUse, type Situation, type Topology } from './topology.ts'
+import {
+  chooseAddress,
+  chooseDns,
+  chooseSubnet,
+  chooseTopology,
+  hasOtherDns,
+  networkInUse,
+  requireSubnetSettings,
+  type Situation,
+  type Topology,
+} from './topology.ts'
 
 /** What each kind is called in plans and lists. */
 export const KIND_NAMES: Readonly<Record<NeutronKind, string>> = {
@@ -45,6 +55,7 @@ export function planNetworking(
   const { inventory } = situation
   try {
     const topology = chooseTopology(situation)
+    requireSubnetSettings(situation, topology)
     const firewall = chooseFirewall(situation, topology, spec)
     const parts = [...networkLines(situation, topology, firewall), ...addressLines(situation, topology)]
     const isCreated = (kind: NeutronKind) =>
@@ -118,10 +129,12 @@ function networkLines(situation: Situation, topology: Topology, firewall: Firewa
   const name = resourceName(situation.gateway)
   const { network, subnet, router, pool } = topology
   const { cidr, dns_nameservers = [] } = subnet ?? chooseSubnet(situation)
-  const detail = `${cidr}, DNS ${dns_nameservers.join(', ') || 'of the cloud'}`
+  const isChanged = subnet !== undefined && hasOtherDns(situation, subnet)
+  const servers = (isChanged ? chooseDns(situation) : dns_nameservers).join(', ') || 'of the cloud'
+  const detail = `${cidr}, DNS ${servers}${isChanged ? '; running machines follow with their next DHCP lease' : ''}`
   return [
     { kind: 'network', name, action: actionFor(network) },
-    { kind: 'subnet', name, action: actionFor(subnet), detail },
+    { kind: 'subnet', name, action: isChanged ? 'update' : actionFor(subnet), detail },
     {
       kind: 'router',
       name: router?.name ?? name,

@@ -233,7 +233,16 @@ export function chooseAddress({ gateway, inventory, settings }: Situation, pool?
     port_id && !inventory.ports.some((port) => port.id === port_id && mayBeOwn(port))
   const current =
     addresses.find(({ port_id }) => ports.some(({ id }) => id === port_id)) ?? claimed.find((one) => !isTaken(one))
-  if (current !== undefined) return current
+  if (current !== undefined) {
+    if ((settings.floating_ip ?? current.floating_ip_address) === current.floating_ip_address) return current
+    throw new CloudError(
+      'invalid',
+      `The gateway has the floating IP ${current.floating_ip_address}, and cannot change it`,
+      {
+        hint: `Set "floating_ip" to ${current.floating_ip_address}, or run "muster down" first.`,
+      },
+    )
+  }
   const free = addresses.filter(isFree)
   if (settings.floating_ip === undefined) {
     return free.find((address) => !isLabeled(address)) ?? (hasQuota(inventory, 'floatingip') ? undefined : free[0])
@@ -259,9 +268,40 @@ export function chooseSubnet({ inventory, settings }: Situation): { cidr: string
       hint: 'Set "subnet_range" to a free one.',
     })
   }
+  return { cidr, dns_nameservers: chooseDns({ inventory, settings }) }
+}
+
+/** Chooses the DNS servers of Muster's own subnet. With none, machines use the cloud's resolver. */
+export function chooseDns({ inventory, settings }: Omit<Situation, 'gateway'>): readonly string[] {
   // Sites that block public resolvers name their own in their subnets. One inside a subnet may be out of reach.
   const isOutside = (server: string) => isIPv4(server) && !inventory.subnets.some((one) => isInRange(server, one.cidr))
   const known = inventory.subnets.map(({ dns_nameservers = [] }) => dns_nameservers.filter(isOutside))
   const servers = settings.dns_servers ?? known.find((found) => found.length > 0) ?? PUBLIC_DNS
-  return { cidr, dns_nameservers: servers.filter((server) => server !== 'none') }
+  return servers.filter((server) => server !== 'none')
+}
+
+/** Whether the settings name other DNS servers than a subnet has. */
+export function hasOtherDns(situation: Situation, { dns_nameservers = [] }: Resource<'subnet'>): boolean {
+  return situation.settings.dns_servers !== undefined && chooseDns(situation).join() !== dns_nameservers.join()
+}
+
+/** Refuses settings for a subnet that cannot take effect. @throws {CloudError} invalid */
+export function requireSubnetSettings(situation: Situation, topology: Topology): void {
+  const { dns_servers, subnet_range } = situation.settings
+  if (topology.type === 'given' && (dns_servers ?? subnet_range) !== undefined) {
+    const key = dns_servers === undefined ? 'subnet_range' : 'dns_servers'
+    const first = networkInUse(situation) === undefined ? '' : 'run "muster down" and '
+    throw new CloudError(
+      'invalid',
+      `"${key}" does not apply to ${topology.network.name}, which Muster did not create`,
+      {
+        hint: `Give "${key}" an empty value, or ${first}set "network" to new.`,
+      },
+    )
+  }
+  const cidr = topology.type === 'own' ? topology.subnet?.cidr : undefined
+  if (cidr === undefined || (subnet_range ?? cidr) === cidr) return
+  throw new CloudError('invalid', `The subnet has the range ${cidr}, which cannot change`, {
+    hint: `Set "subnet_range" to ${cidr}, or run "muster down" first.`,
+  })
 }
