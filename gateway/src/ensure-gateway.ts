@@ -13,7 +13,7 @@ import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
 import type { Enrollment, GatewayHost } from './host.ts'
 import { type LocalGatewayJob, openLocalHost } from './local/local-host.ts'
 import { withRemoteHost } from './remote/remote-host.ts'
-import { waitFor } from './retries.ts'
+import { isTransient, waitFor, withRetries } from './retries.ts'
 
 /** A token that expires sooner than this is replaced. */
 const RENEW_WITHIN_MS = 30 * 86_400_000
@@ -40,7 +40,22 @@ interface Session {
  * @throws {GatewayError} with the step and the end of the console; {CloudError}; {VmError}; {OperationError}; {ApiError}
  */
 export async function ensureGateway(deps: GatewayDeps, job: GatewayJob | LocalGatewayJob): Promise<ReadyGateway> {
-  return 'spec' in job ? await withRemoteHost(deps, job, setUp) : await setUp(deps, await openLocalHost(deps, job))
+  if (!('spec' in job)) return await setUp(deps, await openLocalHost(deps, job))
+  let isReached = false
+  const attempt = () => {
+    isReached = false
+    return withRemoteHost(deps, job, (inner, host) => {
+      isReached = true
+      return setUp(inner, host)
+    })
+  }
+  // Until the gateway is reached, ssh has been retried for minutes already.
+  return await withRetries(deps, attempt, (error) => isTransient(error) || (isReached && isInterruption(error)))
+}
+
+function isInterruption(error: unknown): boolean {
+  if (error instanceof ApiError) return [0, 429, 502, 503, 504].includes(error.status)
+  return error instanceof GatewayError && error.code === 'gateway-unreachable'
 }
 
 async function setUp(deps: GatewayDeps, host: GatewayHost): Promise<ReadyGateway> {

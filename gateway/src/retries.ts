@@ -10,7 +10,7 @@ const MAX_POLL_MS = 3000
 const POLL_SHARE = 0.05
 
 /** Whether a failed request may succeed if it is sent again. */
-function isTransient(error: unknown): error is CloudError {
+export function isTransient(error: unknown): error is CloudError {
   return error instanceof CloudError && TRANSIENT.has(error.code)
 }
 
@@ -18,6 +18,7 @@ function isTransient(error: unknown): error is CloudError {
 export async function withRetries<T>(
   { clock, signal }: Pick<Computer, 'clock' | 'signal'>,
   request: (signal: AbortSignal) => Promise<T>,
+  shouldRetry: (error: unknown) => boolean = isTransient,
 ): Promise<T> {
   for (let attempt = 0; ; attempt += 1) {
     try {
@@ -25,7 +26,7 @@ export async function withRetries<T>(
     } catch (error) {
       signal.throwIfAborted()
       const delayMs = RETRY_DELAYS_MS[attempt]
-      if (delayMs === undefined || !isTransient(error)) throw error
+      if (delayMs === undefined || !shouldRetry(error)) throw error
       await clock.sleep(delayMs, signal)
     }
   }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
 import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
@@ -61,6 +62,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
     infrastructure: { create: async () => ({}), expose: async () => ADDRESSES },
   } as unknown as GatewayJob
   return {
+    cloud,
     deps,
     addVolume: (tags = STATE) => cloud.volumes.create({ tags, sizeGiB: 2, flavor: 'small', image: 'debian' }, signal),
     remember: (id: string) =>
@@ -97,6 +99,17 @@ test.each(['Connection timed out', 'Host key verification failed.'])(
     await expect(gateway.ensure(true)).rejects.toMatchObject({ code: expect.stringMatching(/^gateway-/) })
   },
 )
+
+test('a passing error does not end the setup', async () => {
+  const { cloud, addVolume, ensure } = createGateway()
+  await addVolume()
+  const { list } = cloud
+  cloud.list = async () => {
+    cloud.list = list
+    throw new CloudError('unavailable', 'Bad gateway')
+  }
+  await expect(ensure(true)).rejects.toBe(DELETED)
+})
 
 test('a state volume that a list omits does not count as gone', async () => {
   await expect(createGateway().ensure()).rejects.toThrow('the cloud does not list its state volume')

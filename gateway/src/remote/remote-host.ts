@@ -32,7 +32,8 @@ import type { GatewayDeps } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayJob } from '../gateway-job.ts'
 import type { GatewayHost, HostWork, OwnCoordinator } from '../host.ts'
-import { waitFor } from '../retries.ts'
+import { waitFor, withRetries } from '../retries.ts'
+import { checkSite } from './check-site.ts'
 import { checkLostState, readBackup } from './gateway-backups.ts'
 import {
   attachVolume,
@@ -91,7 +92,9 @@ export async function withRemoteHost<T>(deps: GatewayDeps, job: GatewayJob, work
     record,
   )
   try {
-    return await work(run.deps, createHost(run, await reachGateway(run, survey)))
+    const reached = await reachGateway(run, survey)
+    if (reached.status?.setup === undefined) await checkSite(run, reached.site, BOOT_TIMEOUT_MS)
+    return await work(run.deps, createHost(run, reached))
   } catch (error) {
     throw error instanceof GatewayError ? await explain(run, cloud, error) : error
   } finally {
@@ -126,7 +129,7 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   // First, so that nothing is created if they are missing.
   const programs = await findGatewayPrograms(deps, architecture, spec.hasCoordinator)
   await run.save({})
-  const site = await infrastructure.create(spec, run.step, deps.signal)
+  const site = await withRetries(deps, (signal) => infrastructure.create(spec, run.step, signal))
   const cloud = await job.openCloud(site.gatewaySettings)
   const volume = await ensureVolume(run, cloud, survey.volume)
 

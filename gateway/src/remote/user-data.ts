@@ -24,7 +24,8 @@ export function gatewayUserData(loginKey: string, hostKey: SshKeyPair, { mayLack
   if (mayLackCloudInit === true) return new Secret(BOOTHOOK + startScript(loginKey, hostKey))
   const startSshd = 'systemctl enable --now ssh 2>/dev/null || systemctl enable --now sshd'
   const config = {
-    users: [],
+    // Without the image's default user. An empty list would violate cloud-init's schema.
+    users: [{ name: 'root' }],
     disable_root: false,
     ssh_authorized_keys: [loginKey],
     allow_public_ssh_keys: false,
