@@ -593,6 +593,11 @@ test('plan and deploy show the commands of the definition and its contexts, on t
   expect((await muster('up', file, '--yes', '--no-wait', ...passphrase())).stderr).toMatch(shown)
 })
 
+test("a setting for somebody else's agent is refused instead of ignored", async () => {
+  await using _agent = await addCloud(cloud())
+  expect((await muster('up', '--dry-run', definition(), '--set', 'network=x')).stderr).toContain('would have no effect')
+})
+
 test('stock images are shown and pinned, updated only on request, and refused if their Slurm versions conflict', async () => {
   const stock = (os: string, id: string) => ({ id, name: `build ${id}`, tags: [], os, isStock: true })
   const catalog = { ...FAKE_CATALOG, images: [stock('debian-13', 'trixie'), stock('debian-12', 'old')] }

@@ -9,6 +9,8 @@ const PRICES = {
   't3.micro': 0.0104,
   't3a.small': 0.0188,
   't3.small': 0.0208,
+  'c7a.medium': 0.0513,
+  'm7i-flex.large': 0.0958,
   'c6a.large': 0.0765,
   'c6g.xlarge': 0.136,
   'c6a.xlarge': 0.153,
@@ -31,35 +33,67 @@ const QUOTAS: Readonly<Record<string, number>> = {
 const NO_CAPACITY =
   '<Response><Errors><Error><Code>InsufficientInstanceCapacity</Code><Message>Insufficient capacity.</Message></Error></Errors></Response>'
 
+/** The types that the free plan allows. */
+export const FREE_TYPES = ['t3.micro', 't3.small', 'm7i-flex.large']
+
+/** What distinguishes an account from an unrestricted one. */
+export interface AccountRules {
+  readonly standardCpus?: number
+  readonly plan?: 'FREE'
+  /** Returns the code and message of an error, to refuse a request. */
+  refuse?(action: string, parameters: URLSearchParams): readonly [code: string, message: string] | undefined
+}
+
 /** What a test controls about an account. */
 export interface AccountHooks {
   /** An instance type without capacity. */
   readonly soldOut: string
+  rules(): AccountRules
   /** Called when an action has taken effect, before its response is sent. */
   onAction(action: string): void
 }
 
-/** Starts a proxy that adds what moto lacks: prices, quotas and capacity errors. */
-export async function startAwsAccount(moto: string, { soldOut, onAction }: AccountHooks) {
+/** Starts a proxy that adds what moto lacks: prices, quotas, rules and capacity errors. */
+export async function startAwsAccount(moto: string, { soldOut, rules, onAction }: AccountHooks) {
+  const counts = { requests: 0, connections: 0 }
   const server = createServer(async (request, response) => {
     const body = await text(request).catch(() => '')
+    counts.requests += 1
     const { authorization = '', 'content-type': type = '', 'x-amz-target': target } = request.headers
-    if (target !== undefined) return void response.end(JSON.stringify(respondInJson(JSON.parse(body))))
+    if (target !== undefined) return void response.end(JSON.stringify(respondInJson(JSON.parse(body), rules())))
     const parameters = new URLSearchParams(body)
+    const [code, message] = rules().refuse?.(parameters.get('Action') ?? '', parameters) ?? []
+    if (code !== undefined)
+      return void response.writeHead(400).end(`<Error><Code>${code}</Code><Message>${message}</Message></Error>`)
+    if (parameters.get('Filter.1.Name') === 'free-tier-eligible') {
+      parameters.set('Filter.1.Name', 'instance-type')
+      for (const [index, type] of FREE_TYPES.entries()) parameters.set(`Filter.1.Value.${index + 1}`, type)
+    }
     if (parameters.get('InstanceType') === soldOut) return void response.writeHead(500).end(NO_CAPACITY)
-    const result = await fetch(moto, { method: 'POST', headers: { authorization, 'content-type': type }, body })
+    const result = await fetch(moto, {
+      method: 'POST',
+      headers: { authorization, 'content-type': type },
+      body: String(parameters),
+    })
     if (result.ok) onAction(parameters.get('Action') ?? '')
     response.writeHead(result.status).end(await result.text())
   })
+  server.on('connection', () => counts.connections++)
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   return {
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    counts,
     stop: () => void server.close().closeAllConnections(),
   }
 }
 
-function respondInJson({ QuotaCode, Filters = [] }: { QuotaCode?: string; Filters?: { Value: string }[] }): object {
+function respondInJson(
+  { QuotaCode, Filters = [] }: { QuotaCode?: string; Filters?: { Value: string }[] },
+  rules: AccountRules,
+): object {
+  if (QuotaCode === 'L-1216C47A' && rules.standardCpus) return { Quota: { QuotaCode, Value: rules.standardCpus } }
   if (QuotaCode !== undefined) return { Quota: { QuotaCode, Value: QUOTAS[QuotaCode] } }
+  if (Filters.length === 0) return { accountPlanType: rules.plan ?? 'PAID' }
   if (Filters.some(({ Value }) => Value === 'gp3')) return { PriceList: [product('gp3', {}, GP3_PRICE)] }
   return { PriceList: Object.entries(PRICES).map(([type, price]) => product(type, { instanceType: type }, price)) }
 }

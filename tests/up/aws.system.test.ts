@@ -1,12 +1,12 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { canBuildTrees, canUseConda } from '../capabilities.ts'
 import { INSTALL_LIMIT_MS, listAwsResources, type Moto, queryAws, startMoto } from '../clouds/drivers/moto.ts'
 import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
-import { startAwsAccount } from './aws-account.ts'
+import { type AccountRules, FREE_TYPES, startAwsAccount } from './aws-account.ts'
 
 /* moto boots nothing, so `up` gets as far as waiting for ssh. Its Elastic IPs are loopback addresses. */
 
@@ -21,19 +21,23 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by
   const actions = new Set<string>()
   let moto: Moto
   let home: string
+  let rules: AccountRules = {}
+  let counts: { readonly requests: number; readonly connections: number }
   let doomed: { readonly program: RunningProgram; readonly action: string } | undefined
 
   beforeAll(async () => {
     home = stack.adopt(mkdtempSync(join(tmpdir(), 'muster-aws-')), (path) => rmSync(path, { recursive: true }))
     moto = stack.adopt(await startMoto({ folder: home, images: DEBIAN }), async ({ stop }) => void (await stop()))
-    const { endpoint, stop } = await startAwsAccount(moto.endpoint, {
+    const { endpoint, stop, ...proxy } = await startAwsAccount(moto.endpoint, {
       soldOut: 't3a.micro',
+      rules: () => rules,
       onAction(action) {
         actions.add(action)
         if (action === doomed?.action) doomed.program.child.kill('SIGKILL')
       },
     })
     stack.defer(stop)
+    counts = proxy.counts
     for (const folder of ['.aws', 'programs']) mkdirSync(join(home, folder))
     writeFileSync(join(home, '.aws/config'), `[default]\nregion = ${REGION}\nendpoint_url = ${endpoint}\n`)
     writeFileSync(join(home, '.aws/credentials'), '[default]\naws_access_key_id = a\naws_secret_access_key = b\n')
@@ -63,6 +67,7 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by
 
   test('the plan has every charge, and its maximum covers the fallback flavors', async () => {
     const plan = JSON.parse(await outputOf(muster('up --dry-run --max-workers 10 --json')))
+    expect(counts.connections).toBeLessThan(counts.requests / 2)
     const address = 0.005
     const disk = (sizeGiB: number) => (sizeGiB * 0.08) / 730
     // Two addresses, two root disks, the gateway's state and /home. All of moto's images have 15 GiB.
@@ -107,4 +112,106 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by
     const permissions = [...actions].filter((action) => !/^(Describe|GetCallerIdentity)/.test(action))
     expect(permissions.filter((action) => !guide.includes(`\`${action}\``))).toEqual([])
   })
+
+  describe('in an account with rules', () => {
+    const aws = (command: string, query?: string) =>
+      queryAws({ home, endpoint: moto.endpoint, region: REGION }, command, query)
+    const forget = () => {
+      rules = {}
+      for (const path of ['lab.yaml', '.config/muster']) rmSync(join(home, path), { recursive: true, force: true })
+    }
+    beforeAll(forget)
+    afterEach(forget)
+
+    /** Runs a command that must fail, and returns the part of its errors that a pattern captures. */
+    async function hintOf(command: string, pattern: RegExp): Promise<string> {
+      const { code, stderr } = await muster(command).ended
+      expect(code, stderr).not.toBe(0)
+      expect(stderr).toMatch(pattern)
+      return pattern.exec(stderr)?.[1] ?? ''
+    }
+
+    test('the first plan fits a quota of 5 CPUs, and chosen sizes get a hint that fits', async () => {
+      rules = { standardCpus: 5 }
+      expect(await outputOf(muster('up --dry-run'))).toContain('c7a.medium')
+      await outputOf(muster(`up --dry-run ${await hintOf('up --dry-run --cpus 4', /It fits with: (.*)/)}`))
+    })
+
+    test('the first plan fits the free plan, and if that is hidden, the hint works', async () => {
+      const refuse: AccountRules['refuse'] = (action, parameters) =>
+        action === 'RunInstances' &&
+        !parameters.has('DryRun') &&
+        !FREE_TYPES.includes(parameters.get('InstanceType') ?? '')
+          ? ['InvalidParameterCombination', 'The specified instance type is not eligible for Free Tier.']
+          : undefined
+      rules = { plan: 'FREE' }
+      expect(await outputOf(muster('up --dry-run'))).toMatch(/t3\.micro.*t3\.small.*m7i-flex\.large/s)
+      rules = { refuse }
+      await killAfter('RunInstances', `up --yes ${await hintOf('up --yes', /eligible types: (.*)/)}`)
+    })
+
+    test('a role gets its boundary after the hint, while each action is throttled once', async () => {
+      const seen = new Set<string>()
+      rules = {
+        refuse(action, parameters) {
+          if (!seen.has(action) && seen.add(action)) return ['RequestLimitExceeded', 'Request limit exceeded.']
+          const isBounded = parameters.get('PermissionsBoundary')?.endsWith(':policy/limit')
+          return action === 'CreateRole' && !isBounded ? ['AccessDenied', 'Not authorized'] : undefined
+        },
+      }
+      const option = await hintOf(
+        'up --yes --cpus 2 --set flavors=t3.micro,t3.small',
+        /(--set permissions_boundary=)POLICY/,
+      )
+      await killAfter('AssociateAddress', `up --yes ${option}limit`)
+    })
+
+    test('without IAM, groups or public addresses, the hints lead to a tagged and encrypted gateway', async () => {
+      const vpc = await aws('ec2 create-vpc --cidr-block 10.9.0.0/16', 'Vpc.VpcId')
+      const inVpc = `--filters Name=vpc-id,Values=${vpc}`
+      const subnet = await aws(
+        `ec2 create-subnet --vpc-id ${vpc} --cidr-block 10.9.0.0/24 --availability-zone ${REGION}a`,
+        'Subnet.SubnetId',
+      )
+      const nat = await aws(`ec2 create-nat-gateway --subnet-id ${subnet}`, 'NatGateway.NatGatewayId')
+      const table = await aws(`ec2 describe-route-tables ${inVpc}`, 'RouteTables[0].RouteTableId')
+      await aws(`ec2 create-route --route-table-id ${table} --destination-cidr-block 0.0.0.0/0 --nat-gateway-id ${nat}`)
+      const group = await aws(`ec2 describe-security-groups ${inVpc}`, 'SecurityGroups[0].GroupId')
+      rules = { refuse: refuseAsInstitution }
+
+      let up = `up --yes --cpus 2 --set flavors=t3.micro,t3.small --set subnet=${subnet}`
+      up += ` ${await hintOf(up, /add (--set public_addresses=off)/)}`
+      up += ` ${await hintOf(up, /(--set create_security_groups=off --set security_groups=)ID/)}${group}`
+      up += ` ${await hintOf(up, /refuses to launch.*\n.*(--set tags=)KEY/)}CostCenter=42`
+      const { stdout, stderr } = await muster(await hintOf(up, /"muster (up --print-role)"/)).ended
+      writeFileSync(join(home, 'role.json'), stdout)
+      // The AWS CLI has `home` as its /tmp.
+      await aws(
+        'cloudformation create-stack --stack-name muster --template-body file:///tmp/role.json --capabilities CAPABILITY_NAMED_IAM',
+      )
+      expect(await aws('iam list-instance-profiles', 'InstanceProfiles[].Roles[].RoleName')).toContain(
+        `muster-gateway-${REGION}`,
+      )
+      await killAfter('RunInstances', `${up} ${/muster up (--set \S+)/.exec(stderr)?.[1]}`)
+      await outputOf(muster('down --yes'))
+      expect(await aws(`ec2 describe-security-groups ${inVpc}`, 'SecurityGroups[].GroupId')).toEqual([group])
+    })
+  })
 })
+
+function refuseAsInstitution(action: string, parameters: URLSearchParams): readonly [string, string] | undefined {
+  const deny = (type: string) =>
+    [
+      'UnauthorizedOperation',
+      `User is not authorized to perform: ec2:${action} on resource: arn:aws:ec2:${REGION}:1:${type}/*`,
+    ] as const
+  const text = String(parameters)
+  if (parameters.get('Version') === '2010-05-08') return ['AccessDenied', 'Not authorized']
+  if (/^(Allocate|Authorize|Create(?!Volume))/.test(action)) return deny('vpc')
+  if (/^(RunInstances|CreateVolume)/.test(action) && !text.includes('Encrypted=true')) return deny('volume')
+  if (action !== 'RunInstances') return undefined
+  if (!text.includes('AssociatePublicIpAddress=false')) return deny('network-interface')
+  return text.match(/Key=CostCenter/g)?.length === 3 && text.includes('HttpTokens=required')
+    ? undefined
+    : deny('instance')
+}

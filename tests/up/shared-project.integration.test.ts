@@ -11,6 +11,8 @@ import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack
 import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
+import { saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import type { Computer } from '@muster/gateway/deps.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
@@ -169,4 +171,26 @@ test('the state of an earlier version is refused and left untouched, and its gat
   })
   expect([server.machines().length, server.volumes.all().length]).toEqual([0, 1])
   expect(readFileSync(file, 'utf8')).toBe(text)
+})
+
+test("a community's image can be named by a user who reads the plan, and otherwise needs the ID in the error", async () => {
+  const { server, muster } = await startProject()
+  server.images.push({ id: 'c0ffee', name: 'genomics', visibility: 'community' })
+  const named = await muster('up --dry-run --image genomics')
+  expect(named.stdout).toContain('(OpenStack, physics in ')
+  expect(named.stdout + named.stderr).toContain('genomics (c0ffee) belongs to another account')
+  expect((await muster('up --yes --image genomics')).stderr).toContain('use its ID instead of its name: c0ffee')
+  expect(await muster('up --dry-run --image c0ffee')).toMatchObject({ code: 0 })
+})
+
+test("a gateway's changed setting is in the plan, or refused", async () => {
+  const { cli, muster, addGateway, rememberGateway } = await startProject()
+  await addGateway()
+  await rememberGateway()
+  const launch = { flavor: 'tiny', image: OPENSTACK_IMAGE, architecture: 'x64', generation: 1 } as const
+  const laptop = { environment: { configFolder: join(cli.folder, 'config/muster') } } as Computer
+  await saveGatewayRecord(laptop, { id: GATEWAY, cloudName: 'site', hasCoordinator: true, hostKeys: [], launch })
+  expect((await muster('up --dry-run --set disk_gib=30')).stdout).toMatch(/update +setting +disk_gib +30/)
+  expect((await muster('up --dry-run --set public_network=none')).stderr).toContain('"public_network" cannot change')
+  expect(await muster('up --dry-run --set public_network=')).toMatchObject({ code: 0 })
 })

@@ -44,7 +44,8 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command
-    .option('--set <key=value>', "A setting of the cloud's driver, such as network=NAME (repeatable)", collectSetting)
+    .option('--set <key=value>', 'A driver setting, such as network=NAME; KEY= resets it (repeatable)', collectSetting)
+    .option('--print-role', "Print the AWS role to request from your account's administrator, and exit")
     .optionsGroup('Machines:')
     .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
     .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
@@ -143,7 +144,7 @@ function parseGateway(text: string): string {
 }
 
 function collectSetting(text: string, previous: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const [, key, value] = /^([a-z_]{1,40})=(.{1,2000})$/.exec(text) ?? []
+  const [, key, value] = /^([a-z_]{1,40})=(.{0,2000})$/.exec(text) ?? []
   if (key === undefined || value === undefined) throw new InvalidArgumentError('Expected KEY=VALUE.')
   return { ...previous, [key]: value }
 }

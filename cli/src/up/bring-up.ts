@@ -26,6 +26,7 @@ import { approveGateways, approvePlan, requireFeasible, requireYes } from './app
 import { saveDefinition } from './definition.ts'
 import { saveNewKey } from './deployer.ts'
 import { createPlanner, type Planner, type UpPlan } from './plan.ts'
+import { printRole } from './print-role.ts'
 import { type Proposal, propose, type UpFlags } from './propose.ts'
 import { coordinatorError } from './reach-coordinator.ts'
 import { setUpGateways } from './set-up-gateways.ts'
@@ -50,6 +51,7 @@ interface SignedRun extends UpRun {
 /** `muster up`: plans, asks, sets up the gateways, signs what was confirmed, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
   await refuseOldState(deps, flags.gateway)
+  if (flags.printRole === true) return await printRole(deps, flags)
   if (flags.dryRun === true) return await preview(deps, await propose(deps, argument, flags), flags)
   const run = await withUpLock(deps, async () => {
     const proposal = await propose(deps, argument, flags)

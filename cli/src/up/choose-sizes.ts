@@ -2,8 +2,10 @@ import type { ServiceEdits } from '@muster/clusters/definition/edit-definition.t
 import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
+import type { SmallerSizes } from '@muster/clusters/planning/fit-quota.ts'
 import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
 import { GATEWAY_MINIMUM } from '@muster/gateway/gateway-job.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type {
   ClusterDefinition,
   ClusterService,
@@ -79,6 +81,27 @@ export function chooseServiceEdits(
     }
   }
   return Object.fromEntries(definition.services.map((service) => [service.name, editsOf(service)]))
+}
+
+/** Formats sizes as options of `muster up`. */
+export function formatSizeFlags({ cpus, memory, homeSize }: SmallerSizes): string {
+  const flags = withoutUndefined({ '--cpus': cpus, '--memory': memory, '--home-size': homeSize })
+  return Object.entries(flags).flat().join(' ')
+}
+
+/**
+ * Replaces the name of another account's image with its ID, which the plan shows and the definition keeps. Anybody can
+ * share an image under any name, so this needs a user who reads the plan.
+ */
+export function pinSharedImage<Flags extends { readonly image?: string; readonly yes?: boolean }>(
+  flags: Flags,
+  catalog: CloudCatalog | undefined,
+): Flags {
+  const { images = [] } = catalog ?? {}
+  const isId = DISTRIBUTION_IDS.some((id) => id === flags.image)
+  const [only, other] = images.filter(({ id, name }) => name === flags.image || id === flags.image)
+  const isPinned = only?.isThirdParty === true && other === undefined && !isId && flags.yes !== true
+  return isPinned ? { ...flags, image: only.id } : flags
 }
 
 const EDIT_INSTEAD = { hint: 'Edit the definition file instead, and run "muster up" again.' }

@@ -19,6 +19,8 @@ export type OpenAccount = OpenDriver &
 interface OpenDriver extends NamedAccount {
   /** The account's ID and region, which tell whether a name still means the same account. */
   readonly identity: string
+  /** The same for people, with the account's name if it has one. */
+  readonly label: string
   readonly api: Cloud
   /** Opens the driver again, with further settings. */
   openCloud(extra: DriverSettings): Promise<Cloud>
@@ -48,13 +50,14 @@ export async function openAccount(
     HOME: deps.environment.home,
     ...(await readSecret(deps, account)),
   }
-  const context = { clock: deps.clock, environment, stateFolder: deps.environment.stateFolder }
+  const context = { clock: deps.clock, environment, stateFolder: deps.environment.stateFolder, isRetrying: true }
   const settings = { ...local.settings, ...overrides }
   const openCloud = (extra: DriverSettings) =>
     driver.open(decodeSettings(driver.fields, { ...settings, ...extra }), context)
   const api = await openCloud({})
-  const { id, region } = await withRetries(deps, (signal) => api.account(signal))
-  const opened = { ...account, identity: region === undefined ? id : `${id} in ${region}`, api, openCloud }
+  const { id, name = id, region } = await withRetries(deps, (signal) => api.account(signal))
+  const suffix = region === undefined ? '' : ` in ${region}`
+  const opened = { ...account, identity: id + suffix, label: name + suffix, api, openCloud }
   if (provider === LOCAL) return { ...opened, isLocal: true, infrastructure: localInfrastructure(deps) }
   return { ...opened, isLocal: false, infrastructure: await provider.openInfrastructure(settings, context) }
 }

@@ -4,14 +4,17 @@ import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts
 import {
   type DeploymentDraft,
   draftDeployment,
+  formatShortfallReasons,
   type LocalInputs,
   packDraft,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { isDeployable } from '@muster/clusters/planning/plan-deployment.ts'
 import { needsSetup } from '@muster/clusters/planning/plan-gateways.ts'
+import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { reviewCluster, type ServiceReview } from '@muster/clusters/review/review-cluster.ts'
+import { withRetries } from '@muster/gateway/retries.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
@@ -22,6 +25,7 @@ import { findDeployer, type LocalDeployer } from './deployer.ts'
 import { requireKnownCloud } from './known-cloud.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { readSecrets } from './secret-flags.ts'
+import { specOf, toPlanError } from './survey.ts'
 /** A plan, with everything that is signed if the user confirms it. */
 export interface UpPlan {
   /** Undefined before the coordinator exists. */
@@ -64,13 +68,17 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
         : undefined,
   }
   const input = { name, ...flags.cluster, definition, updateImages: flags.updateImages, deployer, local }
+  let refusals: readonly PlanProblem[] | undefined
   return {
     deployer,
     async plan(server) {
       const api = server === undefined ? undefined : await openServer({ ...deps, server })
       const client = api && (await (isPreview ? openReadingClient : openOwnerClient)(deps, api))
       if (!isPreview) client?.requireAdmitted()
-      const draft = await draftDeployment(client, input, { signal, now: deps.clock.now(), force: flags.force })
+      const drafted = await draftDeployment(client, input, { signal, now: deps.clock.now(), force: flags.force })
+      refusals ??= await checkLaunches(deps, proposal, drafted)
+      const problems = [...drafted.plan.problems, ...refusals, ...explainFit(proposal, drafted)]
+      const draft = { ...drafted, plan: { ...drafted.plan, problems } }
       if (api !== undefined) await requireKnownCloud(api, draft, { signal })
       // A client that is not linked cannot decrypt the deployed secrets, and a preview does not need them.
       const hasNewSecrets = flags.newSecrets === true || (isPreview && client?.isLinked() === false)
@@ -88,6 +96,46 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       }
     },
   }
+}
+
+/** Tests the plan's machines against their accounts' rules. */
+async function checkLaunches(deps: CliDeps, { clouds }: Proposal, { machines, running, steps }: DeploymentDraft) {
+  const checks = clouds.map(async ({ target, survey: { gateway, hasAgent, problems: known } }) => {
+    const { account, cloud } = target
+    if (account.isLocal || gateway === undefined || known.some(({ severity }) => severity === 'error')) return []
+    const { choice, hasInstance } = gateway
+    const launches = [
+      ...(hasInstance || 'refusal' in choice
+        ? []
+        : [{ flavor: choice.flavor.id, image: choice.image.id, isGateway: true }]),
+      ...machines
+        .filter((one) => one.cloud === cloud)
+        .map(({ flavor, image }) => ({ flavor, image, isGateway: false })),
+    ]
+    const problems = await withRetries(deps, async (signal) =>
+      account.infrastructure.checkLaunches?.(specOf(target), launches, signal),
+    )
+    // A rule that came later must not block changes that launch nothing, such as removing a user.
+    const severity = running !== undefined && hasAgent && isNoOp(steps) ? 'warning' : 'error'
+    return (problems ?? []).map((one): PlanProblem => ({ ...toPlanError(cloud, one), severity }))
+  })
+  return (await Promise.all(checks)).flat()
+}
+
+function explainFit({ fit }: Proposal, { name, plan, running }: DeploymentDraft): readonly PlanProblem[] {
+  if (fit === undefined || running !== undefined) return []
+  if (fit.isApplied) {
+    const message = `The default sizes exceed this account's quota, so the plan uses ${fit.flags}`
+    return [{ severity: 'warning', message, hint: 'Once you have more quota, raise them with the same options.' }]
+  }
+  if (isDeployable(plan)) return []
+  return [
+    {
+      severity: 'error',
+      message: `${name} is too large for this account`,
+      hint: `${formatShortfallReasons(plan)}It fits with: ${fit.flags}`,
+    },
+  ]
 }
 
 function hasChanges(draft: DeploymentDraft, { newSecrets, force, secret, sshFrom }: UpFlags): boolean {

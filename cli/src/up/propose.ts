@@ -1,5 +1,6 @@
 import { editClusterFile } from '@muster/clusters/definition/edit-definition.ts'
 import { volumeNamesOf } from '@muster/clusters/definition/volumes.ts'
+import { fitQuota } from '@muster/clusters/planning/fit-quota.ts'
 import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
@@ -14,7 +15,8 @@ import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, type SavedCluster } from '../files/up-state.ts'
 import type { ownedName } from '../option-parsers.ts'
 import { requireSsh } from '../ssh/ssh-login.ts'
-import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
+import { requireOwnGateway } from './changed-settings.ts'
+import { chooseServiceEdits, formatSizeFlags, pinSharedImage, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import type { DeployerFlags } from './deployer.ts'
 import { defaultWorkers } from './local-cloud.ts'
@@ -31,6 +33,7 @@ export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
   readonly home?: NewCluster['home']
   readonly gatewayFlavor?: string
   readonly dryRun?: boolean
+  readonly printRole?: boolean
   readonly yes?: boolean
   readonly deleteData?: boolean
   /** A cluster that the user co-administers. */
@@ -55,6 +58,8 @@ export interface Proposal {
   /** The clouds with a gateway of this computer. The one with the coordinator comes first. */
   readonly clouds: readonly { readonly target: GatewayTarget; readonly survey: Survey }[]
   readonly saved: SavedCluster | undefined
+  /** Options that make a cluster without machines fit its account, and whether `definition` has them already. */
+  readonly fit?: { readonly flags: string; readonly isApplied: boolean }
 }
 
 /** The cloud in the built-in templates. */
@@ -75,6 +80,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const { own, targets, focus } =
     flags.cluster === undefined ? await openTargets(deps, known, found, flags) : ownersClouds(found)
   requireCoordinator(known, targets)
+  requireOwnGateway(focus, flags)
   const gateways = await withNeededPorts(deps, known, { name, targets, isSpanning: (own?.length ?? 0) > 1 }, flags)
   if (gateways.length > 0) await requireSsh(deps)
   const surveyed = await Promise.all(
@@ -94,21 +100,33 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const services = chooseServiceEdits(
     draft,
     catalog ? { cloud, catalog } : { cloud },
-    { ...defaults, ...flags },
+    { ...defaults, ...pinSharedImage(flags, catalog) },
     found.isNew,
   )
   const secrets =
     flags.secret.length === 0
       ? undefined
       : [...new Set([...(draft.secrets ?? []), ...flags.secret.map((one) => parseSecretFlag(one).name)])]
-  const text = editClusterFile(withClouds, { services, home: flags.home, secrets })
+  const requested = editClusterFile(withClouds, { services, home: flags.home, secrets })
+  const survey = surveyed.find(({ target }) => target === focus)?.survey
+  // The local cloud has defaults of its own.
+  const sizes = survey?.gateway === undefined ? {} : fitQuota(name, parseDefinition(requested), survey)
+  // Sizes that the user has chosen, in a flag or in a file, are only ever changed by her.
+  const fit = {
+    flags: formatSizeFlags(sizes),
+    isApplied: found.isNew && !Object.keys(sizes).some((key) => key in flags),
+  }
+  const text =
+    fit.isApplied && fit.flags !== ''
+      ? editClusterFile(requested, { services: chooseServiceEdits(draft, { cloud }, sizes, false) })
+      : requested
   const cluster = parseDefinition(text)
   const clouds = surveyed.map(({ target, survey }) => ({
     target,
     survey: { ...survey, problems: [...survey.problems, ...findOtherVolumes(target, cluster)] },
   }))
   const saved = flags.cluster === undefined ? entryOf(state.clusters, name) : undefined
-  return { definition: { ...found, text }, cluster, coordinator, clouds, saved }
+  return { definition: { ...found, text }, cluster, coordinator, clouds, saved, ...(fit.flags !== '' && { fit }) }
 }
 
 /** A co-administrator uses the clouds that the owner has signed, and never sets up a gateway. */

@@ -79,7 +79,7 @@ export function formatGateways(terminal: Terminal, { clouds }: Proposal, showsAl
     })
     const head = ['ACTION', 'RESOURCE', 'NAME', ...(isPriced ? ['PER HOUR'] : []), 'DETAILS']
     return [
-      terminal.paint('bold', printable(`${cloud} (${account.title}, ${account.identity})`), 'errors'),
+      terminal.paint('bold', printable(`${cloud} (${account.title}, ${account.label})`), 'errors'),
       // Details name the ports that are opened, so they wrap instead of being truncated.
       formatTable({ paint: terminal.paint, columns: undefined }, head, rows),
       ...(survey.gateway?.action === 'create'

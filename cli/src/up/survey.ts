@@ -1,6 +1,7 @@
 import type { InfrastructurePlan, InfrastructureSpec } from '@muster/clouds/cloud/infrastructure.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
+import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
@@ -10,7 +11,8 @@ import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
-import { chooseGatewayMachine } from './choose-sizes.ts'
+import { planSettings, RECREATE_GATEWAY } from './changed-settings.ts'
+import { chooseGatewayMachine, pinSharedImage } from './choose-sizes.ts'
 import { surveyComputer } from './local-cloud.ts'
 import type { GatewayTarget } from './targets.ts'
 
@@ -25,7 +27,7 @@ export interface Survey extends CloudSurvey {
 export async function surveyCloud(
   deps: CliDeps,
   target: GatewayTarget,
-  flags: Parameters<typeof chooseGatewayMachine>[1],
+  flags: Parameters<typeof chooseGatewayMachine>[1] & { readonly yes?: boolean },
 ): Promise<Survey> {
   const { cloud, account, inventory, choices, listed } = target
   const { api, driver } = account
@@ -35,13 +37,15 @@ export async function surveyCloud(
     driver,
     volumes: inventory.volumes.map((volume) => ({ name: nameOfVolume(volume), sizeGiB: volume.sizeGiB })),
   }
+  // The agent's catalog does not reflect new settings yet.
+  const isReportCurrent = listed?.isOnline === true && Object.keys(target.changedSettings).length === 0
   if (account.isLocal) {
     const { processes, emulation } = await surveyComputer(deps, choices.hasCoordinator)
     return {
       ...common,
-      hasAgent: listed?.isOnline === true,
+      hasAgent: isReportCurrent,
       catalog: toWireCatalog(await api.catalog(deps.signal), extras),
-      resources: processes,
+      resources: [...processes, ...planSettings(cloud, target.changedSettings, false).resources],
       problems: emulation === undefined ? [] : [{ ...emulation, severity: 'warning' }],
       cpuQuotas: [],
       gateway: undefined,
@@ -68,19 +72,36 @@ export async function surveyCloud(
     },
   })
   const hasInstance = inventory.instances.length > 0
-  const launch = hasInstance ? (await readGatewayRecord(deps, choices.gateway))?.launch : undefined
-  const chosen = chooseGatewayMachine({ cloud, catalog }, flags)
+  const record = hasInstance ? await readGatewayRecord(deps, choices.gateway) : undefined
+  const launch = record?.launch
+  // Until its setup is complete, a gateway is replaced if the user chooses another flavor or image.
+  const isSetUp = record !== undefined && launch?.hostKey === undefined
+  const flavor = catalog.flavors.find(({ id }) => id === launch?.flavor)
+  const image = catalog.images.find(({ id }) => id === launch?.image)
+  const keptImage = image && (isSetUp || flags.image === undefined) ? { image: image.id } : {}
+  const chosen = chooseGatewayMachine({ cloud, catalog }, { ...pinSharedImage(flags, catalog), ...keptImage })
   // A gateway that exists keeps its flavor, and so its price.
-  const flavor = flags.gatewayFlavor === undefined ? catalog.flavors.find(({ id }) => id === launch?.flavor) : undefined
-  const choice = 'refusal' in chosen || flavor === undefined ? chosen : { ...chosen, flavor }
+  const choice = 'refusal' in chosen || !flavor || flags.gatewayFlavor !== undefined ? chosen : { ...chosen, flavor }
   const architecture = architectureOf('refusal' in choice ? {} : choice.image)
-  const inspection = await inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture })
+  const inspection = await withRetries(deps, () =>
+    inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture }),
+  )
+  const isKept = isSetUp && !['rebuild', 'locked-out'].includes(inspection.action)
+  const settings = planSettings(cloud, target.changedSettings, isSetUp)
+  const isResized =
+    isKept && launch !== undefined && ![undefined, launch.flavor, flavor?.name].includes(flags.gatewayFlavor)
+  const refusals = [
+    ...problems,
+    ...(isResized
+      ? [{ message: '--gateway-flavor cannot change while the gateway exists', hint: RECREATE_GATEWAY }]
+      : []),
+  ]
   return {
     ...common,
-    hasAgent: listed?.isOnline === true && hasInstance,
+    hasAgent: isReportCurrent && hasInstance,
     catalog,
-    resources,
-    problems: problems.map(({ message, hint }) => ({ severity: 'error', message: `${cloud}: ${message}`, hint })),
+    resources: [...resources, ...settings.resources],
+    problems: [...settings.problems, ...refusals.map((one) => toPlanError(cloud, one))],
     cpuQuotas,
     credential,
     gateway: {
@@ -93,6 +114,11 @@ export async function surveyCloud(
       stateVolumeGiB: STATE_VOLUME_GIB,
     },
   }
+}
+
+/** Converts a problem that a cloud's driver has found. */
+export function toPlanError(cloud: string, { message, hint }: InfrastructurePlan['problems'][number]): PlanProblem {
+  return { severity: 'error', message: `${cloud}: ${message}`, hint }
 }
 
 /** What to set up for a cloud's gateway. */

@@ -15,6 +15,7 @@ import { rememberSecretFile } from '../files/secret-files.ts'
 import { entryOf, type SavedCloud, type UpState } from '../files/up-state.ts'
 import { type AccountList, accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
+import { findChangedSettings, mergeSettings } from './changed-settings.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
 
 /** The flags that select a cloud account. */
@@ -42,6 +43,8 @@ export interface GatewayTarget extends Pick<ListedAccount, 'account' | 'inventor
   readonly cloud: string
   readonly inventory: Inventory
   readonly choices: SavedCloud
+  /** The values of `--set` that differ from those of the last run, if the gateway has not been removed since. */
+  readonly changedSettings: DriverSettings
   /** Set if the coordinator has this cloud already. */
   readonly listed: Cloud | undefined
 }
@@ -112,7 +115,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     ...withoutUndefined({
       credentials: flags.credentials === undefined ? saved?.credentials : resolve(flags.credentials),
     }),
-    overrides: { ...saved?.overrides, ...flags.set },
+    overrides: mergeSettings(saved?.overrides, flags.set),
     sshFrom: [...(flags.sshFrom ?? saved?.sshFrom ?? ['0.0.0.0/0'])],
     // Another of the user's computers may have changed it.
     isOpen: flags.openPorts ?? listed?.gateway?.isOpen ?? running?.isOpen ?? false,
@@ -121,7 +124,8 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     isUp: true,
   }
   const inventory = inventoryOf(inventories, gateway)
-  return { type: 'gateway', cloud: account.cloud, account, inventories, inventory, choices, listed }
+  const changedSettings = findChangedSettings(saved, flags.set)
+  return { type: 'gateway', cloud: account.cloud, changedSettings, account, inventories, inventory, choices, listed }
 }
 
 /** Whether a cloud is used as the coordinator has it, without signing in to it. */
@@ -190,7 +194,7 @@ export async function listAccount(
 ): Promise<ListedAccount> {
   const before = entryOf(state.clouds, chosen.cloud)
   if (flags.credentials !== undefined) await rememberSecretFile(deps, flags.credentials)
-  const overrides = { ...before?.overrides, ...flags.set }
+  const overrides = mergeSettings(before?.overrides, flags.set)
   const endpoint = await readEndpoint(chosen, overrides)
   requireBoundEndpoint(chosen, before?.endpoint, endpoint, flags.acceptEndpoint)
   const account = await openAccount(deps, chosen, overrides)
