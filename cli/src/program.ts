@@ -34,6 +34,7 @@ import { addContextShow } from './commands/context/show.ts'
 import { addContextUserData } from './commands/context/user-data.ts'
 import { addContextValidate } from './commands/context/validate.ts'
 import { addDeviceCommands } from './commands/device.ts'
+import { addDoctor } from './commands/doctor.ts'
 import { addGroupCommands } from './commands/group.ts'
 import { addCancel } from './commands/jobs/cancel.ts'
 import { addJobs } from './commands/jobs/list.ts'
@@ -183,6 +184,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly AddCommand[]>> = {
     addStatus,
     addDown,
     addOpen,
+    addDoctor,
     group('cluster', 'Define, scale and inspect clusters, and manage their users', CLUSTER_COMMANDS),
     group('volume', 'Manage the volumes that keep the data of clusters', VOLUME_COMMANDS),
     group('cloud', 'Manage clouds and their agents', CLOUD_COMMANDS),

@@ -42,7 +42,7 @@ const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor', 'vm register'],
   ...['context user-data', 'machine replace', 'machine stop', 'cluster move'],
   ...['volume delete', 'volume restore'],
-  ...['device import', 'notify test'],
+  ...['device import', 'notify test', 'doctor'],
   ...['run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
@@ -109,7 +109,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   const password = `${person.password}\n`
   const run = (stdin: string) =>
     cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
-  if (commandName === 'vm doctor') return await cli.run(args, { ...options, env: { PATH: '/nonexistent' } })
+  if (commandName.endsWith('doctor')) return await cli.run(args, { ...options, env: { PATH: '/nonexistent' } })
   if (commandName === 'notify add') return await run('https://example.org/hook\n')
   if (commandName === 'pair') {
     const machine = await issueMachine(coordinator.url)

@@ -101,6 +101,21 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     await until('status to say why the worker stays', isWarm, LONG)
   })
 
+  test('doctor follows the path to a job, and its report has logs but no token', async () => {
+    const screen = await laptop.run('muster doctor --yes --report')
+    process.stdout.write(`${screen}\n`)
+    expect(screen.match(/(?<=^ok +)\w+/gm)?.join(' ')).toBe('computer cloud gateway coordinator cluster login job')
+    const report = await laptop.run('cat muster-report-*.txt')
+    expect(report).toMatch(
+      /\[\d+:\d\d\] Deploying lab.*= Events.*head-0.*= Head.*slurmctld\[.*= Gateway.*muster-cloud-agent\[.*= Console/s,
+    )
+    expect(report).not.toContain('Not available')
+    const secrets = await laptop.run(
+      `grep -hoE '[A-Za-z0-9_-]{40,}' .config/muster/credentials* .config/lxc/client.key`,
+    )
+    for (const secret of secrets.split('\n')) expect(report).not.toContain(secret)
+  })
+
   test("a colleague is added without a restart, and has neither sudo nor the head's state", async () => {
     const daemons = () =>
       Promise.all(['lab', `${NEAR}.lab`].map((host) => ssh(host, 'pgrep -x "slurmctld|slurmd|munged"')))
@@ -196,6 +211,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     const { code, stdout } = await laptop.start('muster status').ended
     expect(code).toBe(69)
     expect(stdout).toMatch(/"ssh lab" works.*cloud-a +gateway +running.*cloud-b +machine +running/s)
+    await expect(laptop.run('muster doctor')).rejects.toThrow('The first thing that fails is the gateway')
     await inCloud('exec', gateway, '--', 'systemctl', 'start', 'muster-coordinator')
   })
 

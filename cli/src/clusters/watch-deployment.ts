@@ -56,7 +56,7 @@ export async function readLog(
 }
 
 /** Formats an event as cloud, machine and message. For a problem, the provider's details follow below. */
-function logLines({ cloud, machine, text, details, isProblem }: ClusterLogEntry): string {
+export function formatEvent({ cloud, machine, text, details, isProblem }: ClusterLogEntry): string {
   const head = [cloud, machine, text].filter((part) => part !== undefined).map(printable)
   const below = isProblem && details !== undefined ? details.trimEnd().split('\n').map(printable) : []
   return [`${isProblem ? '! ' : ''}${head.join('  ')}`, ...below.map((line) => `    ${line}`)].join('\n')
@@ -72,7 +72,7 @@ export async function watchDeployment(deps: CliDeps, source: DeploymentSource): 
   let pauseMs = MIN_POLL_INTERVAL_MS
   for (;;) {
     const deployment = await source.deployment()
-    for (const entry of await source.newEvents()) terminal.note(logLines(entry))
+    for (const entry of await source.newEvents()) terminal.note(formatEvent(entry))
     const { state, status } = deployment
     const isOver = state === 'running' ? status.isSettled : state === 'ended'
     // Whoever waits for the result prints the final status.
@@ -133,7 +133,7 @@ export async function waitUntilReady(
 export function printEvents({ terminal }: CliDeps, entries: readonly ClusterLogEntry[]): void {
   const events = sortByTime(entries)
   for (const entry of events) {
-    terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${logLines(entry)}`)
+    terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${formatEvent(entry)}`)
   }
   terminal.printJson({ events })
 }

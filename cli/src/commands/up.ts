@@ -3,6 +3,7 @@ import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { addDeleteData } from '../clusters/confirm-data-loss.ts'
 import type { CommandHost } from '../command-host.ts'
+import { withTranscript } from '../files/transcript.ts'
 import { collect, integerOption, ownedName, serviceNames } from '../option-parsers.ts'
 import type { DownFlags } from '../up/plan-down.ts'
 import type { UpFlags } from '../up/propose.ts'
@@ -90,7 +91,10 @@ export function addUp(parent: Command, host: CommandHost): void {
     .addHelpText('after', UP_HELP)
   // The drivers are imported lazily, to keep them out of startup.
   command.action((cluster: string | undefined, flags: UpFlags) =>
-    host.run(command, async (deps) => (await import('../up/bring-up.ts')).bringUp(deps, cluster, flags)),
+    host.run(command, async (deps) => {
+      const { bringUp } = await import('../up/bring-up.ts')
+      return await withTranscript(deps, 'muster up', (recorded) => bringUp(recorded, cluster, flags))
+    }),
   )
 }
 
@@ -116,7 +120,10 @@ export function addDown(parent: Command, host: CommandHost): void {
     .addHelpText('after', DOWN_HELP)
   addDeleteData(command, 'Confirm that data which is on no volume is destroyed')
   command.action((cluster: string | undefined, flags: DownFlags) =>
-    host.run(command, async (deps) => (await import('../up/take-down.ts')).takeDown(deps, cluster, flags)),
+    host.run(command, async (deps) => {
+      const { takeDown } = await import('../up/take-down.ts')
+      return await withTranscript(deps, 'muster down', (recorded) => takeDown(recorded, cluster, flags))
+    }),
   )
 }
 

@@ -54,6 +54,8 @@ export interface Terminal {
   report(text: string, value: Readonly<Record<string, unknown>>): void
   /** One sentence: `warning: …`, or with --json `{"warning": …}`. */
   warn(sentence: string): void
+  /** Keeps a text out of the transcript, if one is being recorded. */
+  omitFromTranscript?(text: string): void
   /** Styles a text if the stream supports it and NO_COLOR is not set. */
   paint(style: Style, text: string, stream?: 'output' | 'errors'): string
   /** Prompts for a line of input. @throws {CliError} not-interactive; the signal's reason on Ctrl-C */

@@ -262,7 +262,7 @@ async function handleFailure(
     await removeUnusedGateways(deps, added)
   else if (running === undefined)
     terminal.note(
-      `What was created so far is still there. "muster up ${name}" carries on, and "muster down ${name}" removes it.`,
+      `What was created so far is still there. "muster up ${name}" carries on, and "muster down ${name}" removes it. For a bug report, run "muster doctor --report".`,
     )
   return exitCodeOf(error)
 }

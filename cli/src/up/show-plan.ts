@@ -47,10 +47,13 @@ export function showPlan(
       ? `The definition is ${file}.`
       : `The definition comes from ${source}, and will be saved as ${file}. To change the cluster later, edit that file and run "muster up" again.`,
   ]
+  const code = formatClusterReview(review)?.trimStart()
+  // People write passwords into their scripts.
+  if (code !== undefined) terminal.omitFromTranscript?.(code)
   const parts = [
     formatGateways(terminal, proposal, flags.sshFrom !== undefined),
     planText(terminal, draft, flags.deleteData === true),
-    formatClusterReview(review)?.trimStart() ?? '',
+    code ?? '',
     notes.map((note) => wrapLine(printable(note), terminal.columns)).join('\n'),
   ]
   const text = `${parts.filter((part) => part !== '').join('\n\n')}\n`

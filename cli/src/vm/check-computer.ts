@@ -11,18 +11,11 @@ import { DEFAULT_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { installHint } from '../platform/platform.ts'
+import type { Check } from '../terminal/checks.ts'
 
 /** Space for a stock image and a first boot, and for a VM with a desktop or a notebook. */
 const MIN_DISK_BYTES = 2 ** 30
 const AMPLE_DISK_BYTES = 8 * 2 ** 30
-
-/** One finding about this computer. No VM can run while one has `failed`. */
-export interface Check {
-  readonly name: string
-  readonly status: 'ok' | 'info' | 'warning' | 'failed'
-  readonly message: string
-  readonly hint?: string | undefined
-}
 
 /** Checks what `muster vm run` needs. Changes nothing. */
 export async function checkComputer(deps: CliDeps): Promise<readonly Check[]> {

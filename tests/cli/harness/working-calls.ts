@@ -61,6 +61,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   ],
   'machine delete': ['a-machine-with-a-name-that-nobody-would-like-to-type-twice-in-a-day', '--yes'],
   'vm run': ['desk', '--image', 'FILE'],
+  doctor: [],
   'vm doctor': [],
   'vm register': ['--folder', 'FILE'],
   'vm unregister': [],

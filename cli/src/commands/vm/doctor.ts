@@ -1,14 +1,10 @@
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { formatCheck } from '../../terminal/checks.ts'
 import { checkComputer } from '../../vm/check-computer.ts'
-
-const STYLES = { ok: 'green', info: 'dim', warning: 'yellow', failed: 'red' } as const
-const STATUS_WIDTH = 9
-const NAME_WIDTH = 14
 
 /** `muster vm doctor` */
 export function addVmDoctor(parent: Command, host: CommandHost): void {
@@ -19,11 +15,7 @@ export function addVmDoctor(parent: Command, host: CommandHost): void {
 async function doctor(deps: CliDeps): Promise<ExitCode> {
   const { terminal } = deps
   const checks = await checkComputer(deps)
-  for (const { name, status, message, hint } of checks) {
-    const label = terminal.paint(STYLES[status], status.padEnd(STATUS_WIDTH))
-    terminal.print(`${label}${name.padEnd(NAME_WIDTH)}${printable(message.replaceAll('\n', ' '))}`)
-    if (hint !== undefined) terminal.print(`${' '.repeat(STATUS_WIDTH + NAME_WIDTH)}${hint}`)
-  }
+  for (const check of checks) terminal.print(formatCheck(terminal, check))
   terminal.printJson({ checks })
   const failed = checks.filter(({ status }) => status === 'failed').map(({ name }) => name)
   if (failed.length === 0) return EXIT.done

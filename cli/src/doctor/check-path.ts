@@ -1,0 +1,146 @@
+import { probeGateway } from '@muster/gateway/access/gateway-commands.ts'
+import { readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { inventoryOf } from '@muster/gateway/inventory.ts'
+import { LOCAL } from '@muster/gateway/local/layout.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { probeCoordinator } from '../auth/probe-coordinator.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
+import type { CliDeps } from '../deps.ts'
+import { entryOf, type UpState } from '../files/up-state.ts'
+import { openConnection } from '../jobs/cluster/connection.ts'
+import { headScript } from '../jobs/cluster/shell.ts'
+import { installHint, requirePosix } from '../platform/platform.ts'
+import type { Check } from '../terminal/checks.ts'
+import { coordinatorError } from '../up/reach-coordinator.ts'
+import { findAndListAccount, type ListedAccount } from '../up/targets.ts'
+import { version } from '../version.ts'
+import { checkJob } from './check-job.ts'
+
+/** What is examined. */
+export interface Subject {
+  readonly state: UpState
+  /** Undefined before the first `muster up`. */
+  readonly cluster: string | undefined
+  /** The cluster's name for ssh, if that is set up. */
+  readonly host: string | undefined
+  /** The clouds that this computer has gateways in, or else the one that it is about to use. */
+  readonly clouds: readonly (string | undefined)[]
+  /** The accounts that have been opened, so that a password is requested only once. */
+  readonly accounts: ListedAccount[]
+}
+
+/** One link of the path from this computer to a job. */
+export interface Step {
+  readonly name: string
+  readonly timeoutMs: number
+  /** @throws {CodedError} which counts as a failed check */
+  run(deps: CliDeps): Promise<Finding>
+}
+
+type Finding = Omit<Check, 'name'>
+
+const TIMEOUT_MS = { step: 120_000, job: 1_800_000 } as const
+const REPAIR = 'Run "muster up" to repair it.'
+
+const ok = (message: string): Finding => ({ status: 'ok', message })
+const failed = (message: string, hint: string): Finding => ({ status: 'failed', message, hint })
+
+/** Lists the steps in the order in which they depend on each other. @param yes - whether a worker may be launched */
+export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
+  const { state, cluster, clouds, host = '' } = subject
+  const step = (name: string, run: Step['run']): Step => ({ name, run, timeoutMs: TIMEOUT_MS.step })
+  const gateways = clouds.flatMap((cloud = LOCAL) => {
+    const saved = cloud === LOCAL ? undefined : entryOf(state.clouds, cloud)
+    return saved?.isUp === true ? step('gateway', (deps) => checkGateway(deps, subject, saved.gateway)) : []
+  })
+  const first = [
+    step('computer', checkComputer),
+    ...clouds.map((cloud) => step('cloud', (deps) => checkCloud(deps, subject, cloud))),
+    ...gateways,
+  ]
+  if (cluster === undefined)
+    return [
+      ...first,
+      step('cluster', async () => ({ status: 'info', message: 'None yet. Start one with "muster up".' })),
+    ]
+  return [
+    ...first,
+    step('coordinator', checkCoordinator),
+    step('cluster', (deps) => checkCluster(deps, cluster)),
+    step('login', (deps) => checkLogin(deps, subject)),
+    { name: 'job', timeoutMs: TIMEOUT_MS.job, run: (deps) => checkJob(deps, host, yes) },
+  ]
+}
+
+async function checkComputer({ environment, clock, signal }: CliDeps): Promise<Finding> {
+  requirePosix(environment, 'muster up')
+  const found = [`Muster ${version} on ${environment.platform} ${process.arch}`, `Node.js ${process.versions.node}`]
+  for (const argv of [
+    ['ssh', '-V'],
+    ['rsync', '--version'],
+  ] as const) {
+    const { exitCode, output } = await runProgram({
+      argv,
+      env: environment.childEnv,
+      clock,
+      signal,
+      timeoutMs: TIMEOUT_MS.step,
+    })
+    if (exitCode !== 0) return failed(`${argv[0]} is not installed`, installHint(environment, argv[0]))
+    found.push(/^\D*[\w.]*/.exec(new TextDecoder().decode(output))?.[0].replace(/\s+version/, '') ?? argv[0])
+  }
+  return ok(found.join(', '))
+}
+
+async function checkCloud(deps: CliDeps, { state, accounts }: Subject, cloud: string | undefined): Promise<Finding> {
+  const listed = await findAndListAccount(deps, state, { cloud })
+  accounts.push(listed)
+  const { account } = listed
+  const { flavors, images } = await account.api.catalog(deps.signal)
+  return ok(
+    `${account.cloud} (${account.title}) accepts your credentials: ${formatCount(flavors.length, 'flavor')}, ${formatCount(images.length, 'image')}`,
+  )
+}
+
+async function checkGateway(deps: CliDeps, { accounts }: Subject, id: string): Promise<Finding> {
+  const { instances } = inventoryOf(
+    accounts.flatMap(({ inventories }) => inventories),
+    id,
+  )
+  if (!instances.some(({ state }) => state === 'running'))
+    return failed(`The cloud reports ${id} as ${instances[0]?.state ?? 'missing'}`, REPAIR)
+  const record = await readGatewayRecord(deps, id)
+  const status = record && (await probeGateway(deps, record)).status
+  if (status?.setup === undefined) return failed(`The setup of ${id} has not finished`, 'Run "muster up" to carry on.')
+  if (!status.isRunning) return failed(`${id} accepts ssh, but not all of its services are running`, REPAIR)
+  return ok(`${id} accepts ssh at ${status.setup.addresses.public}, and runs Muster ${status.version}`)
+}
+
+async function checkCoordinator(deps: CliDeps): Promise<Finding> {
+  const coordinator = await probeCoordinator(deps, TIMEOUT_MS.step / 2)
+  if (coordinator.state === 'ready') return ok(`You are signed in as ${coordinator.login}`)
+  if (coordinator.state === 'failed') throw coordinatorError(coordinator)
+  return failed('This computer is not signed in', 'Run "muster up", or "muster login" for a team\'s coordinator.')
+}
+
+async function checkCluster(deps: CliDeps, name: string): Promise<Finding> {
+  const { status } = await (await openCluster(deps, name)).deployment()
+  if (status.state === 'ready') return ok(`${name} is ready`)
+  const [next] = status.nextSteps
+  const hint = [next?.text, next?.command].filter(Boolean).join(' Run: ') || `See "muster status ${name} --watch".`
+  // A cluster that is only growing or shrinking may well run a job.
+  return {
+    status: status.isSettled ? 'failed' : 'warning',
+    message: `${name}: ${status.state}. ${status.reason}`,
+    hint,
+  }
+}
+
+async function checkLogin(deps: CliDeps, { cluster, host }: Subject): Promise<Finding> {
+  if (host === undefined)
+    return failed('ssh is not set up on this computer', `Run: muster cluster ssh-config ${cluster}`)
+  await using connection = await openConnection(deps, host)
+  await connection.run(headScript(['list_queue', 0]), deps.signal)
+  return ok(`"ssh ${host}" works`)
+}

@@ -1,0 +1,91 @@
+import { join } from 'node:path'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { writeNewFile } from '../files/new-file.ts'
+import { entryOf, loadUpState } from '../files/up-state.ts'
+import { findSshHost } from '../status/queued-jobs.ts'
+import { type Check, formatCheck } from '../terminal/checks.ts'
+import { defaultCluster } from '../up/definition.ts'
+import { collectReport } from './bug-report.ts'
+import { planSteps, type Step, type Subject } from './check-path.ts'
+
+/** The options of `muster doctor`. */
+export interface DoctorFlags {
+  readonly cloud?: string
+  readonly report?: boolean
+  readonly yes?: boolean
+}
+
+type TimedCheck = Check & { readonly seconds: number }
+
+/** `muster doctor`: stops at the first check that fails, because the others would only repeat it. @throws {CliError} not-ready */
+export async function runDoctor(deps: CliDeps, named: string | undefined, flags: DoctorFlags): Promise<ExitCode> {
+  const { terminal } = deps
+  const subject = await findSubject(deps, named, flags)
+  const checks: TimedCheck[] = []
+  for (const step of planSteps(subject, flags.yes === true)) {
+    const check = await runStep(deps, step)
+    checks.push(check)
+    terminal.print(formatCheck(terminal, check))
+    if (check.status === 'failed') break
+  }
+  const report = flags.report === true ? await writeReport(deps, subject, checks) : undefined
+  terminal.printJson({ checks, report })
+  const broken = checks.find(({ status }) => status === 'failed')
+  if (broken === undefined) return EXIT.done
+  throw new CliError('not-ready', `The first thing that fails is the ${broken.name}`, {
+    hint:
+      report === undefined
+        ? 'If that is a fault of Muster, add --report to get a file for a bug report.'
+        : `Attach ${report} to your bug report.`,
+  })
+}
+
+/** Uses only this computer's files, because anything else may be what is broken. */
+async function findSubject(deps: CliDeps, named: string | undefined, { cloud }: DoctorFlags): Promise<Subject> {
+  const state = await loadUpState(deps)
+  const hosts = await listSshHosts(join(deps.environment.home, '.ssh', 'config'))
+  const cluster = named ?? deps.environment.cluster ?? defaultCluster(state) ?? hosts[0]
+  const used = entryOf(state.clusters, cluster ?? '')?.clouds
+  const own = Object.entries(state.clouds).flatMap(([name, { isUp, hasCoordinator }]) =>
+    isUp && (hasCoordinator || used?.includes(name) !== false) ? name : [],
+  )
+  const isFirstUse = cluster === undefined && own.length === 0
+  const host = cluster === undefined ? undefined : await findSshHost(deps, cluster)
+  return { state, cluster, host, clouds: cloud !== undefined || isFirstUse ? [cloud] : own, accounts: [] }
+}
+
+async function runStep(deps: CliDeps, { name, timeoutMs, run }: Step): Promise<TimedCheck> {
+  const { clock, signal } = deps
+  const startedAt = clock.monotonic()
+  const elapsedMs = () => clock.monotonic() - startedAt
+  const limit = timeoutSignal(clock, timeoutMs, signal)
+  const finding = await run({ ...deps, signal: limit.signal })
+    .catch((error: unknown) => {
+      signal.throwIfAborted()
+      const message = limit.signal.aborted ? `No result after ${formatDuration(elapsedMs())}` : messageOf(error)
+      return { status: 'failed', message, hint: error instanceof CodedError ? error.hint : undefined } as const
+    })
+    .finally(limit.cancel)
+  return { name, ...finding, seconds: Math.round(elapsedMs() / 100) / 10 }
+}
+
+/** @returns the file's name */
+async function writeReport(deps: CliDeps, subject: Subject, checks: readonly TimedCheck[]): Promise<string> {
+  const { terminal, environment, clock } = deps
+  const name = `muster-report-${isoTime(clock.now()).slice(0, 19).replaceAll(/[-:]/g, '')}.txt`
+  const lines = checks.map((check) =>
+    formatCheck(terminal, { ...check, message: `${check.message} (${check.seconds} s)` }),
+  )
+  terminal.note('Collecting events, consoles and logs…')
+  await writeNewFile(join(environment.workingFolder, name), await collectReport(deps, subject, lines.join('\n')))
+  terminal.print(`Wrote ${name}. Secrets are masked, but it has names and addresses: read it before you share it.`)
+  return name
+}

@@ -1,0 +1,38 @@
+import { stripVTControlCharacters } from 'node:util'
+
+const MASK = '[hidden]'
+const SECRET_NAME = 'passw(?:or)?d|passphrase|secret|token|authorization|cookie|[_-]key|apikey'
+/** Shorter values of variables would also match ordinary text. */
+const MIN_SECRET_CHARS = 6
+
+/** What each pattern matches is masked, except for its first group. */
+const PATTERNS = [
+  /()-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(?:PRIVATE KEY-----|$)/g,
+  new RegExp(`((?:${SECRET_NAME})\\\\?["']? ?[:=] ?)(?:"(?:[^"\\\\\\n]|\\\\.)*"|.+)`, 'gi'),
+  new RegExp(`(--[\\w-]{0,30}(?:${SECRET_NAME}) |Bearer )\\S+`, 'gi'),
+  /(:\/\/)[^\s/]{1,500}(?=@)/g,
+  /(:\/\/[^\s?"]{1,500}\?)[^\s"]+/g,
+  /()\bA[KS]IA[A-Z0-9]{16}\b/g,
+  // cloud-init prints the passwords that it has generated.
+  /('random' passwords\s+)(?:.*\S:\S+\s*\n)+/g,
+]
+const LONG_WORD = /[\w+/-]{32,}={0,2}/g
+
+/** Whether a word looks generated, unlike a path, a name or a UUID. */
+function looksRandom(word: string): boolean {
+  return /[A-Za-z0-9]{28}/.test(word) || (/\d/.test(word) && (word.match(/[a-z][A-Z]/g)?.length ?? 0) >= 3)
+}
+
+/**
+ * Masks what looks like a secret, in text that other programs have written. Muster's own logs have none to begin with.
+ *
+ * @param variables - the environment, whose secret values are masked wherever they appear
+ */
+export function redact(text: string, variables: Readonly<Record<string, string | undefined>>): string {
+  let result = stripVTControlCharacters(text)
+  for (const [name, value = ''] of Object.entries(variables))
+    if (value.length >= MIN_SECRET_CHARS && new RegExp(SECRET_NAME, 'i').test(name))
+      result = result.replaceAll(value, MASK)
+  for (const pattern of PATTERNS) result = result.replaceAll(pattern, `$1${MASK}`)
+  return result.replaceAll(LONG_WORD, (word) => (looksRandom(word) ? MASK : word))
+}

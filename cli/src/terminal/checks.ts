@@ -1,0 +1,21 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { Terminal } from './terminal.ts'
+
+/** One finding of a `doctor` command. */
+export interface Check {
+  readonly name: string
+  readonly status: 'ok' | 'info' | 'warning' | 'failed'
+  readonly message: string
+  readonly hint?: string | undefined
+}
+
+const STYLES = { ok: 'green', info: 'dim', warning: 'yellow', failed: 'red' } as const
+const STATUS_WIDTH = 9
+const NAME_WIDTH = 14
+
+/** Formats a finding as one line, and its hint as another. */
+export function formatCheck({ paint }: Pick<Terminal, 'paint'>, { name, status, message, hint }: Check): string {
+  const label = paint(STYLES[status], status.padEnd(STATUS_WIDTH))
+  const line = `${label}${name.padEnd(NAME_WIDTH)}${printable(message.replaceAll('\n', ' '))}`
+  return hint === undefined ? line : `${line}\n${' '.repeat(STATUS_WIDTH + NAME_WIDTH)}${printable(hint)}`
+}
