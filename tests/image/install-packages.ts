@@ -14,7 +14,10 @@ mount --rbind /dev "$draft/merged/dev"
 mount -t tmpfs tmpfs "$draft/merged/tmp"
 mount --bind "$draft/packages" "$draft/merged/mnt"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
+# Unlike on AlmaLinux, cloud-init conflicts with firewalld, because their units form a cycle.
+sed -i '/^Conflicts: cloud-init/s/, firewalld//' "$draft/merged/var/lib/dpkg/status"
 chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
+sed -i '/=network-pre.target/d' "$draft/merged/usr/lib/systemd/system/firewalld.service" 2>/dev/null || true
 rm -f "$draft/merged/var/lib/dpkg/info/python3-azure.postinst"
 chroot "$draft/merged" dpkg --force-unsafe-io --configure --pending
 rm -rf "$draft/merged/var/log/"*.log "$draft/merged/var/log/apt"`

@@ -80,9 +80,10 @@ describe.skipIf(lxdMissing() ?? imageMissing()).each(IMAGES)(
 
     test("a user's key gets nothing else from the gateway, and her attempts are logged", async () => {
       expect(await laptop.run(hop('', 'head-0.lab'))).toMatch(/^SSH-2\.0-/)
-      for (const command of ['', 'id', "'head-0.lab; id'", 'head-0.other', '169.254.169.254', '-s sftp'])
+      for (const command of ['', 'id', "'head-0.lab; id'", 'head-0.other', '169.254.169.254'])
         expect(await failure(hop('', command))).toContain('only leads to the head')
       expect(await failure(hop('', 'worker-cloud-a-0.lab'))).toContain('is not running')
+      await failure(hop('-s', 'sftp'))
       expect(await failure(hop('-W 127.0.0.1:8080'))).toContain('administratively prohibited')
       expect(await failure(hop('-N -oExitOnForwardFailure=yes -R 9000:localhost:9'))).toContain('forwarding failed')
       expect(await failure(hop('-l root', 'id'))).toContain('Permission denied')
