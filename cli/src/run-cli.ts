@@ -1,3 +1,4 @@
+import { MAX_TIMEOUT_FACTOR } from '@muster/clouds/cloud/gateway-setup.ts'
 import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes.ts'
 import { noteStoppedProcesses } from '@muster/gateway/local/processes.ts'
 import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
@@ -10,7 +11,7 @@ import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
-import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
+import { type Terminal, createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
 /** Process-level inputs, supplied by the entry point. */
 export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server' | 'fetch'> {
@@ -31,8 +32,9 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         isJson: options.json === true,
         isQuiet: options.quiet === true,
       })
-      using routes = openCoordinatorRoutes(inputs)
-      const deps = { ...inputs, fetch: inputs.fetch ?? routes.fetch, terminal, server: options.server }
+      const clock = withTimeoutFactor(inputs, terminal)
+      using routes = openCoordinatorRoutes({ ...inputs, clock })
+      const deps = { ...inputs, clock, fetch: inputs.fetch ?? routes.fetch, terminal, server: options.server }
       try {
         exitCode = await work(deps)
       } catch (error) {
@@ -83,4 +85,12 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
   })
   for (const child of command.commands) withoutExit(child, streams, listen)
   return command
+}
+
+function withTimeoutFactor({ clock, environment }: CliInputs, terminal: Terminal): CliInputs['clock'] {
+  const text = environment.variables['MUSTER_TIMEOUT_FACTOR']
+  if (!text) return clock
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_TIMEOUT_FACTOR) return { ...clock, timeoutFactor: Number(text) }
+  terminal.warn(`MUSTER_TIMEOUT_FACTOR is ignored, because it is not a whole number from 1 to ${MAX_TIMEOUT_FACTOR}.`)
+  return clock
 }

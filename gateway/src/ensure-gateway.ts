@@ -1,5 +1,5 @@
 import { verifiedAgentPin } from '@muster/clusters/deploy/agent-pins.ts'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { ApiError, repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
@@ -180,7 +180,7 @@ async function waitForCatalog(
   stale?: Cloud['report'],
 ) {
   return await waitFor(deps, 'the catalog', Number.POSITIVE_INFINITY, async (waitedMs) => {
-    const cloud = await api.clouds.get(id, { signal: deps.signal })
+    const cloud = await repeatIfLost(() => api.clouds.get(id, { signal: deps.signal }))
     const isCurrent = (await host.isOwnReport(cloud.report)) && cloud.report?.run !== stale?.run
     if (cloud.isOnline && isCurrent && (await findCatalog(api, cloud, deps.signal)) !== undefined) return cloud
     if (waitedMs < CATALOG_TIMEOUT_MS) return undefined

@@ -1,3 +1,4 @@
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
 import type { Computer } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
@@ -35,6 +36,7 @@ export async function withRetries<T>(
 /**
  * Repeats `attempt` until it returns a value. Transient errors and conflicts of the cloud count as "not yet".
  *
+ * @param attempt - gets the time waited so far, divided by the clock's `timeoutFactor`
  * @param onTimeout - returns the error to throw, given that of the last attempt
  */
 export async function poll<T>(
@@ -45,7 +47,7 @@ export async function poll<T>(
 ): Promise<T> {
   const startedAt = clock.monotonic()
   for (;;) {
-    const waitedMs = clock.monotonic() - startedAt
+    const waitedMs = (clock.monotonic() - startedAt) / stretched(clock, 1)
     let cause: CloudError | undefined
     try {
       const result = await attempt(waitedMs)
@@ -73,7 +75,7 @@ export async function waitFor<T>(
   attempt: (waitedMs: number) => Promise<T | undefined>,
 ): Promise<T> {
   return await poll(deps, timeoutMs, attempt, (cause) => {
-    const message = `Timed out after ${timeoutMs / 1000} s waiting for ${what}${cause ? `: ${cause.message}` : ''}`
-    return new GatewayError('gateway-failed', message, { cause, hint: 'Run the same command again to keep waiting.' })
+    const message = `Timed out after ${stretched(deps.clock, timeoutMs) / 1000} s waiting for ${what}${cause ? `: ${cause.message}` : ''}`
+    return new GatewayError('gateway-failed', message, { cause, hint: 'Run the same command again to keep waiting. MUSTER_TIMEOUT_FACTOR=5 stretches all timeouts.' })
   })
 }

@@ -1,3 +1,5 @@
+import { stretched } from '@muster/runtime/time/clock.ts'
+import { DEFAULT_TIMEOUT_MS } from '@muster/protocol/api/requester.ts'
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { hasBrokenPin } from '@muster/protocol/api/pinned-url.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -61,7 +63,8 @@ export function connect(deps: CliDeps, server: string, token?: Secret): ApiClien
     hasWarned = true
   }
   const { fetch, random } = deps
-  return createApiClient({ baseUrl: server, fetch, random, token, userAgent: USER_AGENT, onSlow })
+  const timeoutMs = stretched(deps.clock, DEFAULT_TIMEOUT_MS)
+  return createApiClient({ baseUrl: server, fetch, random, token, userAgent: USER_AGENT, onSlow, timeoutMs })
 }
 
 /**

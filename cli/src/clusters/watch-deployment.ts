@@ -1,3 +1,4 @@
+import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -71,8 +72,8 @@ export async function watchDeployment(deps: CliDeps, source: DeploymentSource): 
   let printed: ReadonlySet<string> = new Set()
   let pauseMs = MIN_POLL_INTERVAL_MS
   for (;;) {
-    const deployment = await source.deployment()
-    for (const entry of await source.newEvents()) terminal.note(formatEvent(entry))
+    const deployment = await repeatIfLost(() => source.deployment())
+    for (const entry of await repeatIfLost(() => source.newEvents())) terminal.note(formatEvent(entry))
     const { state, status } = deployment
     const isOver = state === 'running' ? status.isSettled : state === 'ended'
     // Whoever waits for the result prints the final status.

@@ -1,3 +1,4 @@
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
@@ -48,7 +49,7 @@ export async function verifyLogin(
   { isKeyForeign, isEmulated }: { readonly isKeyForeign: boolean; readonly isEmulated?: boolean },
 ) {
   const { clock, signal } = deps
-  const deadline = clock.monotonic() + (isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
+  const deadline = clock.monotonic() + stretched(clock, isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
   for (;;) {
     const { isSuccess, output, text } = await run(deps, ['ssh', ...PROBE_OPTIONS, host, command])
     if (isSuccess) return true

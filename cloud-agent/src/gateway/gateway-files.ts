@@ -1,3 +1,6 @@
+import { stretched } from '@muster/runtime/time/clock.ts'
+import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
   type CredentialUse,
   GATEWAY_COORDINATOR_CONFIG,
@@ -17,6 +20,8 @@ export type GatewayService = GatewayProgram | 'muster-forward' | 'muster-metadat
 
 /** The folder of the gateway's units. */
 export const UNITS_FOLDER = '/etc/systemd/system'
+/** Only for a service that hangs. One that fails is noticed at once, and a small flavor may be throttled. */
+export const START_TIMEOUT_SECONDS = 500
 const GUARD_RULES = '/etc/muster/metadata-guard.nft'
 const HEADER = '# Written by "muster up", which overwrites any changes.\n'
 
@@ -47,7 +52,7 @@ export function gatewayFiles(
   ])
   const addUnit = (program: GatewayProgram, folder: string) => {
     files.set(`${UNITS_FOLDER}/${program}.service`, packagedUnits[program])
-    files.set(`${UNITS_FOLDER}/${program}.service.d/gateway.conf`, dropIn(program, folder, credential))
+    files.set(`${UNITS_FOLDER}/${program}.service.d/gateway.conf`, dropIn(program, folder, credential, setup))
   }
   addUnit('muster-cloud-agent', `${ON_VOLUME.agent} ${BASTION_FOLDER}`)
   if (setup.programs['muster-coordinator'] !== undefined) {
@@ -72,6 +77,8 @@ function agentConfig(setup: GatewaySetup, credential: CredentialUse, hostKey: st
     driver,
     state: ON_VOLUME.agent,
     tag: gateway,
+    boot_timeout_seconds: `${stretched(setup, MIN_BOOT_TIMEOUT_MS) / 1000}`,
+    silent_seconds: `${stretched(setup, DEFAULT_LIVENESS_TIMEOUT_MS) / 1000}`,
     listen: `/ip4/0.0.0.0/tcp/${ports.agent}`,
     announce: announced(setup, ports.agent),
     bastion: `${addresses.public}:${ports.ssh} ${hostKey}`,
@@ -104,13 +111,14 @@ function announced({ addresses }: GatewaySetup, port: number): string {
   return [...new Set([addresses.private, addresses.public])].map((address) => `/ip4/${address}/tcp/${port}`).join(', ')
 }
 
-function dropIn(program: GatewayProgram, folder: string, { isFromMetadata }: CredentialUse): string {
+function dropIn(program: GatewayProgram, folder: string, { isFromMetadata }: CredentialUse, setup: GatewaySetup): string {
   const guard = 'Requires=muster-metadata-guard.service\nAfter=muster-metadata-guard.service\n'
   return `${HEADER}[Unit]
 RequiresMountsFor=${GATEWAY_STATE_FOLDER}
 ${isFromMetadata ? guard : ''}
 [Service]
 User=${program}
+TimeoutStartSec=${stretched(setup, START_TIMEOUT_SECONDS)}
 StateDirectory=
 ReadWritePaths=${folder}
 `

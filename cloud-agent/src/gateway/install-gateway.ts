@@ -20,12 +20,12 @@ import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
-import { systemClock } from '@muster/runtime/time/clock.ts'
+import { stretched, systemClock } from '@muster/runtime/time/clock.ts'
 import { BASTION_FOLDER, BASTION_LOCKS, RELAY_SCRIPT } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH, decodeAgentSettings } from '../config/agent-settings.ts'
 import { VERSION } from '../config/agent-version.ts'
 import { NAT_TABLE } from '../forwarding/nat-rules.ts'
-import { type GatewayService, gatewayFiles, servicesOf } from './gateway-files.ts'
+import { type GatewayService, gatewayFiles, START_TIMEOUT_SECONDS, servicesOf } from './gateway-files.ts'
 import { isActive, readAgentEnrollment } from './gateway-status.ts'
 import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
 import { openHostFirewall } from './host-firewall.ts'
@@ -38,8 +38,6 @@ const COORDINATOR = 'muster-coordinator'
 /** How long a new credential may take to become valid. An IAM role needs about 10 s. */
 const NEW_CREDENTIAL_TIMEOUT_MS = 90_000
 const CHECK_INTERVAL_MS = 2000
-/** The first start of the coordinator creates its database, on a small flavor. */
-const COORDINATOR_TIMEOUT_MS = 120_000
 const POLL_MS = 200
 /** The codes with which `gateway check` fails if a new credential could help. */
 const CREDENTIAL_CODES = new Set(['auth', 'denied', 'unreadable', 'missing'])
@@ -74,7 +72,7 @@ export async function installGateway({ setup, credential }: InstallRequest): Pro
   for (const [path, content] of files) await writePublicFile(path, content)
   await runTool(['systemctl', 'daemon-reload'])
 
-  const [isAccepted] = await Promise.all([checkCredential(credential !== undefined), startServices(setup, use)])
+  const [isAccepted] = await Promise.all([checkCredential(setup, credential !== undefined), startServices(setup, use)])
   if (!isAccepted) return { needsCredential: true }
   if ((await readAgentEnrollment()) !== undefined) await restart(AGENT)
   await prunePrograms(setup)
@@ -140,8 +138,8 @@ async function prunePrograms({ programs }: GatewaySetup): Promise<void> {
 }
 
 /** Signs in to the cloud as the agent's user. Returns false if the cloud rejects a stored credential. */
-async function checkCredential(isNew: boolean): Promise<boolean> {
-  const deadline = systemClock.monotonic() + (isNew ? NEW_CREDENTIAL_TIMEOUT_MS : 0)
+async function checkCredential(setup: GatewaySetup, isNew: boolean): Promise<boolean> {
+  const deadline = systemClock.monotonic() + (isNew ? stretched(setup, NEW_CREDENTIAL_TIMEOUT_MS) : 0)
   for (;;) {
     const { exitCode, text } = await tryTool(gatewayUserCommand(AGENT, ['gateway', 'check']))
     if (exitCode === 0) return true
@@ -171,7 +169,7 @@ async function startServices(setup: GatewaySetup, { isFromMetadata }: Credential
   await runTool(['systemctl', 'enable', ...services, ...(isFromMetadata ? ['muster-metadata-guard'] : [])])
   if (isFromMetadata) await restart('muster-metadata-guard')
   for (const service of services) if (service !== AGENT) await restart(service)
-  if (services.includes(COORDINATOR)) await waitForCoordinator()
+  if (services.includes(COORDINATOR)) await waitForCoordinator(setup)
   if (isForwarding && !(await isActive('muster-forward'))) throw await notRunningError('muster-forward')
 }
 
@@ -179,8 +177,8 @@ async function restart(service: GatewayService): Promise<void> {
   if ((await tryTool(['systemctl', 'restart', service])).exitCode !== 0) throw await notRunningError(service)
 }
 
-async function waitForCoordinator(): Promise<void> {
-  const signal = AbortSignal.timeout(COORDINATOR_TIMEOUT_MS)
+async function waitForCoordinator(setup: GatewaySetup): Promise<void> {
+  const signal = AbortSignal.timeout(stretched(setup, START_TIMEOUT_SECONDS * 1000))
   while (!signal.aborted && (await isActive(COORDINATOR))) {
     const status = await requestStatus(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(
       () => undefined,
@@ -188,7 +186,8 @@ async function waitForCoordinator(): Promise<void> {
     if (status === 200) return
     await systemClock.sleep(POLL_MS)
   }
-  throw await notRunningError(COORDINATOR)
+  if (!signal.aborted) throw await notRunningError(COORDINATOR)
+  throw installError('The coordinator is running, but is not ready yet', 'Try again with MUSTER_TIMEOUT_FACTOR=5.')
 }
 
 async function notRunningError(service: GatewayService): Promise<Error> {

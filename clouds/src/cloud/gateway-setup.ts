@@ -29,6 +29,8 @@ MaxStartups 100:30:150
 PerSourceMaxStartups 25
 LoginGraceTime 60
 `
+/** Keeps the boot timeout below a day. */
+export const MAX_TIMEOUT_FACTOR = 50
 
 /** A program on a gateway. Its systemd unit and its Unix user have the same name. */
 export type GatewayProgram = 'muster-cloud-agent' | 'muster-coordinator'
@@ -121,6 +123,8 @@ export const GatewaySetup = Type.Object({
   ports: GatewayPortsSchema,
   forwardsPorts: Type.Boolean(),
   isOpen: Type.Boolean(),
+  /** As in `Clock`. It also stretches the time that machines get to boot and to respond. */
+  timeoutFactor: Type.Optional(Type.Integer({ minimum: 1, maximum: MAX_TIMEOUT_FACTOR })),
   driver: Type.String({ pattern: '^[a-z0-9]+$' }),
   driverSettings: Settings,
 })

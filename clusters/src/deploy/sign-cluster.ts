@@ -1,3 +1,4 @@
+import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { fetchKeyrings, keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
@@ -95,7 +96,7 @@ export async function signCluster(
   const texts = { base, definition: signed.token, document }
   const state = change.state ?? current.deployment?.state
   if (state === undefined) {
-    await client.api.clusters.submit(id, texts, { signal })
+    await repeatIfLost(() => client.api.clusters.submit(id, texts, { signal }))
     await rememberCluster(client, current, signed, undefined)
     return signed
   }
@@ -104,7 +105,7 @@ export async function signCluster(
   const revision = current.lastRevision + 1
   const deployment = signDeployment({ definition: signed, revision, state, agents, ...sealed, now }, signer)
   const bundle = sealed.bundle === current.deployment?.bundle ? {} : { bundle: sealed.bundle }
-  await client.api.clusters.submit(id, { ...texts, deployment, ...bundle }, { signal })
+  await repeatIfLost(() => client.api.clusters.submit(id, { ...texts, deployment, ...bundle }, { signal }))
   await rememberCluster(client, current, signed, { revision, token: deployment, state })
   return signed
 }

@@ -1,3 +1,4 @@
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { addAbortListener, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -52,9 +53,7 @@ const OPTIONS = [
   'ControlPath=none',
   'RemoteCommand=none',
   'RequestTTY=no',
-  'ConnectTimeout=10',
   'ServerAliveInterval=10',
-  'ServerAliveCountMax=6',
   'LogLevel=ERROR',
 ]
 
@@ -77,6 +76,8 @@ export async function gatewaySshArguments(
   const quote = (path: string) => `"${path.replaceAll('%', '%%')}"`
   const options = [
     ...OPTIONS,
+    `ConnectTimeout=${stretched(deps.clock, 10)}`,
+    `ServerAliveCountMax=${stretched(deps.clock, 6)}`,
     `HostKeyAlias=${id}`,
     `UserKnownHostsFile=${quote(knownHosts)}`,
     `IdentityFile=${quote(identityFile ?? join(gatewaysFolder(deps), LOGIN_KEY))}`,

@@ -213,6 +213,7 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     ports: addresses.ports ?? GATEWAY_PORTS,
     forwardsPorts: site.forwardsPorts,
     isOpen: job.spec.isOpen,
+    ...withoutUndefined({ timeoutFactor: deps.clock.timeoutFactor ?? found?.setup?.timeoutFactor }),
     driver: job.driver,
     driverSettings: site.agentSettings,
   }

@@ -131,3 +131,17 @@ function causeChain(cause: unknown): readonly Error[] {
   }
   return chain
 }
+
+const MAX_ATTEMPTS = 4
+
+/** Sends an idempotent request again if its response is lost. A busy coordinator may well have carried it out. */
+export async function repeatIfLost<T>(request: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await request()
+    } catch (error) {
+      const isLost = error instanceof ApiError && (error.kind === 'timeout' || error.kind === 'network')
+      if (!isLost || attempt === MAX_ATTEMPTS) throw error
+    }
+  }
+}

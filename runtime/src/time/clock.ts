@@ -11,6 +11,13 @@ export interface Clock {
    * @param signal - its abort rejects at once with `signal.reason`
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
+  /** How many times longer than usual all timeouts are, for very slow machines. @default 1 */
+  readonly timeoutFactor?: number | undefined
+}
+
+/** Returns a timeout as it applies on this clock, in the same unit. `timeoutSignal` does this by itself. */
+export function stretched({ timeoutFactor = 1 }: Pick<Clock, 'timeoutFactor'>, timeout: number): number {
+  return timeout * timeoutFactor
 }
 
 /** Maximum delay of a Node timer, 2^31 - 1 ms. Longer sleeps are split. */
@@ -62,10 +69,11 @@ export interface Deadline {
 }
 
 /**
- * Returns a signal that aborts after `ms` or with `parent`, whichever comes first. The timer is cleared in both cases,
+ * Returns a signal that aborts after a timeout or with `parent`, whichever comes first. The timer is cleared in both cases,
  * so it does not keep the process alive.
  */
-export function timeoutSignal(clock: Clock, ms: number, parent?: AbortSignal): Deadline {
+export function timeoutSignal(clock: Clock, usualMs: number, parent?: AbortSignal): Deadline {
+  const ms = stretched(clock, usualMs)
   const expired = new AbortController()
   const ended = new AbortController()
   const cancel = () => ended.abort(CANCELLED)
