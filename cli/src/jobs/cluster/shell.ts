@@ -1,17 +1,9 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { getAsset, isSea } from 'node:sea'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { NEVER_COPIED } from '../laptop/project-files.ts'
+import { readShell } from '../read-shell.ts'
 
 /** The folder in the home on the cluster that has all runs. `cli/shell/README.md` describes it. */
 export const RUNS_FOLDER = 'muster-runs'
-
-/** Returns a file of `cli/shell/`, the code that runs on the cluster. */
-export function readShell(name: string): string {
-  const path = `cli/shell/${name}`
-  return isSea() ? getAsset(path, 'utf8') : readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8')
-}
 
 /** A function of `head.sh` or `files.sh`, and its arguments. These appear in no process's argument list. */
 export type HeadCall = readonly [name: string, ...args: (string | number)[]]
