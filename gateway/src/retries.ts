@@ -1,5 +1,5 @@
-import { stretched } from '@muster/runtime/time/clock.ts'
 import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
+import { stretched } from '@muster/runtime/time/clock.ts'
 import type { Computer } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
 
@@ -76,6 +76,9 @@ export async function waitFor<T>(
 ): Promise<T> {
   return await poll(deps, timeoutMs, attempt, (cause) => {
     const message = `Timed out after ${stretched(deps.clock, timeoutMs) / 1000} s waiting for ${what}${cause ? `: ${cause.message}` : ''}`
-    return new GatewayError('gateway-failed', message, { cause, hint: 'Run the same command again to keep waiting. MUSTER_TIMEOUT_FACTOR=5 stretches all timeouts.' })
+    return new GatewayError('gateway-failed', message, {
+      cause,
+      hint: 'Run the same command again to keep waiting. MUSTER_TIMEOUT_FACTOR=5 stretches all timeouts.',
+    })
   })
 }

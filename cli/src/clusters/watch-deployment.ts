@@ -1,5 +1,5 @@
-import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import { sortByTime } from '@muster/clusters/status/sort-events.ts'
+import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'

@@ -1,6 +1,3 @@
-import { stretched } from '@muster/runtime/time/clock.ts'
-import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
-import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
   type CredentialUse,
   GATEWAY_COORDINATOR_CONFIG,
@@ -11,8 +8,11 @@ import {
   type GatewaySetup,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
+import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { BASTION_FOLDER, RELAY_SCRIPT, RELAY_SCRIPT_TEXT } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import { ON_VOLUME } from './layout.ts'
 
 /** A systemd service of a gateway. */
@@ -111,7 +111,12 @@ function announced({ addresses }: GatewaySetup, port: number): string {
   return [...new Set([addresses.private, addresses.public])].map((address) => `/ip4/${address}/tcp/${port}`).join(', ')
 }
 
-function dropIn(program: GatewayProgram, folder: string, { isFromMetadata }: CredentialUse, setup: GatewaySetup): string {
+function dropIn(
+  program: GatewayProgram,
+  folder: string,
+  { isFromMetadata }: CredentialUse,
+  setup: GatewaySetup,
+): string {
   const guard = 'Requires=muster-metadata-guard.service\nAfter=muster-metadata-guard.service\n'
   return `${HEADER}[Unit]
 RequiresMountsFor=${GATEWAY_STATE_FOLDER}

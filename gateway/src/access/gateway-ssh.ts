@@ -1,4 +1,3 @@
-import { stretched } from '@muster/runtime/time/clock.ts'
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { addAbortListener, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -10,6 +9,7 @@ import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer } from '../deps.ts'
