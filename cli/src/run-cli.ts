@@ -11,7 +11,7 @@ import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
-import { createTerminal, type Terminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
+import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
 /** Process-level inputs, supplied by the entry point. */
 export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server' | 'fetch'> {

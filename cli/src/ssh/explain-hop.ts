@@ -13,7 +13,7 @@ export interface HopFailure {
 }
 
 /** How the gateway's forced command starts its messages. */
-const FROM_GATEWAY = 'muster gateway: '
+const FROM_GATEWAY = 'muster-bastion: '
 
 /** Options of ssh for a login that depends on nothing else, and shows the errors of every hop. */
 export const PROBE_OPTIONS = [

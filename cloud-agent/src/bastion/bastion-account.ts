@@ -37,7 +37,7 @@ target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= address=
 log() { logger -p "authpriv.$1" -t muster-bastion "\${account:-$accounts} from \${SSH_CLIENT%% *}: $2" 2>/dev/null; }
 refuse() {
   log warning "refused \\"$(printf %.100s "$target" | tr -c '[:print:]' '?')\\": $1"
-  echo "muster gateway: $1" >&2
+  echo "muster-bastion: $1" >&2
   exit 1
 }
 
