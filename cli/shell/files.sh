@@ -24,6 +24,15 @@ prepare_upload() {
     for file; do cp -p --reflink=auto "$file" "$0" && mv -f "$0" "$file"; done' "$runs/.uploads/$1.copy" {} +
 }
 
+# put_links FOLDER LIST: creates symbolic links in a folder of the home. Each path in the list is followed by its target.
+put_links() {
+  local path target
+  decode "$2" | while IFS= read -r -d '' path && IFS= read -r -d '' target; do
+    rm -rf -- "${HOME:?}/$1/$path"
+    ln -sT -- "$target" "$HOME/$1/$path"
+  done
+}
+
 # copy_input PROJECT LIST: gives the run its own copy of the upload. A sweep's tasks never write to it.
 copy_input() {
   local share=--reflink=auto

@@ -1,3 +1,5 @@
+import { existsSync, readlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { CliError } from '../../cli-error.ts'
@@ -6,6 +8,7 @@ import { readSynced, saveSynced } from '../laptop/local-state.ts'
 import type { ProjectFiles } from '../laptop/project-files.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { createProgress } from './progress.ts'
+import { encodeList, headScript } from './shell.ts'
 
 /** One run of rsync. */
 export interface Transfer {
@@ -78,8 +81,12 @@ export async function upload(
   const changed = [...files.versions].filter(([path, version]) => synced.get(path) !== version)
   const sizeOf = (version = '') => Number.parseInt(version, 10)
   const total = { fileCount: 0, bytes: 0 }
+  // Apple's rsync fails on a listed link that it cannot follow, so the cluster creates those itself.
+  const dangling = new Set(files.links.filter((path) => !existsSync(join(folder, path))))
+  const listed = [...files.stamps.keys()].filter((path) => !dangling.has(path))
 
-  async function send(paths: Iterable<string>, ...options: readonly string[]): Promise<void> {
+  async function send(paths: readonly string[], ...options: readonly string[]): Promise<void> {
+    if (paths.length === 0) return
     // Data is read-only on the cluster.
     const modes = dataName === undefined ? [] : ['--no-perms']
     const { fileCount, bytes } = await transfer(deps, connection, {
@@ -87,7 +94,7 @@ export async function upload(
       args: [...options, ...modes, '--force', '--from0', '--files-from=-', '.', `${host}:${target}/`],
       folder,
       // rsync takes a name that starts with # or ; for a comment.
-      input: Array.from(paths, (path) => `./${path}\0`).join(''),
+      input: paths.map((path) => `./${path}\0`).join(''),
       expectedBytes: changed.reduce((sum, [, version]) => sum + sizeOf(version), 0),
     })
     total.fileCount += fileCount
@@ -95,11 +102,15 @@ export async function upload(
   }
 
   // By default, rsync misses an edit that keeps a file's size and the second of its mtime.
-  if (files.bytes < CHECKSUM_BYTES) await send(files.stamps.keys(), '--checksum')
+  if (files.bytes < CHECKSUM_BYTES) await send(listed, '--checksum')
   else {
     const sameSize = changed.flatMap(([path, version]) => (sizeOf(synced.get(path)) === sizeOf(version) ? path : []))
-    if (sameSize.length > 0) await send(sameSize, '--checksum')
-    await send(files.stamps.keys())
+    await send(sameSize, '--checksum')
+    await send(listed)
+  }
+  if (dangling.size > 0) {
+    const links = encodeList([...dangling].flatMap((path) => linkEntry(folder, path)))
+    await reconnecting(deps, host, () => connection.run(headScript(['put_links', target, links]), deps.signal))
   }
   await saveSynced(deps, host, id, files.versions)
   const count = `${total.fileCount < files.fileCount ? `${total.fileCount} of ` : ''}${formatCount(files.fileCount, 'file')}`
@@ -108,4 +119,13 @@ export async function upload(
       ? `${dataName ?? 'This folder'} is up to date on ${host}.`
       : `Uploaded ${count}${dataName === undefined ? '' : ` of ${dataName}`} to ${host} (${formatBytes(total.bytes)} sent).`,
   )
+}
+
+/** A link's path and target. Empty if it is gone, as an editor's lock file may be at any time. */
+function linkEntry(folder: string, path: string): readonly string[] {
+  try {
+    return [path, readlinkSync(join(folder, path))]
+  } catch {
+    return []
+  }
 }

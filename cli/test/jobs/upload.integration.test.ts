@@ -1,0 +1,35 @@
+import { mkdirSync, readlinkSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { openConnection } from '../../src/jobs/cluster/connection.ts'
+import { upload } from '../../src/jobs/cluster/transfer.ts'
+import { createLaptop } from './laptop.ts'
+
+/** Like Apple's openrsync, it calls stat(2) on each entry of --files-from. */
+const APPLE_RSYNC = `#!/bin/sh -e
+cat >"$HOME/list"
+xargs -0 stat -L <"$HOME/list" >/dev/null
+exec /usr/bin/rsync "$@" <"$HOME/list"`
+const SSH = `#!/bin/sh -e
+while [ "$1" != lab ]; do shift; done
+shift
+cd "$HOME/cluster"
+HOME=$PWD PATH=/usr/bin:/bin exec sh -c "$*"`
+
+test("links that lead nowhere arrive with Apple's rsync", async () => {
+  const laptop = createLaptop()
+  const { root } = laptop
+  const folder = join(root, 'local')
+  laptop.write({ 'bin/rsync': APPLE_RSYNC, 'bin/ssh': SSH }, 0o755)
+  laptop.write({ 'local/input': 'text', 'cluster/copy/data/earlier': '' })
+  mkdirSync(join(folder, 'a b'))
+  const links = { 'a b/.#notes': '-ada@laptop.42', data: '/only/on the/cluster', loop: 'loop', sound: 'input' }
+  for (const [path, target] of Object.entries(links)) symlinkSync(target, join(folder, path))
+  const childEnv = { HOME: root, PATH: `${root}/bin:/usr/bin:/bin` }
+  const deps = { ...laptop.deps, environment: { ...laptop.deps.environment, childEnv } }
+  await using connection = await openConnection(deps, 'lab')
+  await upload(deps, connection, { id: 'project', folder, files: await laptop.upload(), target: 'copy' })
+  for (const [path, target] of Object.entries(links))
+    expect(readlinkSync(join(root, 'cluster/copy', path))).toBe(target)
+  expect(laptop.read('cluster/copy/sound')).toBe('text')
+})
