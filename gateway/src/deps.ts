@@ -1,4 +1,4 @@
-import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { GatewayPrograms } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { ClientRecord, OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
@@ -52,7 +52,9 @@ export interface GatewayDeps extends Computer {
   readonly device: Device
   /** The version of the executables that `findProgram` returns. */
   readonly version: string
-  /** Returns the path of a Linux executable. */
-  findProgram(name: GatewayProgram, architecture: Architecture): Promise<string>
+  /** Returns the path of a Linux executable. This may download Node.js. */
+  findProgram(name: keyof GatewayPrograms, architecture: Architecture): Promise<string>
+  /** The same, as it came with the CLI: the executable, or its delta file. */
+  findShipped(name: keyof GatewayPrograms, architecture: Architecture): Promise<string>
   emit(event: GatewayEvent): void
 }

@@ -33,6 +33,8 @@ export interface GatewayJob {
   readonly image: Pick<Image, 'id'>
   /** Of the image. */
   readonly architecture: 'x64' | 'arm64'
+  /** Of the machines that it will launch. @default only its own */
+  readonly machineArchitectures?: readonly GatewayJob['architecture'][]
   readonly coordinator: GatewayCoordinator
   /** Who sets it up, such as `ada@laptop`. */
   readonly owner: string

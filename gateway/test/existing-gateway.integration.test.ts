@@ -48,7 +48,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
     clock: { ...systemClock, monotonic: () => (now += 1e6) },
     random: { integer: () => 2 },
     signal,
-    findProgram: async () => ssh,
+    findShipped: async () => ssh,
     emit: () => undefined,
   } as unknown as GatewayDeps
   const job = {

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { BuildError } from './build-error.ts'
 import { runTool, type ToolOptions } from './run-tool.ts'
 
@@ -40,6 +40,15 @@ export function architectureOf(file: string, fallback: Architecture = HOST): Arc
 /** The GNU name of a target, which Debian uses for cross tools and library folders. */
 export function tripletOf(architecture: Architecture): string {
   return `${ARCHITECTURES[architecture].gnu}-linux-gnu`
+}
+
+/** Whether {@link runExecutable} can run Linux programs of an architecture on this machine. */
+export function canRun(architecture: Architecture): boolean {
+  const emulation = [
+    `/usr/bin/qemu-${ARCHITECTURES[architecture].gnu}`,
+    `/usr/${tripletOf(architecture)}/lib/libstdc++.so.6`,
+  ]
+  return process.platform === 'linux' && (architecture === HOST || emulation.every((path) => existsSync(path)))
 }
 
 /** Like {@link runTool}, but a program for another architecture runs under qemu-user, with Debian's cross libraries. */

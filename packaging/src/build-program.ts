@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { constants, gzipSync } from 'node:zlib'
+import { basename, dirname, join } from 'node:path'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
-import { architectureOf } from './architecture.ts'
+import type { Architecture } from './architecture.ts'
 import { type Bundle, bundleProgram } from './bundle.ts'
-import { makeExecutable, stripNode } from './executable.ts'
+import { makeExecutable, writeDelta } from './executable.ts'
+import { nodePin } from './node-binary.ts'
 import { type PackageLock, packagesOf, renderSbom } from './sbom.ts'
 import { DATABASE_ADDON, type ShippedProgram, shippedProgram } from './shipped-program.ts'
 
@@ -15,10 +15,7 @@ export interface BuildInput {
   readonly root: string
   /** Folder for the results. */
   readonly out: string
-  /** Node binary to embed. It determines the architecture, and generates the code cache. */
-  readonly node: string
-  /** Its version, for the SBOM. @default the version of this process */
-  readonly nodeVersion?: string
+  readonly architecture: Architecture
   readonly commit: string | undefined
   /** Overrides the output of `--version`, which is otherwise the manifest version plus the commit. */
   readonly version?: string | undefined
@@ -40,13 +37,11 @@ export interface ProgramParts {
   readonly bundle: Bundle
   /** Main file of the bundle. */
   readonly outfile: string
-  /** A stripped Node binary. */
-  readonly node: string
-  /** The VM agent's executable and a gzip level, for a program that carries it. */
-  readonly agent?: { readonly file: string; readonly level: number } | undefined
+  /** The VM agent's executable, for a program that carries it. */
+  readonly agent?: string | undefined
 }
 
-/** Builds programs sequentially. Each takes a few CPU seconds and 300 MB of temporary disk space. */
+/** Builds programs sequentially. Each takes a few CPU seconds. */
 export async function buildPrograms(
   input: BuildInput,
   programs: readonly ShippedProgram[],
@@ -54,17 +49,13 @@ export async function buildPrograms(
   const work = mkdtempSync(join(tmpdir(), 'muster-build-'))
   try {
     mkdirSync(input.out, { recursive: true })
-    const node = join(work, 'node')
-    stripNode(input.node, node)
     const built: BuiltProgram[] = []
     const findAgent = async () =>
       built.find(({ program }) => program.name === 'muster-agent') ??
-      (await buildProgram({ ...input, out: work }, shippedProgram('muster-agent'), { work, node }))
+      (await buildProgram({ ...input, out: work }, shippedProgram('muster-agent'), { work }))
     for (const program of programs) {
-      const agent = program.carriesAgent
-        ? { file: (await findAgent()).file, level: constants.Z_DEFAULT_COMPRESSION }
-        : undefined
-      built.push(await buildProgram(input, program, { work, node, agent }))
+      const agent = program.carriesAgent ? (await findAgent()).file : undefined
+      built.push(await buildProgram(input, program, { work, agent }))
     }
     return built
   } finally {
@@ -75,7 +66,7 @@ export async function buildPrograms(
 async function buildProgram(
   input: BuildInput,
   program: ShippedProgram,
-  { work, ...parts }: Pick<ProgramParts, 'node' | 'agent'> & { readonly work: string },
+  { work, ...parts }: Pick<ProgramParts, 'agent'> & { readonly work: string },
 ): Promise<BuiltProgram> {
   const outfile = join(work, `${program.name}.cjs`)
   const bundle = await bundleProgram({ ...input, program, outfile })
@@ -84,23 +75,22 @@ async function buildProgram(
 
 /** Turns a bundle into an executable and its SBOM. Intermediate files are written next to the bundle. */
 export async function finishProgram(
-  { root, out, epoch, nodeVersion = process.versions.node }: Pick<BuildInput, 'root' | 'out' | 'epoch' | 'nodeVersion'>,
+  { root, out, epoch, architecture }: Pick<BuildInput, 'root' | 'out' | 'epoch' | 'architecture'>,
   program: ShippedProgram,
-  { bundle, outfile, node, agent }: ProgramParts,
+  { bundle, outfile, agent }: ProgramParts,
 ): Promise<BuiltProgram> {
   const { inputs, parts, version } = bundle
   const { flags, unpacksAssets } = program
-  const addon = `${DATABASE_ADDON}${architectureOf(node)}.node`
+  const addon = `${DATABASE_ADDON}${architecture}.node`
   const assets = program.assets.map((path) => (path.startsWith(DATABASE_ADDON) ? addon : path))
   const file = join(out, program.name)
-  await makeExecutable({ root, bundle: outfile, node, flags, assets, unpacksAssets, parts, outfile: file })
+  await makeExecutable({ root, bundle: outfile, architecture, flags, assets, unpacksAssets, parts, outfile: file })
   if (agent !== undefined) {
-    const compressed = `${outfile}.agent.gz`
-    writeFileSync(compressed, gzipSync(readFileSync(agent.file), { level: agent.level }))
-    attachFiles(file, [['muster-agent.gz', compressed]])
+    const delta = await writeDelta(agent, dirname(outfile))
+    attachFiles(file, [[basename(delta), delta]])
   }
   const lock: PackageLock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))
-  const subject = { name: program.name, version, node: nodeVersion, epoch }
+  const subject = { name: program.name, version, node: nodePin(architecture).version, epoch }
   const sbom = `${file}.cdx.json`
   writeFileSync(sbom, renderSbom(subject, packagesOf([...inputs, ...program.assets], lock)))
   return { program, version, file, sbom }

@@ -1,9 +1,12 @@
-import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
-import postject from 'postject'
-import { architectureOf, HOST, runExecutable, tripletOf } from './architecture.ts'
+import { DELTA_SUFFIX, encodeDelta, readDelta } from '@muster/runtime/files/executable-delta.ts'
+import { type Architecture, canRun, runExecutable } from './architecture.ts'
 import { FIXED_HASH_SEED, unseedCodeCache } from './code-cache.ts'
+import { injectBlob } from './inject.ts'
+import { nodeBinary, nodePin } from './node-binary.ts'
 import { runTool } from './run-tool.ts'
 import type { BundledPart } from './split-bundle.ts'
 
@@ -13,8 +16,7 @@ export interface ExecutableInput {
   readonly root: string
   /** Bundle of the program; intermediate files are put beside it. */
   readonly bundle: string
-  /** A stripped Node binary; see {@link stripNode}. */
-  readonly node: string
+  readonly architecture: Architecture
   /** V8 flags to embed. */
   readonly flags: readonly string[]
   /** Folders and files to embed, relative to the checkout root. */
@@ -26,21 +28,12 @@ export interface ExecutableInput {
   readonly outfile: string
 }
 
-/** Sentinel in the Node binary that records whether it contains an application. */
-const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'
-
-/** Copies a Node binary and strips its symbols. This must precede injection, or stripping would remove the blob. */
-export function stripNode(from: string, to: string): void {
-  mkdirSync(dirname(to), { recursive: true })
-  copyFileSync(from, to)
-  chmodSync(to, 0o755)
-  const architecture = architectureOf(to)
-  runTool(architecture === HOST ? 'strip' : `${tripletOf(architecture)}-strip`, ['--strip-all', to])
-}
-
 /** Injects a bundle, its code cache and its assets into a copy of Node. The output is reproducible. */
 export async function makeExecutable(input: ExecutableInput): Promise<void> {
-  const { bundle, node, flags, outfile } = input
+  const { bundle, architecture, flags, outfile } = input
+  const node = await nodeBinary(architecture)
+  // Only the embedded binary can create its code cache. The rest of a blob is the same on every system.
+  const useCodeCache = canRun(architecture)
   const assets = input.assets.flatMap((path) => filesOf(input.root, path))
   const folder = dirname(bundle)
   const name = basename(bundle)
@@ -49,7 +42,7 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
     main: name,
     output: `${name}.blob`,
     disableExperimentalSEAWarning: true,
-    useCodeCache: true,
+    useCodeCache,
     execArgv: flags,
     assets: Object.fromEntries([
       ...input.parts.map(({ key, file }) => [key, file]),
@@ -57,12 +50,14 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
     ]),
   }
   writeFileSync(join(folder, `${name}.json`), JSON.stringify(config))
-  runExecutable(node, [...flags, FIXED_HASH_SEED, '--experimental-sea-config', `${name}.json`], { cwd: folder })
-  const blob = unseedCodeCache(readFileSync(join(folder, `${name}.blob`)), node, flags)
+  const args = ['--experimental-sea-config', `${name}.json`]
+  if (useCodeCache) runExecutable(node, [...flags, FIXED_HASH_SEED, ...args], { cwd: folder })
+  else runTool(process.execPath, args, { cwd: folder })
+  const written = readFileSync(join(folder, `${name}.blob`))
+  const blob = useCodeCache ? unseedCodeCache(written, node, flags) : written
   mkdirSync(dirname(outfile), { recursive: true })
-  copyFileSync(node, outfile)
+  await writeFile(outfile, injectBlob(readFileSync(node), nodePin(architecture), blob))
   chmodSync(outfile, 0o755)
-  await withoutWarnings(() => postject.inject(outfile, 'NODE_SEA_BLOB', Buffer.from(blob), { sentinelFuse: FUSE }))
   if (input.unpacksAssets) attachFiles(outfile, assets)
 }
 
@@ -75,14 +70,12 @@ export function filesOf(root: string, path: string): readonly (readonly [key: st
     .flatMap((entry) => filesOf(root, `${path}/${entry}`))
 }
 
-/** Silences the injector's warnings about note sections that stripping has removed. */
-async function withoutWarnings(work: () => Promise<void>): Promise<void> {
-  const { warn, error, log } = console
-  const silent = () => undefined
-  Object.assign(console, { warn: silent, error: silent, log: silent })
-  try {
-    await work()
-  } finally {
-    Object.assign(console, { warn, error, log })
-  }
+/** Writes the delta of an executable into a folder. @returns its path */
+export async function writeDelta(executable: string, folder: string): Promise<string> {
+  const delta = await readDelta(executable)
+  if (delta === undefined) throw new Error(`${executable} is not one of our executables`)
+  const file = join(folder, basename(executable) + DELTA_SUFFIX)
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(file, encodeDelta(delta))
+  return file
 }

@@ -1,16 +1,16 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
+import { HOST } from './architecture.ts'
 import { BuildError } from './build-error.ts'
 import { BUILD_HELP, type BuildOptions, readBuildOptions } from './build-options.ts'
 import { type BuildInput, type BuiltProgram, buildPrograms } from './build-program.ts'
 import { checkProgram } from './check-program.ts'
 import { readCheckout } from './checkout.ts'
 import { writeChecksums } from './checksums.ts'
-import { chooseNode } from './node-binary.ts'
-import { makeCliPackage, makeCompanionPackage, UPLOADED_PROGRAMS } from './npm-packages.ts'
-import { SHIPPED_PROGRAMS } from './shipped-program.ts'
+import { makeCliPackage, PACKED_PROGRAMS } from './npm-packages.ts'
+import { SHIPPED_PROGRAMS, shippedProgram } from './shipped-program.ts'
 
 /** Entry point of `npm run build:bin`; see {@link BUILD_HELP}. */
 const { root, commit, epoch } = readCheckout(process.env['SOURCE_DATE_EPOCH'])
@@ -22,11 +22,9 @@ if (typeof options === 'string') {
 } else if (options.isHelp) console.log(BUILD_HELP)
 else await run(options)
 
-async function run({ node: given, out = join(root, 'dist'), isChecked }: BuildOptions): Promise<void> {
+async function run({ out = join(root, 'dist'), isChecked }: BuildOptions): Promise<void> {
   try {
-    const node = chooseNode(given)
-    if (given !== undefined) console.log(`using Node ${node.version} from ${node.file}`)
-    const input = { root, out: resolve(out), node: node.file, nodeVersion: node.version, commit, epoch }
+    const input = { root, out: resolve(out), architecture: HOST, commit, epoch }
     const built = await buildAll(input)
     for (const file of built.files) console.log(`${(statSync(file).size / 1e6).toFixed(1).padStart(7)} MB  ${file}`)
     const problems = isChecked ? [...(await check(built.programs)), ...(await compareWithAnother(input))] : []
@@ -45,16 +43,11 @@ async function buildAll(
   input: BuildInput,
 ): Promise<{ readonly programs: readonly BuiltProgram[]; readonly files: readonly string[] }> {
   const programs = await buildPrograms(input, SHIPPED_PROGRAMS)
-  const uploaded = programs.filter(({ program }) => UPLOADED_PROGRAMS.some((name) => name === program.name))
-  const version = programs.find(({ program }) => program.name === 'muster')?.version ?? ''
-  const npmPackages = [
-    await makeCliPackage(input),
-    makeCompanionPackage(
-      uploaded.map(({ file }) => file),
-      { out: input.out, version, gzipLevel: 4 },
-    ),
-  ]
-  const files = [...programs.flatMap(({ file, sbom }) => [file, sbom]), ...npmPackages]
+  using work = mkdtempDisposableSync(join(tmpdir(), 'muster-cross-'))
+  const architecture = HOST === 'x64' ? 'arm64' : 'x64'
+  const others = await buildPrograms({ ...input, architecture, out: work.path }, PACKED_PROGRAMS.map(shippedProgram))
+  const npmPackage = await makeCliPackage(input, [...programs, ...others])
+  const files = [...programs.flatMap(({ file, sbom }) => [file, sbom]), npmPackage]
   const sums = await writeChecksums(input.out, files)
   return { programs, files: [...files, sums] }
 }

@@ -11,7 +11,7 @@ export interface ShippedProgram {
   readonly assets: readonly string[]
   /** Whether it reads assets by path, which requires unpacking them to a temporary folder on each start. */
   readonly unpacksAssets: boolean
-  /** Whether the gzipped VM agent is attached to it, so that it can serve it to new machines. */
+  /** Whether the VM agent's delta is attached to it, so that it can serve it to new machines. */
   readonly carriesAgent?: true
   /** Dynamic imports that a normal start needs. They are inlined, and all others become chunks; see `split-bundle.ts`. */
   readonly startsWith: readonly string[]
@@ -74,8 +74,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     startsWith: ['cloud-agent/src/agent/run-agent.ts'],
     glibc: GLIBC_OF_NODE,
     flags: ['--max-semi-space-size=1', '--memory-saver-mode'],
-    // 45 MB of this is the VM agent.
-    maxBytes: 165 * MB,
+    maxBytes: 120 * MB,
     summary: 'Agent that manages cluster machines in one cloud account',
   },
   {

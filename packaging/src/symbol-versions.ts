@@ -2,7 +2,9 @@ import { runTool } from './run-tool.ts'
 
 /** Returns the highest glibc version that a binary requires, such as `2.28`, or undefined if it requires none. */
 export function neededGlibc(file: string): string | undefined {
-  const versions = runTool('objdump', ['-T', file]).matchAll(/\bGLIBC_(\d+(?:\.\d+)+)/g)
+  const versions = runTool('readelf', ['--use-dynamic', '--symbols', '--wide', file]).matchAll(
+    /\bGLIBC_(\d+(?:\.\d+)+)/g,
+  )
   return [...new Set([...versions].map((match) => match[1] ?? ''))].sort(compareVersions).at(-1)
 }
 

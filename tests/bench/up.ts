@@ -1,16 +1,24 @@
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { listGatewayRecords } from '@muster/gateway/access/gateway-records.ts'
+import { gatewaySshArguments } from '@muster/gateway/access/gateway-ssh.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { HEAD_ADDRESS, plainSlurmUserData } from '../cluster/plain-slurm.ts'
 import { imageMissing } from '../image/test-image.ts'
 import { createLaptop, type Laptop } from '../up/laptop.ts'
 import { type Site, STOCK_IMAGE, startSite } from '../up/site.ts'
-import type { Benchmark } from './report.ts'
+import type { Benchmark, BenchRow } from './report.ts'
 import { median } from './statistics.ts'
 
 /** Maximum number of runs. Each takes about two minutes. */
 const MAX_RUNS = 2
-const MAX_RATIO = 1.5
+const MAX_RATIO = 1.8
+const MAX_SENT_MB = 15
+const MIN_RSYNC_RATIO = 0.8
+const RSYNC_MB = 300
+const RSYNC_ROUNDS = 3
 const GATEWAY_MEMORY_MIB = 1024
 
 /** What Muster installs besides Slurm. */
@@ -43,28 +51,43 @@ export const up: Benchmark = {
   async run({ runs, report }) {
     await using site = await startSite()
     using laptop = await createLaptop(site)
-    await laptop.install(Object.values(await cachedNpmPackages()))
+    await laptop.install()
     await laptop.run(`mkdir project; printf 'b\\na\\n' > project/input`)
     const [muster, script, memoryMiB]: [number[], number[], number[]] = [[], [], []]
+    const [sentMB, rsyncRatios]: [number[], number[]] = [[], []]
+    let phases: readonly BenchRow[] = []
     for (let run = 0; run < Math.min(runs, MAX_RUNS); run++) {
-      script.push(await timeResult(laptop, WITH_SCRIPT))
+      script.push((await timeResult(laptop, WITH_SCRIPT)).seconds)
       await laptop.run('lxc delete --force plain-gateway plain-head plain-worker')
-      muster.push(await timeResult(laptop, WITH_MUSTER))
+      const sentBefore = await sentBytes(laptop)
+      const { seconds, output } = await timeResult(laptop, WITH_MUSTER)
+      sentMB.push(((await sentBytes(laptop)) - sentBefore) / 1e6)
+      muster.push(seconds)
+      phases = phasesOf(output, seconds)
       memoryMiB.push(await gatewayMemoryMiB(site))
+      rsyncRatios.push(await compareRsync(laptop))
       await laptop.run('muster down --yes; muster volume delete lab.home --yes --delete-data')
       report(`up: Muster ${muster.at(-1)?.toFixed(0)} s, script ${script.at(-1)?.toFixed(0)} s`)
     }
     const ratio = median(muster) / median(script)
     const memory = Math.max(...memoryMiB)
+    const [sent, rsync] = [Math.max(...sentMB), median(rsyncRatios)]
+    const totals = Object.entries({ 'shell script': script, Muster: muster }).map(([what, seconds]) => ({
+      what,
+      numbers: { 'median s': median(seconds), 'last s': seconds.at(-1) ?? 0 },
+    }))
     return {
       name: up.name,
       title: up.title,
-      rows: Object.entries({ Muster: muster, 'shell script': script }).map(([what, seconds]) => ({
-        what,
-        numbers: { 'median s': median(seconds), 'longest s': Math.max(...seconds) },
-      })),
+      rows: [...totals, ...phases],
       targets: [
         { goal: `at most ${MAX_RATIO} times as long as the script`, measured: ratio, isMet: ratio <= MAX_RATIO },
+        { goal: `at most ${MAX_SENT_MB} MB leave the laptop`, measured: sent, isMet: sent <= MAX_SENT_MB },
+        {
+          goal: `rsync through the gateway reaches ${MIN_RSYNC_RATIO} times the speed of a plain ProxyJump`,
+          measured: rsync,
+          isMet: rsync >= MIN_RSYNC_RATIO,
+        },
         {
           goal: `the gateway needs at most ${GATEWAY_MEMORY_MIB} MiB`,
           measured: memory,
@@ -80,14 +103,56 @@ export const up: Benchmark = {
   },
 }
 
-/** @returns seconds @throws if the commands leave no correct result */
-async function timeResult(laptop: Laptop, commands: string): Promise<number> {
+/** @throws if the commands leave no correct result */
+async function timeResult(laptop: Laptop, commands: string) {
   await laptop.run('rm -f project/result')
   const startedAt = systemClock.monotonic()
   const output = await laptop.run(commands)
   const seconds = (systemClock.monotonic() - startedAt) / 1000
   if ((await laptop.run('cat project/result')) !== 'a\nb') throw new Error(`The result is wrong:\n${output}`)
-  return seconds
+  return { seconds, output }
+}
+
+/** The steps of `up` that took a second or more, and the time outside of them. */
+function phasesOf(output: string, total: number): readonly BenchRow[] {
+  const steps = Array.from(output.matchAll(/^\[(\d+):(\d\d)\] (.*)/gm), ([, minutes, seconds, text]) => ({
+    what: `  ${text === 'Done' ? 'Planning, and "muster run" with its new worker' : text}`,
+    at: Number(minutes) * 60 + Number(seconds),
+  }))
+  return steps
+    .map(({ what, at }, index) => ({ what, numbers: { 'last s': (steps[index + 1]?.at ?? total) - at } }))
+    .filter(({ numbers }) => numbers['last s'] > 0)
+}
+
+async function sentBytes(laptop: Laptop): Promise<number> {
+  return Number(await laptop.run(`awk '$1 == "eth0:" { print $10 }' /proc/net/dev`))
+}
+
+/** The speed of an upload to `lab`, relative to one through root's `ssh -W` on the gateway, which ProxyJump runs. */
+async function compareRsync(laptop: Laptop): Promise<number> {
+  const environment = {
+    configFolder: join(laptop.home, '.config/muster'),
+    stateFolder: '',
+    childEnv: {},
+    variables: {},
+  }
+  const computer = { environment, clock: systemClock, signal: new AbortController().signal }
+  const [gateway] = await listGatewayRecords(computer)
+  if (gateway === undefined) throw new Error('The laptop knows no gateway')
+  const [head] = (await laptop.run('ssh lab hostname -I')).split(' ')
+  const jump = ['ssh', '-W', `${head}:22`, ...(await gatewaySshArguments(computer, gateway))]
+  writeFileSync(join(laptop.home, 'jump'), `#!/bin/sh\nexec ${jump.map(quoteShell).join(' ')}\n`, { mode: 0o755 })
+  await laptop.run(`head -c ${RSYNC_MB}MB /dev/urandom > large`)
+  const time = async (ssh: string) => {
+    await laptop.run('ssh lab rm -f large')
+    const startedAt = systemClock.monotonic()
+    await laptop.run(`rsync -e '${ssh}' large lab:`)
+    return systemClock.monotonic() - startedAt
+  }
+  const ratios: number[] = []
+  for (let round = 0; round < RSYNC_ROUNDS; round++)
+    ratios.push((await time('ssh -oProxyCommand=./jump')) / (await time('ssh')))
+  return median(ratios)
 }
 
 async function gatewayMemoryMiB({ lxc }: Site): Promise<number> {

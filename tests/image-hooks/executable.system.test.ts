@@ -25,7 +25,7 @@ const SLOW_MS = 300_000
 /** Any user who is not root. */
 const NOBODY = 65_534
 
-describe.skipIf(!hasProgram('strip') || !hasProgram('flock'))('the single executable', { timeout: SLOW_MS }, () => {
+describe.skipIf(!hasProgram('flock'))('the single executable', { timeout: SLOW_MS }, () => {
   let folder = ''
   let agent = ''
   const root = () => join(folder, 'tree')

@@ -67,7 +67,7 @@ async function runBuilder(variant: Variant, options: TestImageOptions): Promise<
 /** Returns the reason why images cannot be built here, or undefined if they can. */
 export function imageMissing(): string | undefined {
   if (!hasRoot()) return 'building an image needs root'
-  const programs = ['mmdebstrap', 'apt-get', 'flock', 'unshare', 'systemctl', 'strip', 'gpg', 'dpkg-scanpackages']
+  const programs = ['mmdebstrap', 'apt-get', 'flock', 'unshare', 'systemctl', 'gpg', 'dpkg-scanpackages']
   const missing = programs.filter((program) => !hasProgram(program))
   return missing.length === 0 ? undefined : `building an image needs ${missing.join(', ')}`
 }

@@ -15,9 +15,8 @@ import { NEWER_VERSION } from './newer-version.ts'
 const ADDON = join(import.meta.dirname, '../..', `${DATABASE_ADDON}${process.arch}.node`)
 const WITHOUT_DATABASE = ['muster-agent', 'muster-cloud-agent', 'muster'] as const
 const PROGRAMS = [...WITHOUT_DATABASE, 'muster-coordinator'] as const
-const canBuild = hasProgram('strip') && hasProgram('objdump') && hasProgram('flock')
 
-describe.skipIf(!canBuild)('the executable built from the current sources', { timeout: 300_000 }, () => {
+describe.skipIf(!hasProgram('readelf'))('the executable built from the current sources', { timeout: 300_000 }, () => {
   test('is built once for concurrent callers, and runs', async () => {
     const [one, other] = await Promise.all([cachedBuild(), cachedBuild()])
     expect(other).toEqual(one)

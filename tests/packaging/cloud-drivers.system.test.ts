@@ -4,15 +4,12 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { EC2_KEY, EC2_TYPE, startEc2Server } from '../clouds/fakes/ec2-server.ts'
 import { startProgram } from '../program.ts'
 
-const canBuild = hasProgram('strip') && hasProgram('objdump') && hasProgram('flock')
-
 let program = ''
 beforeAll(async () => {
-  if (canBuild) program = (await cachedBuild({ name: 'muster-cloud-agent' })).file
+  program = (await cachedBuild({ name: 'muster-cloud-agent' })).file
 }, 300_000)
 
 /** Runs the shipped agent's `doctor` and returns its result for the credentials. */
@@ -38,7 +35,7 @@ const OPENSTACK = `clouds:
     auth: { auth_url: '${NOWHERE}', username: a, password: b, project_name: c, user_domain_name: d }
 `
 
-test.skipIf(!canBuild).each([
+test.each([
   ['openstack', [], OPENSTACK],
   ['opennebula', [`endpoint = ${NOWHERE}`], 'user:password'],
   ['cloudstack', [`endpoint = ${NOWHERE}`], 'apikey = a\nsecretkey = b\n'],
@@ -53,32 +50,24 @@ test.skipIf(!canBuild).each([
   300_000,
 )
 
-test.skipIf(!canBuild)(
-  'the shipped agent calls EC2, whose library is bundled separately',
-  async () => {
-    const server = await startEc2Server()
-    try {
-      const section = ['region = eu-west-1', `endpoint = ${server.url}`, `flavors = ${EC2_TYPE}`]
-      const secrets = `aws_access_key_id = ${EC2_KEY.id}\naws_secret_access_key = ${EC2_KEY.secret}\n`
-      expect(await credentialsOf('ec2', section, secrets)).toMatchObject({ isOk: true })
-    } finally {
-      await server.close()
-    }
-  },
-  300_000,
-)
+test('the shipped agent calls EC2, whose library is bundled separately', async () => {
+  const server = await startEc2Server()
+  try {
+    const section = ['region = eu-west-1', `endpoint = ${server.url}`, `flavors = ${EC2_TYPE}`]
+    const secrets = `aws_access_key_id = ${EC2_KEY.id}\naws_secret_access_key = ${EC2_KEY.secret}\n`
+    expect(await credentialsOf('ec2', section, secrets)).toMatchObject({ isOk: true })
+  } finally {
+    await server.close()
+  }
+}, 300_000)
 
-test.skipIf(!canBuild)(
-  'the shipped agent carries the VM agent',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'muster-carried-'))
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const config = join(folder, 'agent.conf')
-    writeFileSync(config, `driver = openstack\nstate = ${folder}\n[openstack]\ncredentials = /nonexistent\n`)
-    expect((await startProgram(program, ['doctor', '--config', config]).ended).stdout).toMatch(/^ok +vm-agent /m)
-    const [name = ''] = readdirSync(join(folder, 'vm-agent'))
-    const served = gunzipSync(readFileSync(join(folder, 'vm-agent', name)))
-    expect(served.equals(readFileSync((await cachedBuild()).file))).toBe(true)
-  },
-  300_000,
-)
+test('the shipped agent carries the VM agent', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-carried-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  const config = join(folder, 'agent.conf')
+  writeFileSync(config, `driver = openstack\nstate = ${folder}\n[openstack]\ncredentials = /nonexistent\n`)
+  expect((await startProgram(program, ['doctor', '--config', config]).ended).stdout).toMatch(/^ok +vm-agent /m)
+  const [name = ''] = readdirSync(join(folder, 'vm-agent'))
+  const served = gunzipSync(readFileSync(join(folder, 'vm-agent', name)))
+  expect(served.equals(readFileSync((await cachedBuild()).file))).toBe(true)
+}, 300_000)

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,10 +21,13 @@ beforeAll(async () => {
 }, 120_000)
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-test('the package has no dependencies and no native code', () => {
+test('the package has no dependencies and no executables, and its deltas are small', () => {
   const files = readdirSync(join(folder, 'lib/node_modules'), { recursive: true, withFileTypes: true })
-  const others = files.filter((file) => file.isFile() && !/\.(js|yaml|context)$/.test(file.name))
+  const others = files.filter((file) => file.isFile() && !/\.(js|yaml|context|sh|py|md|delta)$/.test(file.name))
   expect(others.map(({ name }) => name).toSorted()).toEqual(['LICENSE', 'package.json'])
+  const deltas = files.filter(({ name }) => name.endsWith('.delta'))
+  expect(deltas).toHaveLength(3)
+  expect(deltas.reduce((sum, file) => sum + statSync(join(file.parentPath, file.name)).size, 0)).toBeLessThan(14e6)
 })
 
 test('the installed CLI runs, and has its templates', async () => {

@@ -13,7 +13,7 @@ import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { NEWER_VERSION } from './newer-version.ts'
 
-const canBuild = canBuildTrees() && hasProgram('strip') && hasProgram('dpkg-deb') && hasProgram('rpmbuild')
+const canBuild = canBuildTrees() && hasProgram('dpkg-deb') && hasProgram('rpmbuild')
 const folder = mkdtempSync(join(tmpdir(), 'muster-packages-'))
 const CONF = 'etc/muster/agent.conf'
 const ENABLED = 'etc/systemd/system/multi-user.target.wants/muster-agent.service'

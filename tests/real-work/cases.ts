@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import { expect, test } from 'vitest'
 import type { Mirror } from '../image/mirror.ts'
 import { PROJECT_ROOT } from '../program.ts'
@@ -24,7 +23,7 @@ export const HOOK_TIMEOUT_MS = 3_600_000
 
 /** Installs the packed CLI, and copies the examples without the results of anyone who has tried them. */
 export async function equip(laptop: Laptop): Promise<void> {
-  await laptop.install(Object.values(await cachedNpmPackages()))
+  await laptop.install()
   const input = execFileSync('tar', ['--create', '--exclude-ignore-recursive=.gitignore', 'examples'], {
     cwd: PROJECT_ROOT,
   })

@@ -52,9 +52,9 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   { program: 'openssl', debianPackage: 'openssl', neededFor: 'checksums in the bootstrap, and client certificates' },
   { program: 'wget', debianPackage: 'wget', neededFor: 'testing the bootstrap with each download tool' },
   {
-    program: 'strip',
+    program: 'readelf',
     debianPackage: 'binutils',
-    neededFor: 'building the executables and checking their glibc requirements',
+    neededFor: 'checking the glibc requirements of the executables',
   },
   { program: 'setfiles', debianPackage: 'policycoreutils', neededFor: 'labeling SELinux images' },
   {
@@ -85,7 +85,6 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'docker-registry', debianPackage: 'docker-registry', neededFor: 'jobs that run in an image' },
   { program: 'g++', debianPackage: 'build-essential', neededFor: 'compiling the MPI example' },
   { program: 'qemu-aarch64', debianPackage: 'qemu-user', neededFor: 'the arm64 release' },
-  { program: 'aarch64-linux-gnu-strip', debianPackage: 'binutils-aarch64-linux-gnu', neededFor: 'the arm64 release' },
   {
     program: 'libstdc++6-arm64-cross',
     debianPackage: 'libstdc++6-arm64-cross',

@@ -1,6 +1,7 @@
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { cachedCliPackage } from '@muster/packaging/npm-packages.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { stringify } from 'yaml'
 import { runTool } from '../image/run-tool.ts'
@@ -13,8 +14,8 @@ export interface Laptop extends Disposable {
   readonly home: string
   /** A script that runs its arguments as Ada, or else a shell. */
   readonly shell: string
-  /** Installs npm packages from tarballs, without a registry. */
-  install(tarballs: readonly string[]): Promise<void>
+  /** Installs Muster's npm package, without a registry. */
+  install(): Promise<void>
   /** Starts a command line in her home. The last command replaces the shell if it begins with `exec`. */
   start(command: string): RunningProgram
   /** Runs a command line in her home. @returns its standard output @throws if it fails */
@@ -30,6 +31,7 @@ const OFFLINE = 'table inet offline { chain output { type filter hook output pri
 export async function createLaptop(site: Site, hostname?: string): Promise<Laptop> {
   const laptop = await createBareLaptop(site.control.namespace, hostname)
   await addRemotes(site, join(laptop.home, '.config/lxc'))
+  writeFileSync(join(laptop.home, '.npmrc'), `registry=${site.mirror.url}/npm/\n`)
   await runTool('chown', ['-R', `${UID}:${UID}`, laptop.home])
   return laptop
 }
@@ -50,9 +52,10 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
   return {
     home,
     shell,
-    async install(tarballs) {
+    async install() {
+      const { file } = await cachedCliPackage()
       const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
-      await outputOf(startProgram('npm', ['install', ...options, ...tarballs], { cwd: dirname(prefix) }))
+      await outputOf(startProgram('npm', ['install', ...options, file], { cwd: dirname(prefix) }))
     },
     start,
     async run(command) {

@@ -15,8 +15,8 @@ async function main(): Promise<void> {
   const folder = dirname(laptop.shell)
   const install = `cd "\${1:-${PROJECT_ROOT}}"
 npm install --global --offline --no-audit --prefix ${folder}/usr $(node --input-type=module --eval "
-  const { cachedNpmPackages } = await import('./packaging/src/npm-packages.ts')
-  console.log(Object.values(await cachedNpmPackages()).join(' '))")`
+  const { cachedCliPackage } = await import('./packaging/src/npm-packages.ts')
+  console.log((await cachedCliPackage()).file)")`
   writeFileSync(join(folder, 'install'), `#!/bin/sh -e\n${install}\n`, { mode: 0o755 })
   report(`Install or update Muster on the laptop:\n  ${folder}/install [CHECKOUT]`)
   report(`Open a shell on the laptop, or run a command there:\n  ${laptop.shell} [COMMAND]`)

@@ -1,6 +1,5 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { launchChromium, openPage } from '../browser/chromium.ts'
 import { CHROMIUM } from '../capabilities.ts'
@@ -22,7 +21,7 @@ let job: string
 
 async function addComputer(hostname: string): Promise<Laptop> {
   const computer = stack.use(await createLaptop(site, hostname))
-  await computer.install(Object.values(await cachedNpmPackages()))
+  await computer.install()
   return computer
 }
 

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import type { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
@@ -39,7 +38,7 @@ test.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
     await using site = await startSite()
     await using coordinator = await startCoordinator(site)
     using laptop = await createLaptop(site)
-    await laptop.install(Object.values(await cachedNpmPackages()))
+    await laptop.install()
     await writeFile(join(laptop.home, 'token'), coordinator.token)
     await laptop.run(`muster login --server ${coordinator.url} --token-stdin < token`)
     const before = await site.inventory()

@@ -5,6 +5,7 @@ import { type Mirror, startMirror } from '../image/mirror.ts'
 import { BATCH_PACKAGES } from '../image/recipe.ts'
 import { testImage } from '../image/test-image.ts'
 import { inNamespace } from '../rig/namespaces.ts'
+import { serveNode } from './npm-registry.ts'
 
 /** An LXD host with two projects, each on a bridge with NAT, as `lxd init` creates it. */
 export interface Site extends Omit<LxdClouds, 'remove'>, AsyncDisposable {
@@ -49,6 +50,7 @@ export async function startSite(
     await startMirror(host, { trixie: [...BATCH_PACKAGES, 'nftables', 'conntrack', 'socat', ...morePackages] }),
     (started) => started.remove(),
   )
+  await serveNode(mirror.folder)
   for (const { name } of server.clouds) {
     await server.lxc(['network', 'set', name, 'ipv4.nat=true'])
     await server.lxc(['project', 'set', name, 'limits.cpu=24', 'limits.memory=48GiB'])

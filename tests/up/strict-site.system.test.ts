@@ -1,5 +1,4 @@
 import { BLOCK_PORTS } from '@muster/clouds/cloud/port-blocks.ts'
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CONTROL_GATEWAY } from '../clouds/lxd/networks.ts'
@@ -60,7 +59,7 @@ describe.skipIf(lxdMissing() ?? imageMissing()).each(IMAGES)(
         await site.lxc(['profile', 'set', '--project', name, 'default', `cloud-init.vendor-data=${vendorData}`])
       await shareHomeFolder(site)
       laptop = stack.use(await createLaptop(site))
-      await laptop.install(Object.values(await cachedNpmPackages()))
+      await laptop.install()
       await useJumpHost(stack, site, laptop, [NEAR_PORT, FAR_PORT])
     }, HOOK_TIMEOUT_MS)
     afterAll(() => keepIfRequested(laptop).finally(() => stack.disposeAsync()), HOOK_TIMEOUT_MS)

@@ -1,4 +1,5 @@
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
+import { cpSync } from 'node:fs'
+import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { imageMissing } from '../image/test-image.ts'
@@ -52,7 +53,7 @@ function limitInstances(count: number): Promise<string> {
  */
 async function interruptAtEachStep(command: string) {
   const steps = new Set<string>()
-  for (let runs = 0; runs < 30; runs++) {
+  for (let runs = 0; runs < 40; runs++) {
     const program = laptop.start(`exec ${command}`)
     program.child.stderr?.on('data', () => {
       const step = program
@@ -80,7 +81,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
     beforeAll(async () => {
       site = stack.use(await startSite())
       laptop = stack.use(await createLaptop(site))
-      await laptop.install(Object.values(await cachedNpmPackages()))
+      await laptop.install()
       before = await site.inventory()
     }, TIMEOUT_MS)
     afterAll(() => stack.disposeAsync())
@@ -144,8 +145,10 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
 
     test('up with other programs upgrades the gateway, and replaces no machine', async () => {
       const [gateway = '', head] = await instances()
-      const digest = await laptop.run(`cp -rL ../usr/lib/node_modules/muster-linux-* newer
-      echo >> newer/muster-cloud-agent; sha256sum newer/muster-cloud-agent | cut -c-64`)
+      const version = `${await laptop.run('muster --version')}+0123abc`
+      for (const name of ['muster-cloud-agent', 'muster-coordinator'] as const)
+        cpSync((await cachedBuild({ name, version })).file, `${laptop.home}/newer/${name}`)
+      const digest = await laptop.run('sha256sum newer/muster-cloud-agent | cut -c-64')
       await laptop.run('MUSTER_PROGRAMS=$PWD/newer muster up --yes')
       const running = 'readlink /proc/$(systemctl show --value --property=MainPID muster-cloud-agent)/exe'
       expect(await inInstance(gateway, running)).toContain(digest)

@@ -1,5 +1,4 @@
 import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
-import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { shareHomeFolder } from '../cluster/shared-folder.ts'
@@ -72,7 +71,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
   beforeAll(async () => {
     site = stack.use(await startSite())
     laptop = stack.use(await createLaptop(site))
-    await laptop.install(Object.values(await cachedNpmPackages()))
+    await laptop.install()
     before = await site.inventory()
   }, TIMEOUT_MS)
   afterAll(() => stack.disposeAsync(), TIMEOUT_MS)
@@ -86,7 +85,9 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
   })
 
   test('up starts a cluster on Debian 13, and ssh works without a question', async () => {
-    expect(await laptop.run('muster up --cloud cloud-a --yes')).toContain('lab is up')
+    const progress = await laptop.run('muster up --cloud cloud-a --yes 2>&1')
+    expect(progress).toMatch(/Downloading Node.js on the gateway.*lab is up/s)
+    expect(progress).not.toContain('with Node.js')
     expect(await ssh('lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u')).toBe(
       'ada head-0 debian 13\n0',
     )
@@ -186,9 +187,9 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
   test('up on two clouds brings back the users, their files and the old jobs', async () => {
     await shareHomeFolder(site)
     await laptop.run('muster up --home mounted --yes')
-    const progress = await laptop.run('muster up --add-cloud cloud-b --yes 2>&1')
-    expect(progress).toContain('from the first gateway')
-    expect(progress).not.toContain('Uploading')
+    // This gateway cannot download Node.js.
+    const progress = await laptop.run('npm_config_registry=http://127.0.0.1:1 muster up --add-cloud cloud-b --yes 2>&1')
+    expect(progress).toMatch(/could not download.*Uploading muster-cloud-agent with Node.js/s)
     expect(await ssh('lab', 'sudo stat -c "%U %u" /srv/home/home/emmy/log')).toBe(`emmy ${first.uid}`)
     const history = `sudo sacct --jobs=${first.job} --allocations --noheader --parsable2 --format=User,State`
     expect(await ssh('lab', history)).toBe('emmy|COMPLETED')

@@ -8,7 +8,7 @@ import { openOwnerClient, storedRecords } from '../auth/owner-client.ts'
 import { connect, openServer } from '../auth/server.ts'
 import { signInAndLink } from '../auth/sign-in.ts'
 import type { CliDeps } from '../deps.ts'
-import { programFinder } from '../platform/linux-programs.ts'
+import { findShipped, programFinder } from '../platform/linux-programs.ts'
 import { version } from '../version.ts'
 
 /** Connects the gateway package to this CLI's sign-ins and terminal. @param step - prints a step */
@@ -22,6 +22,7 @@ export function gatewayDeps(deps: CliDeps, step = deps.terminal.note): GatewayDe
     signal,
     version,
     findProgram: programFinder(deps),
+    findShipped: (name, architecture) => findShipped(deps, name, architecture),
     emit: ({ type, message }) => printers[type](printable(message)),
     device: {
       name: clientName(deps),

@@ -1,21 +1,20 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { isSea } from 'node:sea'
 import { promisify } from 'node:util'
-import type { Architecture } from '@muster/gateway/deps.ts'
+import type { Architecture, Computer } from '@muster/gateway/deps.ts'
+import { DELTA_SUFFIX, decodeDelta } from '@muster/runtime/files/executable-delta.ts'
+import { npmEnvironment, restoreExecutable } from '@muster/runtime/workstation/node-package.ts'
 import { CliError } from '../cli-error.ts'
-import { version } from '../version.ts'
-import type { Platform } from './platform.ts'
 
 /** A program that the CLI uploads to a gateway. */
 export type LinuxProgram = 'muster-cloud-agent' | 'muster-coordinator' | 'muster-agent'
 
 interface Deps {
   readonly signal: AbortSignal
-  readonly environment: { readonly programsFolder?: string | undefined; readonly platform: Platform }
+  readonly environment: Computer['environment'] & { readonly programsFolder?: string | undefined }
   readonly terminal: { note(text: string): void }
 }
 
@@ -23,49 +22,43 @@ interface Deps {
 const ELF_MACHINES: Readonly<Record<Architecture, number>> = { x64: 62, arm64: 183 }
 const ELF_MACHINE_OFFSET = 18
 
+/** Returns a function that finds the path of a Linux executable. One that came as a delta is restored first. */
+export function programFinder(deps: Deps): (name: LinuxProgram, architecture: Architecture) => Promise<string> {
+  const { environment, signal } = deps
+  return async (name, architecture) => {
+    const shipped = await findShipped(deps, name, architecture)
+    if (!shipped.endsWith(DELTA_SUFFIX)) return shipped
+    const path = join(environment.stateFolder, 'programs', architecture, name)
+    if (!existsSync(dirname(path))) deps.terminal.note(`Getting Node.js for Linux on ${architecture}`)
+    await restoreExecutable(decodeDelta(await readFile(shipped)), path, { env: npmEnvironment(environment), signal })
+    return path
+  }
+}
+
 /**
- * Returns a function that finds the path of a Linux executable: in MUSTER_PROGRAMS, in the companion npm package, or
- * beside the running executable. A checkout builds it.
+ * Finds a Linux executable in MUSTER_PROGRAMS or beside the running one, or its delta in the npm package. A checkout
+ * builds it.
  *
  * @throws {CliError} not-found
  */
-export function programFinder(deps: Deps): (name: LinuxProgram, architecture: Architecture) => Promise<string> {
-  return (name, architecture) => findProgram(deps, architecture, name)
-}
-
-async function findProgram(deps: Deps, architecture: Architecture, name: LinuxProgram): Promise<string> {
-  const { programsFolder, platform } = deps.environment
-  const companion = `muster-linux-${architecture}`
+export async function findShipped(deps: Deps, name: LinuxProgram, architecture: Architecture): Promise<string> {
   const missing = (where: string, hint: string) =>
-    new CliError('not-found', `${name} for Linux on ${architecture} is not ${where}`, { hint })
-  const build = `run "npm run build:bin" in Muster's sources on Linux on ${architecture}`
-  const folder = programsFolder ?? (isSea() ? dirname(process.execPath) : undefined)
+    new CliError('not-found', `${name} for Linux on ${architecture} is not in ${where}`, { hint })
+  const folder = deps.environment.programsFolder ?? (isSea() ? dirname(process.execPath) : undefined)
   if (folder !== undefined) {
     if (await isExecutableFor(architecture, join(folder, name))) return join(folder, name)
-    throw missing(`in ${folder}`, `Copy it there, or set MUSTER_PROGRAMS to its folder. To build it, ${build}.`)
+    throw missing(
+      folder,
+      "Copy it there, or set MUSTER_PROGRAMS to its folder. Or use Muster's npm package without that variable.",
+    )
   }
   // The root of the checkout, or of the npm package.
   const root = join(import.meta.dirname, '../../..')
-  const installed = await findPackage(root, companion)
-  if (installed?.version === version && (await isExecutableFor(architecture, join(installed.folder, name))))
-    return join(installed.folder, name)
-  const builder = join(root, 'packaging/src/print-program.ts')
-  if (existsSync(builder) && (platform === 'linux' || platform === 'wsl') && process.arch === architecture)
-    return await buildFromCheckout(deps, builder, name)
-  throw missing(
-    installed === undefined ? 'installed' : `installed in version ${version}: ${companion} is ${installed.version}`,
-    `Run "npm install --global ./${companion}-${version}.tgz". That file comes with the CLI's package; to build both, ${build}.`,
-  )
-}
-
-async function findPackage(root: string, name: string) {
-  const folder = createRequire(join(root, 'package.json'))
-    .resolve.paths(name)
-    ?.map((parent) => join(parent, name))
-    .find((candidate) => existsSync(join(candidate, 'package.json')))
-  if (folder === undefined) return undefined
-  const manifest: { readonly version?: unknown } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'))
-  return { folder, version: String(manifest.version) }
+  const delta = join(root, 'programs', architecture, name + DELTA_SUFFIX)
+  if (existsSync(delta)) return delta
+  const builder = join(root, 'bin/bootstrap.mjs')
+  if (existsSync(builder)) return await buildFromCheckout(deps, builder, name, architecture)
+  throw missing('this npm package', 'Install one with both architectures, which "npm run build:bin" builds.')
 }
 
 async function isExecutableFor(architecture: Architecture, path: string): Promise<boolean> {
@@ -78,20 +71,25 @@ async function isExecutableFor(architecture: Architecture, path: string): Promis
   )
 }
 
-async function buildFromCheckout({ terminal, signal }: Deps, builder: string, name: LinuxProgram): Promise<string> {
+async function buildFromCheckout(
+  { terminal, signal }: Deps,
+  builder: string,
+  name: LinuxProgram,
+  architecture: Architecture,
+): Promise<string> {
   terminal.note(`Building ${name} from this checkout`)
-  const { stdout } = await promisify(execFile)(process.execPath, [builder, name], { signal }).catch(
-    (cause: Error & { readonly stderr?: string }) => {
-      signal.throwIfAborted()
-      throw new CliError(
-        'not-found',
-        `${name} could not be built: ${(cause.stderr || cause.message).trim().slice(-500)}`,
-        {
-          cause,
-          hint: 'Run "npm run build:bin", and set MUSTER_PROGRAMS to the dist folder.',
-        },
-      )
-    },
-  )
+  const { stdout } = await promisify(execFile)(process.execPath, [builder, 'print-program', name, architecture], {
+    signal,
+  }).catch((cause: Error & { readonly stderr?: string }) => {
+    signal.throwIfAborted()
+    throw new CliError(
+      'not-found',
+      `${name} could not be built: ${(cause.stderr || cause.message).trim().slice(-500)}`,
+      {
+        cause,
+        hint: 'To see the whole error, run "npm run build:bin".',
+      },
+    )
+  })
   return stdout.trim()
 }

@@ -59,6 +59,9 @@ export async function setUpGateways(
       fallbackFlavors: machine.fallbackFlavors,
       image: machine.image,
       architecture: architectureOf(machine.image),
+      machineArchitectures: machines
+        .filter((one) => one.cloud === cloud)
+        .map((one) => architectureOf(one.resolvedImage ?? {})),
       coordinator,
       // `approveGateways` has the user's consent.
       mayReplaceInstance: survey.gateway?.action === 'locked-out',

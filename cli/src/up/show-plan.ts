@@ -70,6 +70,8 @@ export function showPlan(
   if (revoked.length > 0) terminal.warn(printable(`this removes ${revoked.join(', ')}.`))
 }
 
+const UPLOAD_NOTE = 'Its setup uploads up to 15 MB, and 40 MB more if the gateway cannot download Node.js.'
+
 /** Formats the gateways that need work, one table for each cloud. */
 export function formatGateways(terminal: Terminal, { clouds }: Proposal, showsAll = false): string {
   const tables = clouds.flatMap(({ target: { cloud, account }, survey }) => {
@@ -86,7 +88,7 @@ export function formatGateways(terminal: Terminal, { clouds }: Proposal, showsAl
       // Details name the ports that are opened, so they wrap instead of being truncated.
       formatTable({ paint: terminal.paint, columns: undefined }, head, rows),
       ...(survey.gateway?.action === 'create'
-        ? [`The gateway signs in to ${cloud} with ${survey.credential?.description}.`]
+        ? [`The gateway signs in to ${cloud} with ${survey.credential?.description}.`, UPLOAD_NOTE]
         : []),
     ].join('\n')
   })

@@ -32,14 +32,11 @@ test('an executable for another architecture is never uploaded', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-programs-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'muster-agent'), Buffer.from(`7f454c46${'00'.repeat(14)}b700`, 'hex'))
-  const find = (architecture: 'x64' | 'arm64', programsFolder?: string) => {
-    const environment = { platform: 'macos', programsFolder } as const
+  const find = (architecture: 'x64' | 'arm64', programsFolder: string) => {
+    const environment = { programsFolder, configFolder: folder, stateFolder: folder, childEnv: {}, variables: {} }
     const deps = { environment, terminal: { note: () => undefined }, signal: new AbortController().signal }
     return programFinder(deps)('muster-agent', architecture)
   }
   expect(await find('arm64', folder)).toBe(join(folder, 'muster-agent'))
   await expect(find('x64', folder)).rejects.toThrow(`muster-agent for Linux on x64 is not in ${folder}`)
-  await expect(find('x64')).rejects.toMatchObject({
-    hint: expect.stringContaining('npm install --global ./muster-linux-x64'),
-  })
 })

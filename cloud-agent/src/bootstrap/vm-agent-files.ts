@@ -4,14 +4,15 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdir, mkdtemp, open, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
-import { createGzip } from 'node:zlib'
+import { constants, createGzip } from 'node:zlib'
 import { CloudError, sanitizeCloudMessage } from '@muster/clouds/cloud/cloud-error.ts'
 import type { PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { listAttachedFiles } from '@muster/runtime/files/attached-files.ts'
+import { readAttachedFile } from '@muster/runtime/files/attached-files.ts'
+import { applyDelta, DELTA_SUFFIX, decodeDelta } from '@muster/runtime/files/executable-delta.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 
 /** The gzipped VM agents that this cloud agent serves. */
@@ -34,7 +35,6 @@ export interface StoredFile {
 /** Where a VM agent comes from. */
 interface Source {
   readonly arch: PinnedFile['arch']
-  readonly isCompressed: boolean
   read(): Readable
 }
 
@@ -107,22 +107,21 @@ export async function pruneVmAgents(
   }
 }
 
-/** The shipped executable has the VM agent attached; see `packaging/src/build-program.ts`. A checkout builds it. */
+/** The shipped executable has the VM agent's delta attached, and the same Node.js. A checkout builds it. */
 async function ownSource(signal: AbortSignal): Promise<Source> {
   if (!isSea()) return executableSource(await buildFromCheckout(signal))
-  const [attached] = listAttachedFiles(process.execPath)
+  const attached = readAttachedFile(process.execPath, `muster-agent${DELTA_SUFFIX}`)
   if (attached === undefined) throw new Error('this executable does not contain it')
-  const range = { start: attached.offset, end: attached.offset + attached.bytes - 1 }
-  return { arch: HOST_ARCH, isCompressed: true, read: () => createReadStream(process.execPath, range) }
+  return { arch: HOST_ARCH, read: () => Readable.from(applyDelta(decodeDelta(attached), process.execPath)) }
 }
 
 async function buildFromCheckout(signal: AbortSignal): Promise<string> {
   const builder = join(import.meta.dirname, '../../../packaging/src/print-program.ts')
-  const { stdout } = await promisify(execFile)(process.execPath, [builder, 'muster-agent'], { signal }).catch(
-    (cause: Error & { readonly stderr?: string }) => {
-      throw new Error(`the build from the checkout failed: ${cause.stderr || cause.message}`, { cause })
-    },
-  )
+  const { stdout } = await promisify(execFile)(process.execPath, [builder, 'muster-agent', HOST_ARCH], {
+    signal,
+  }).catch((cause: Error & { readonly stderr?: string }) => {
+    throw new Error(`the build from the checkout failed: ${cause.stderr || cause.message}`, { cause })
+  })
   return stdout.trim()
 }
 
@@ -132,7 +131,7 @@ async function executableSource(path: string): Promise<Source> {
   const isElf = head.toString('latin1', 0, 4) === '\x7fELF'
   const arch = isElf ? ELF_MACHINES[head.readUInt16LE(ELF_MACHINE_OFFSET)] : undefined
   if (arch === undefined) throw new Error(`${path} is not a Linux executable for x64 or arm64`)
-  return { arch, isCompressed: false, read: () => createReadStream(path) }
+  return { arch, read: () => createReadStream(path) }
 }
 
 /** Skips damaged files, for example after a power cut, so that they are made again. */
@@ -152,8 +151,9 @@ async function store(folder: string, source: Source, sourceSha256: string, signa
   try {
     const draft = join(drafts, 'file')
     const copied = createHash('sha256')
-    const compression = source.isCompressed ? [] : [createGzip()]
-    await pipeline([observe(source.read(), copied), ...compression, createWriteStream(draft)], { signal })
+    // The first launch waits for this. The default level takes three times as long, and saves only a tenth.
+    const gzip = createGzip({ level: constants.Z_BEST_SPEED })
+    await pipeline([observe(source.read(), copied), gzip, createWriteStream(draft)], { signal })
     if (copied.digest('hex') !== sourceSha256) throw new Error('its executable changed while it was being read')
     const sha256 = await sha256Of(createReadStream(draft))
     const path = join(folder, `${sourceSha256}-${sha256}.gz`)

@@ -2,7 +2,7 @@ import {
   type CredentialUse,
   GATEWAY_COORDINATOR_CONFIG,
   GATEWAY_COORDINATOR_PORT,
-  GATEWAY_DIST_FOLDER,
+  GATEWAY_PROGRAMS_FOLDER,
   GATEWAY_STATE_FOLDER,
   type GatewayProgram,
   type GatewaySetup,
@@ -73,12 +73,14 @@ function agentConfig(setup: GatewaySetup, credential: CredentialUse, hostKey: st
     forward_address: addresses.public,
     forward_ports: `${ports.forwarded.first}-${ports.forwarded.last}`,
   }
+  const vmAgent = setup.programs['muster-agent']
   const keys = {
     driver,
     state: ON_VOLUME.agent,
     tag: gateway,
     boot_timeout_seconds: `${stretched(setup, MIN_BOOT_TIMEOUT_MS) / 1000}`,
     silent_seconds: `${stretched(setup, DEFAULT_LIVENESS_TIMEOUT_MS) / 1000}`,
+    ...(vmAgent !== undefined && { vm_agent: `${GATEWAY_PROGRAMS_FOLDER}/${vmAgent}` }),
     listen: `/ip4/0.0.0.0/tcp/${ports.agent}`,
     announce: announced(setup, ports.agent),
     bastion: `${addresses.public}:${ports.ssh} ${hostKey}`,
@@ -97,7 +99,6 @@ function coordinatorConfig(setup: GatewaySetup): string {
       'tls-listen': `${setup.isOpen ? '0.0.0.0' : '127.0.0.1'}:${ports.coordinator}`,
       'public-url': `https://${addresses.public}:${ports.coordinator}`,
       data: ON_VOLUME.coordinator,
-      'dist-dir': GATEWAY_DIST_FOLDER,
       registration: 'closed',
       'setup-link': 'off',
       'mesh-listen': `/ip4/0.0.0.0/tcp/${ports.mesh}`,

@@ -133,7 +133,7 @@ async function linkPrograms({ programs }: GatewaySetup): Promise<void> {
 async function prunePrograms({ programs }: GatewaySetup): Promise<void> {
   const inUse = new Set<string>(Object.values(programs))
   for (const name of await namesIn(GATEWAY_PROGRAMS_FOLDER)) {
-    if (!inUse.has(name)) await rm(join(GATEWAY_PROGRAMS_FOLDER, name), { force: true })
+    if (!inUse.has(name)) await rm(join(GATEWAY_PROGRAMS_FOLDER, name), { recursive: true, force: true })
   }
 }
 

@@ -8,10 +8,8 @@ import { GATEWAY_FORMAT } from './gateway-names.ts'
 
 /** The mount point of the state volume. */
 export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
-/** The coordinator's `dist-dir`. */
-export const GATEWAY_DIST_FOLDER = '/opt/muster'
-/** Holds the executables, each named by its SHA-256. The coordinator serves them to other gateways. */
-export const GATEWAY_PROGRAMS_FOLDER = `${GATEWAY_DIST_FOLDER}/sha256`
+/** Holds the executables, each named by its SHA-256. */
+export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
 /** The coordinator's port for plain HTTP, on loopback only. */
 export const GATEWAY_COORDINATOR_PORT = 8080
 /** The configuration file of a gateway's coordinator. */
@@ -108,10 +106,12 @@ export const MountRequest = Type.Object({
 })
 export type MountRequest = Static<typeof MountRequest>
 
-/** The SHA-256 of each executable. A gateway without a coordinator has only the first. */
+/** The SHA-256 of each executable. */
 export const GatewayPrograms = Type.Object({
   'muster-cloud-agent': Sha256,
   'muster-coordinator': Type.Optional(Sha256),
+  /** For machines of the other architecture. The cloud agent contains the one for the gateway's own. */
+  'muster-agent': Type.Optional(Sha256),
 })
 export type GatewayPrograms = Static<typeof GatewayPrograms>
 

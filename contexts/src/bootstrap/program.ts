@@ -97,7 +97,7 @@ run_install() {
 /** The pauses stay short, because a machine that has not joined after 15 minutes is deleted. */
 function renderCloudAgentSteps({ path }: CloudAgentServer): string {
   return `path=${quoteShell(path)} max_pause=20
-add_agent='add one to "vm_agent" in the settings of the cloud agent'
+add_agent='add one to "vm_agent" in the settings of the cloud agent (on a gateway, "muster up" does that)'
 check="allow this machine to connect to its cloud agent (firewalls, security groups, announce)"
 # The cluster's traffic never goes through a proxy.
 unset http_proxy HTTP_PROXY all_proxy ALL_PROXY

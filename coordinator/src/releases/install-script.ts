@@ -70,13 +70,19 @@ download_program() {
 
 /**
  * `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. `muster vm run` needs
- * the VM agent. The script's arguments are a command to run afterward, as in `sh -s vm register`.
+ * the VM agent. The npm package has both.
+ *
+ * The script's arguments are a command to run afterward, as in `sh -s vm register`.
  */
 const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
   stage_in "$folder"
   if [ "$(uname -s)" = Linux ]; then
     download_program muster
     entry=muster
+    if [ -n "\${MUSTER_CLOUD_ARCH:-}$(checksum_of muster-cloud-agent x64)" ]; then
+      download_file muster-cloud-agent "\${MUSTER_CLOUD_ARCH:-x64}"
+    fi
+    if [ -n "$(checksum_of muster-agent "$(architecture)")" ]; then download_file muster-agent "$(architecture)"; fi
   else
     download_file ${PORTABLE_FILES.npmPackage}
     tar -xzf "$stage/${PORTABLE_FILES.npmPackage}" -C "$stage"
@@ -84,14 +90,9 @@ const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
     entry=package/muster.js
     "$stage/$entry" --version >/dev/null || die "on this system, the CLI needs Node.js 24: https://nodejs.org/en/download"
   fi
-  if [ -n "\${MUSTER_CLOUD_ARCH:-}$(checksum_of muster-cloud-agent x64)" ]; then
-    download_file muster-cloud-agent "\${MUSTER_CLOUD_ARCH:-x64}"
-  fi
-  if [ -n "$(checksum_of muster-agent "$(architecture)")" ]; then download_file muster-agent "$(architecture)"; fi
   cat >"$stage/launcher" <<END
 #!/bin/sh
 folder='$(printf %s "$folder" | sed "s/'/'\\"'\\"'/g")'
-export MUSTER_PROGRAMS="\\\${MUSTER_PROGRAMS:-\\$folder}"
 exec "\\$folder/$entry" "\\$@"
 END
   chmod 755 "$stage/launcher"

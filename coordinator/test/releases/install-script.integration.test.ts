@@ -10,13 +10,14 @@ import { createReleaseFolder } from '../../src/releases/release-folder.ts'
 import { createTestApp } from '../test-app.ts'
 import { createTestReleases } from './test-releases.ts'
 
-const cliNamed = (name: string) => `#!/bin/sh\necho "${name}: $1, $(cat "$MUSTER_PROGRAMS/muster-cloud-agent" 2>&1)"\n`
+const cliNamed = (name: string) => `#!/bin/sh\necho "${name}: $1, $(cat "$(dirname "$0")/muster-cloud-agent" 2>&1)"\n`
 
 async function start() {
   const dist = createTestReleases()
   const home = join(dist.folder, "Ada O'Hara")
   mkdirSync(join(home, 'package'), { recursive: true })
   writeFileSync(join(home, 'package/muster.js'), cliNamed('npm'), { mode: 0o755 })
+  writeFileSync(join(home, 'package/muster-cloud-agent'), 'x64 gateway')
   const put = (name: string, arch: ReleaseFile['arch'], content: string | Buffer): ReleaseFile => ({
     name,
     os: 'linux',

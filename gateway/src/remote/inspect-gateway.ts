@@ -6,7 +6,7 @@ import { isLoginDenied } from '../access/gateway-ssh.ts'
 import type { Architecture, GatewayDeps } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayAction, GatewayInspection } from '../gateway-job.ts'
-import { findGatewayPrograms, isNewerThanCli } from './gateway-programs.ts'
+import { findGatewayPrograms, isMixedGateway, isNewerThanCli } from './gateway-programs.ts'
 import { decideInstance, NO_ACCESS, surveyGateway } from './survey.ts'
 
 const PORT_CHANGES = {
@@ -46,7 +46,10 @@ export async function inspectGateway(
       return result('resume', 'its setup was interrupted')
     if (status.setup.isOpen !== isOpen) return result('update', PORT_CHANGES[`${isOpen}`])
     if (!isNewerThanCli(status, deps.version)) {
-      const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, status.hasCoordinator)
+      const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, {
+        hasCoordinator: status.hasCoordinator,
+        isMixed: isMixedGateway(status),
+      })
       if (!isDeepStrictEqual(local.digests, status.setup.programs))
         return result('upgrade', describeBuild(status.version, deps.version))
     }

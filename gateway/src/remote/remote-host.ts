@@ -43,7 +43,13 @@ import {
   launchInstance,
   waitUntilRunning,
 } from './gateway-instance.ts'
-import { copyPrograms, findGatewayPrograms, isNewerThanCli, type LocalPrograms } from './gateway-programs.ts'
+import {
+  copyPrograms,
+  findGatewayPrograms,
+  isMixedGateway,
+  isNewerThanCli,
+  type LocalPrograms,
+} from './gateway-programs.ts'
 import { type GatewayRun, startRun } from './gateway-run.ts'
 import {
   AGENT_LOG,
@@ -126,8 +132,9 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   const { launch } = run.record()
   const existing = findInstanceToKeep(run, survey)
   const architecture = (existing && launch?.architecture) ?? job.architecture
+  const findPrograms = (isMixed: boolean) => findGatewayPrograms(deps, architecture, { ...spec, isMixed })
   // First, so that nothing is created if they are missing.
-  const programs = await findGatewayPrograms(deps, architecture, spec.hasCoordinator)
+  const needed = await findPrograms(job.machineArchitectures?.some((one) => one !== architecture) === true)
   await run.save({})
   const site = await withRetries(deps, (signal) => infrastructure.create(spec, run.step, signal))
   const cloud = await job.openCloud(site.gatewaySettings)
@@ -143,7 +150,10 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
     )
     const { ports, ...rest } = addresses
     await run.save({ addresses: { ...rest, ...(ports && { ports }) } })
-    return { cloud, site, volume, instance, addresses, programs, ...(await waitForSsh(run, isBooting)) }
+    const { status } = await waitForSsh(run, isBooting)
+    // Another cluster may still need the other architecture.
+    const programs = isMixedGateway(status) ? await findPrograms(true) : needed
+    return { cloud, site, volume, instance, addresses, programs, status }
   }
   if (existing !== undefined) {
     const isNew = launch?.hostKey !== undefined
@@ -325,10 +335,7 @@ async function install(
     })
     return { access, credential }
   }
-  const [{ access, credential }] = await Promise.all([
-    prepareInCloud(),
-    isOwnBuild && copyPrograms(run, programs, server),
-  ])
+  const [{ access, credential }] = await Promise.all([prepareInCloud(), isOwnBuild && copyPrograms(run, programs)])
 
   run.step(found?.setup === undefined ? 'Installing the gateway' : 'Updating the gateway')
   const agent = `${GATEWAY_PROGRAMS_FOLDER}/${setup.programs['muster-cloud-agent']}`

@@ -9,8 +9,7 @@ import { BuildError } from '../build-error.ts'
 import { type BuildInput, type BuiltProgram, buildPrograms } from '../build-program.ts'
 import { writeChecksums } from '../checksums.ts'
 import { makeContainerImage } from '../container-image.ts'
-import { chooseNode, nodeFromNpm } from '../node-binary.ts'
-import { makeCliPackage, makeCompanionPackage } from '../npm-packages.ts'
+import { makeCliPackage } from '../npm-packages.ts'
 import { makeDebianPackage, makeTarball, type PackageInput } from '../packages.ts'
 import { makeRpmPackage } from '../rpm-package.ts'
 import { SHIPPED_PROGRAMS } from '../shipped-program.ts'
@@ -20,8 +19,6 @@ import { publish } from './publish.ts'
 /** What a release is built from. */
 export interface ReleaseInput extends Pick<BuildInput, 'root' | 'out' | 'commit' | 'epoch'> {
   readonly architectures: readonly Architecture[]
-  /** Node binaries to embed instead of those from npm. */
-  readonly nodes: readonly string[]
   readonly signer: ReleaseSigner
   readonly compression: NonNullable<PackageInput['compression']>
   readonly report: (line: string) => void
@@ -46,7 +43,7 @@ export async function buildRelease(input: ReleaseInput): Promise<void> {
     programs.push(...(await buildFor(input, architecture, join(work.path, architecture))))
   }
   const downloads = join(work.path, 'downloads')
-  await publishDownloads(input, downloads, programs, await makeCliPackage(input))
+  await publishDownloads(input, downloads, programs, await makeCliPackage(input, programs))
 
   for (const built of programs) {
     const { program, version, file, sbom } = built
@@ -69,12 +66,12 @@ export async function buildRelease(input: ReleaseInput): Promise<void> {
 /** Fails at once, instead of many minutes into the build. */
 function requireTools(architectures: readonly Architecture[]): void {
   const foreign = architectures.filter((architecture) => architecture !== HOST)
-  const tools = ['strip', 'xz', 'dpkg-deb', 'rpmbuild', 'buildah']
-  const packages = ['binutils', 'xz-utils', 'rpm', 'buildah']
+  const tools = ['xz', 'dpkg-deb', 'rpmbuild', 'buildah']
+  const packages = ['xz-utils', 'rpm', 'buildah']
   for (const architecture of foreign) {
     const { gnu, debian } = ARCHITECTURES[architecture]
-    tools.push(`qemu-${gnu}`, `${tripletOf(architecture)}-strip`)
-    packages.push('qemu-user', `binutils-${tripletOf(architecture).replace('_', '-')}`, `libstdc++6-${debian}-cross`)
+    tools.push(`qemu-${gnu}`)
+    packages.push('qemu-user', `libstdc++6-${debian}-cross`)
   }
   const needed = [
     ...tools.map((tool) => `/usr/bin/${tool}`),
@@ -85,28 +82,19 @@ function requireTools(architectures: readonly Architecture[]): void {
     throw new BuildError(`missing: ${missing.join(', ')}`, `Run "apt install ${packages.join(' ')}".`)
 }
 
-/** Builds the executables of one architecture into a folder, runs each once, and adds their npm package to the release. */
+/** Builds the executables of one architecture into a folder, and runs each once. */
 async function buildFor(
   input: ReleaseInput,
   architecture: Architecture,
   folder: string,
 ): Promise<readonly BuiltProgram[]> {
-  mkdirSync(folder)
-  const given = input.nodes.find((file) => architectureOf(file) === architecture)
-  const node = chooseNode(given ?? nodeFromNpm(input.root, architecture, folder), architecture)
-  const programs = await buildPrograms(
-    { ...input, out: folder, node: node.file, nodeVersion: node.version },
-    SHIPPED_PROGRAMS,
-  )
+  const programs = await buildPrograms({ ...input, out: folder, architecture }, SHIPPED_PROGRAMS)
   for (const { program, file } of programs) {
     // Migrating loads the database addon.
     runExecutable(file, program.unpacksAssets ? ['migrate', '--data', join(folder, 'data')] : ['--version'], {
       env: {},
     })
   }
-  const uploaded = programs.filter(({ program }) => program.name !== 'muster').map(({ file }) => file)
-  const gzipLevel = input.compression === 'fast' ? 1 : 6
-  makeCompanionPackage(uploaded, { out: input.out, version: programs[0]?.version ?? '', gzipLevel }, architecture)
   return programs
 }
 

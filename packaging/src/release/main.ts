@@ -19,11 +19,11 @@ import { PublishError } from './publish-error.ts'
 import { makeSigningKey, readSigningKey } from './signing-key.ts'
 import { verifyDist } from './verify.ts'
 
-const HELP = `npm run build:release -- [--key FILE] [--arch x64|arm64] [--node FILE]… [--fast] [--out FOLDER]
+const HELP = `npm run build:release -- [--key FILE] [--arch x64|arm64] [--fast] [--out FOLDER]
 
   Build the tarballs, packages, container images, SBOMs and checksums of both architectures into dist/artifacts.
   --key signs the programs that the coordinator hands out (default: ~/.config/muster/release.key, created if missing).
-  --node embeds a Node binary that you have verified. --fast skips most compression.
+  --fast skips most compression.
 
 npm run release -- COMMAND
 
@@ -92,7 +92,6 @@ function readFlags(args: readonly string[]) {
       options: {
         help: { type: 'boolean', default: false },
         fast: { type: 'boolean', default: false },
-        node: { ...text, multiple: true },
         out: text,
         key: text,
         keys: text,
@@ -110,14 +109,12 @@ function readFlags(args: readonly string[]) {
 
 async function build(flags: Flags): Promise<number> {
   const arch = architectureIn(flags)
-  const nodes = await Promise.all((flags.node ?? []).map((path) => readProgramFile(path, undefined)))
   const checkout = readCheckout()
   const out = resolve(flags.out ?? join(checkout.root, 'dist/artifacts'))
   await buildRelease({
     ...checkout,
     out,
     architectures: arch === undefined ? ['x64', 'arm64'] : [arch],
-    nodes: nodes.map(({ path }) => path),
     signer: await readSigningKey(flags.key ?? (await defaultKey())),
     compression: flags.fast ? 'fast' : 'small',
     report: print,

@@ -34,7 +34,7 @@ export function attachFiles(program: string, files: readonly (readonly [path: st
 }
 
 /** Lists an executable's attached files. `offset` is the position of a file's first byte in the executable. */
-export function listAttachedFiles(program: string): readonly (Index[number] & { readonly offset: number })[] {
+function listAttachedFiles(program: string): readonly (Index[number] & { readonly offset: number })[] {
   const lengthOffset = statSync(program).size - LENGTH_BYTES
   const length = readRange(program, lengthOffset, LENGTH_BYTES).readUInt32LE()
   const index: Index = JSON.parse(readRange(program, lengthOffset - length, length).toString())
@@ -43,6 +43,12 @@ export function listAttachedFiles(program: string): readonly (Index[number] & { 
     end += file.bytes
     return { ...file, offset: end - file.bytes }
   })
+}
+
+/** Reads one of an executable's attached files. */
+export function readAttachedFile(program: string, name: string): Buffer | undefined {
+  const file = listAttachedFiles(program).find(({ path }) => path === name)
+  return file && readRange(program, file.offset, file.bytes)
 }
 
 /** Extracts an executable's attached files into a folder. */

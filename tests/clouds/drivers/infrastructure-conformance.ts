@@ -139,6 +139,7 @@ function openLaptop(
     version: '1.0.0',
     // No coordinator is involved.
     device: undefined as never,
+    findShipped: async () => '/bin/true',
     findProgram: async () => '/bin/true',
     emit: () => undefined,
   }
