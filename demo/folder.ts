@@ -36,8 +36,9 @@ export async function openDemoFolder(preferred: string | undefined, base: string
   return { path, dispose: await lock(path) }
 }
 
-/** Locks with an abstract socket, which the kernel releases however the process exits. */
+/** Locks with an abstract socket, which the kernel releases however the process exits. Only Linux has those. */
 async function lock(path: string): Promise<() => Promise<void>> {
+  if (process.platform !== 'linux') return async () => undefined
   const server = createServer()
   server.listen(`\0muster-demo-${createHash('sha256').update(path).digest('hex')}`)
   try {

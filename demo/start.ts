@@ -44,6 +44,8 @@ async function main(signal: AbortSignal): Promise<number> {
     process.stdout.write(DEMO_HELP)
     return EXIT.done
   }
+  if (options.isTour && process.platform !== 'linux')
+    throw new DemoError('usage', 'The tour needs Linux, because it runs the agents', { hint: 'Omit --tour.' })
   const folder = await openDemoFolder(options.dataFolder, process.cwd())
   try {
     return await runDemo(folder.path, options, signal)
@@ -81,10 +83,23 @@ async function runCoordinator(
   const startAgain = () => startCoordinator({ ...startOptions, previousUrl: coordinator.url })
   try {
     const account = await openAccount(coordinator.url, folder, samples, coordinator.setupToken)
-    return await runMachines({ folder, options, coordinator, startAgain, previousUrl, account, signal })
+    const run = process.platform === 'linux' ? runMachines : runWithoutMachines
+    return await run({ folder, options, coordinator, startAgain, previousUrl, account, signal })
   } finally {
     await coordinator.stop()
   }
+}
+
+/** Runs only the coordinator, on a system that the agents do not support. */
+async function runWithoutMachines({ coordinator, account, signal }: Stage): Promise<number> {
+  showAccount(coordinator.url, account)
+  write(
+    '\n  The demo cluster and the machine to pair need Linux, so only the web UI runs here. Press Ctrl-C to stop it.',
+  )
+  write('  To start a real cluster from this computer, run: bin/muster up')
+  await Promise.race([aborted(signal), coordinator.ended])
+  if (signal.aborted) return EXIT.done
+  throw partEnded('The coordinator', await coordinator.ended, coordinator.log())
 }
 
 /** Runs the machine to pair and the two-cloud demo cluster. */

@@ -11,7 +11,7 @@ const tsc = join(root, 'node_modules/.bin/tsc')
  * Runs Biome from its platform package, because the wrapper requires other platforms' packages, which the registry may
  * lack.
  */
-const biome = join(root, `node_modules/@biomejs/cli-linux-${process.arch}/biome`)
+const biome = join(root, `node_modules/@biomejs/cli-${process.platform}-${process.arch}/biome`)
 const fix = process.argv.includes('--fix') ? ['--write'] : []
 
 /** Returns the command that type-checks one project incrementally. */

@@ -1,6 +1,15 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  statfsSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
@@ -11,7 +20,6 @@ import { debianTree } from '../trees/debian-tree.ts'
 import { RECIPES } from '../trees/recipe.ts'
 import {
   EVERYDAY_PROGRAMS,
-  hasProgram,
   installMissingPrograms,
   NEEDED_PROGRAMS,
   type NeededProgram,
@@ -32,10 +40,13 @@ const isCi = process.env['CI'] === 'true'
 const MANY_FILES = 100
 const NEEDED_BYTES = 8 * 1024 ** 3
 /** Temporary files are kept in memory if possible, because much of the tested code waits for fsync. */
-const TEMPORARY = hasCapacity('/dev/shm') ? '/dev/shm' : tmpdir()
+const TEMPORARY = hasCapacity('/dev/shm') ? '/dev/shm' : realpathSync(tmpdir())
+const isLinux = process.platform === 'linux'
+/** The packages whose unit tests need nothing of Linux. */
+const PORTABLE = ['protocol', 'contexts', 'clusters', 'coordinator', 'coordinator/web', 'gateway', 'cli']
 
 async function main(): Promise<number> {
-  const [tier = '', ...args] = process.argv.slice(2)
+  const [tier = '', ...args] = isLinux ? process.argv.slice(2) : portableRun(process.argv.slice(3))
   const folder = mkdtempSync(join(TEMPORARY, 'muster-test-run-'))
   // Some tests start programs as other users.
   chmodSync(folder, 0o755)
@@ -49,9 +60,19 @@ async function main(): Promise<number> {
   for (const failure of failures) console.log(`failed: ${failure}`)
   if (status !== 0 && failures.length === 0)
     console.log('failed: the run was interrupted, or had an error outside a test')
+  if (!isLinux)
+    console.log(
+      `not run, because they need Linux: the integration tests, and unit tests outside ${PORTABLE.join(', ')}`,
+    )
   console.log(formatCounts(results))
   if (!results.some(({ passed }) => passed > 0) || failures.length > 0 || status !== 0) return 1
   return isCi && !skipped.every((result) => needsPublicContexts(result) || needsConda(result)) ? 1 : 0
+}
+
+/** Narrows a run to the tests that work on other systems. @returns its tier and its arguments */
+function portableRun(args: readonly string[]): readonly string[] {
+  const own = args.filter((arg, index) => arg !== '--project' && args[index - 1] !== '--project')
+  return ['unit', '--project', 'unit*', ...own, ...(hasFilter(own) ? [] : PORTABLE.map((name) => `${name}/test/`))]
 }
 
 interface Run {
@@ -86,8 +107,6 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.
   if (hasFilter(args) && !isSystem) return { missing: await installing, built: {} }
-  // The build needs `strip`.
-  if (!hasProgram('strip', path)) await installing
   const building = buildPrograms(programs)
   // Let the installation finish even if the build fails.
   building.catch(() => undefined)
@@ -109,7 +128,8 @@ async function runVitest(args: readonly string[], folder: string, built: NodeJS.
     ...{ NODE_COMPILE_CACHE: join(root, '.cache/node'), TMPDIR: TEMPORARY, MUSTER_TEST_RESULTS: report },
   }
   // No signals are forwarded, because the run terminates when this process exits.
-  const child = spawn('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
+  const [program = '', ...command] = isLinux ? ['setpriv', '--pdeathsig', 'TERM', '--', ...run] : run
+  const child = spawn(program, command, {
     ...{ cwd: root, stdio: 'inherit', env: { ...env, ...built } },
   })
   const [status] = (await once(child, 'exit')) as [number | null]
