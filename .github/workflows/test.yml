@@ -30,6 +30,24 @@ jobs:
       - run: npm test
       - run: npm run test:system -- tour
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: bin/muster --version
+      - run: npm test
+        env:
+          # Otherwise a test that is skipped for lack of root would count as a failure.
+          CI: "false"
+      - run: npm run build:bin
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm install --global ./dist/muster-cli-*.tgz && muster --version
+
   system:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
