@@ -12,8 +12,8 @@ import { type Site, STOCK_IMAGE, startSite } from '../up/site.ts'
 import type { Benchmark, BenchRow } from './report.ts'
 import { median } from './statistics.ts'
 
-/** Maximum number of runs. Each takes about two minutes. */
-const MAX_RUNS = 2
+/** A run takes about three minutes, so it counts as this many repetitions. */
+const RUN_WEIGHT = 6
 const MAX_RATIO = 1.8
 const MAX_SENT_MB = 15
 const MIN_RSYNC_RATIO = 0.8
@@ -56,7 +56,7 @@ export const up: Benchmark = {
     const [muster, script, memoryMiB]: [number[], number[], number[]] = [[], [], []]
     const [sentMB, rsyncRatios]: [number[], number[]] = [[], []]
     let phases: readonly BenchRow[] = []
-    for (let run = 0; run < Math.min(runs, MAX_RUNS); run++) {
+    for (let run = 0; run < runs / RUN_WEIGHT; run++) {
       script.push((await timeResult(laptop, WITH_SCRIPT)).seconds)
       await laptop.run('lxc delete --force plain-gateway plain-head plain-worker')
       const sentBefore = await sentBytes(laptop)
