@@ -16,11 +16,11 @@ const PATTERNS = [
   // cloud-init prints the passwords that it has generated.
   /('random' passwords\s+)(?:.*\S:\S+\s*\n)+/g,
 ]
-const LONG_WORD = /[\w+/-]{32,}={0,2}/g
+const LONG_TOKEN = /[\w+/-]{32,}={0,2}/g
 
-/** Whether a word looks generated, unlike a path, a name or a UUID. */
-function looksRandom(word: string): boolean {
-  return /[A-Za-z0-9]{28}/.test(word) || (/\d/.test(word) && (word.match(/[a-z][A-Z]/g)?.length ?? 0) >= 3)
+/** Whether a string seems generated, unlike a path, a name or a UUID. */
+function isGenerated(token: string): boolean {
+  return /[A-Za-z0-9]{28}/.test(token) || (/\d/.test(token) && (token.match(/[a-z][A-Z]/g)?.length ?? 0) >= 3)
 }
 
 /**
@@ -34,5 +34,5 @@ export function redact(text: string, variables: Readonly<Record<string, string |
     if (value.length >= MIN_SECRET_CHARS && new RegExp(SECRET_NAME, 'i').test(name))
       result = result.replaceAll(value, MASK)
   for (const pattern of PATTERNS) result = result.replaceAll(pattern, `$1${MASK}`)
-  return result.replaceAll(LONG_WORD, (word) => (looksRandom(word) ? MASK : word))
+  return result.replaceAll(LONG_TOKEN, (token) => (isGenerated(token) ? MASK : token))
 }

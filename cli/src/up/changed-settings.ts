@@ -49,10 +49,20 @@ export function planSettings(
 /** Refuses options for a gateway if this computer manages none in that cloud. @throws {CliError} usage */
 export function requireOwnGateway(
   { type, cloud }: { readonly type: 'gateway' | 'connected'; readonly cloud: string },
-  { set, sshFrom, gatewayFlavor }: Partial<Record<'set' | 'sshFrom' | 'gatewayFlavor', unknown>>,
+  {
+    set,
+    sshFrom,
+    openPorts,
+    gatewayFlavor,
+  }: Partial<Record<'set' | 'openPorts' | 'sshFrom' | 'gatewayFlavor', unknown>>,
 ): void {
   const [flag] = Object.keys(
-    withoutUndefined({ '--set': set, '--ssh-from': sshFrom, '--gateway-flavor': gatewayFlavor }),
+    withoutUndefined({
+      '--set': set,
+      '--ssh-from': sshFrom,
+      '--open-ports': openPorts,
+      '--gateway-flavor': gatewayFlavor,
+    }),
   )
   if (type === 'gateway' || flag === undefined) return
   throw new CliError(

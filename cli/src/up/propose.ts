@@ -108,7 +108,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
       ? undefined
       : [...new Set([...(draft.secrets ?? []), ...flags.secret.map((one) => parseSecretFlag(one).name)])]
   const requested = editClusterFile(withClouds, { services, home: flags.home, secrets })
-  const survey = surveyed.find(({ target }) => target === focus)?.survey
+  const survey = surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey
   // The local cloud has defaults of its own.
   const sizes = survey?.gateway === undefined ? {} : fitQuota(name, parseDefinition(requested), survey)
   // Sizes that the user has chosen, in a flag or in a file, are only ever changed by her.
