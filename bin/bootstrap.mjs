@@ -45,6 +45,7 @@ const TASKS = {
     args: ['integration', '--project', 'unit*', '--project', 'integration*'],
   },
   'test:system': { needsPages: true, script: 'tests/run/system.ts' },
+  acceptance: { needsPages: false, script: 'tests/acceptance/acceptance.ts' },
   check: { needsPages: false, script: 'tests/run/check.ts' },
   bench: { needsPages: true, script: 'tests/bench/main.ts' },
   release: {
