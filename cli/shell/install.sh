@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # The variables are shared with software.sh.
 # Builds an environment: conda packages first, then those of a Python index. A resolution consists of conda.txt and
-# pip.txt with exact versions, and projects.txt with the packages that are in the job's own folder.
+# pip.txt with exact versions, and projects.txt with the packages that are in the job's own folder. changes.txt has
+# the messages about what differs from the user's file.
 
 # Packages that rarely build from source on a Python that is newer than they are.
 sw_compiled=numpy,scipy,pandas,matplotlib,scikit-learn,scikit-image,pillow,h5py,numba,llvmlite,pyarrow,lxml,grpcio,opencv-python,statsmodels,tokenizers,spacy,astropy
@@ -100,7 +101,7 @@ sw_resolve_conda() {
   local list code
   sw_choose_python || return
   for list in "$sw_here"/conda-?.txt; do
-    sed -n 's/^# //p' "$list"
+    sed -n 's/^# //p' "$list" | tee -a "$resolved/changes.txt"
     sed "/^#/d; s/@PYTHON@/$sw_python/" "$list" >"$TMPDIR/specs" && sw_solve
     code=$?
     [[ $code != 0 && $sw_output == *'Could not solve'* ]] || return "$code"
@@ -112,7 +113,8 @@ sw_resolve_conda() {
     code=$?
     [[ $code != 0 && $sw_output == *'Could not solve'* ]] || return "$code"
   done
-  sw_next='This export does not fit the workers. List only what you installed yourself: conda env export --from-history > environment.yml'
+  grep -qE '^ {0,4}(├|└)─ python .*does not exist' <<<"$sw_output" ||
+    sw_next='This export does not fit the workers. List only what you installed yourself: conda env export --from-history > environment.yml'
   return "$code"
 }
 
@@ -136,8 +138,8 @@ sw_loosen() {
       sed -i "/^\"$name\"/d" "$TMPDIR/specs" && dropped+=("$name")
     fi
   done < <(grep -E '^ {0,4}(├|└)─ ' <<<"$sw_output")
-  [[ -z ${unpinned[*]} ]] || echo "Trying any version of: ${unpinned[*]}"
-  [[ -z ${dropped[*]} ]] || echo "Skipping what these channels do not have for Linux: ${dropped[*]}"
+  [[ -z ${unpinned[*]} ]] || echo "Trying any version of: ${unpinned[*]}" | tee -a "$resolved/changes.txt"
+  [[ -z ${dropped[*]} ]] || echo "Skipping what these channels do not have for Linux: ${dropped[*]}" | tee -a "$resolved/changes.txt"
   [[ ${unpinned[*]}${dropped[*]} ]]
 }
 
@@ -153,7 +155,7 @@ sw_resolve_pixi() {
       while read -r host; do echo "\"$host/\" = [\"$sw_conda/\"]"; done
   fi >"$copy/.pixi/config.toml"
   sw_tool pixi || return
-  PIXI_TLS_ROOT_CERTS=native sw_try "$sw_program" workspace export conda-explicit-spec --manifest-path "$copy/pixi.toml" \
+  PIXI_TLS_ROOT_CERTS=system sw_try "$sw_program" workspace export conda-explicit-spec --manifest-path "$copy/pixi.toml" \
     --no-install --ignore-pypi-errors --environment "$sw_environment" --platform "$platform" "$copy/out" || return
   grep -h :// "$copy"/out/* >"$copy/list"
   sw_install_explicit "$copy/list"

@@ -79,6 +79,10 @@ sw_prepare_run() {
   # Debian and Ubuntu have only python3.
   if python=$(command -v python3); then ln -sf "$python" "$sw_here/last/python"; fi
   [[ $sw_key ]] || return 0
+  if [[ -s $CONDA_PREFIX/.resolved/changes.txt ]]; then
+    echo "warning: this environment differs from $sw_source, which could not be installed as it is:"
+    sed 's/^/  /' "$CONDA_PREFIX/.resolved/changes.txt"
+  fi >&2
   sw_install_projects && sw_try cp "$CONDA_PREFIX/.resolved/packages.txt" "$run/packages.txt" && sw_try sw_save_plan
 }
 

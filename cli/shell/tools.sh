@@ -275,7 +275,8 @@ sw_explain() {
   elif [[ $text == *'failed to build'* ]]; then
     next="A package could not be built from source. Allow a newer version in $sw_source, or take it from conda-forge with an environment.yml."
   else
-    next="Correct or remove what is named above${sw_source:+ in $sw_source, or run without it: --software none}."
+    next="Correct or remove what is named above${sw_source:+ in $sw_source or a file that it includes, or run without it: --software none}."
+    [[ -z $sw_conda$UV_DEFAULT_INDEX ]] || next+=" If it is correct, this cluster's mirror may lack it."
   fi
   echo "Could not install the job's software."
   echo "  next: $next"

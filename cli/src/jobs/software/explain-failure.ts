@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { pathsIn } from '../laptop/inspect-file.ts'
+import { pathsIn, readStart } from '../laptop/inspect-file.ts'
 
 /** Modules whose package has another name. */
 const PYTHON_PACKAGES = new Map(
@@ -105,6 +105,8 @@ function explainModule({ source, variables, folder }: Failure, module: string): 
       return `${step} conda env export --from-history > environment.yml`
     return `${step} echo ${quoteForDisplay(name)} >> requirements.txt`
   }
+  if (new RegExp(`^[\\s"-]*${name}\\s*([=<>~"]|$)`, 'im').test(readStart(join(folder, source))))
+    return `${source} lists ${name}, but it was left out. The messages at the start of the job say why.`
   if (/\.ya?ml$|pixi\.toml$/.test(source))
     return addCondaPackage(source, CONDA_PACKAGES.get(module) ?? name.toLowerCase())
   return source.endsWith('uv.lock')
