@@ -38,8 +38,11 @@ copy_input() {
   local share=--reflink=auto
   prune "$runs/.uploads/$1" "$2"
   [[ ! -e values ]] || detect_links
-  remove files
-  cp -a "$share" "$runs/.uploads/$1" files
+  remove files work
+  # Scripts write to ../results and the like, which must not be a folder of ours.
+  mkdir -p work/parent
+  cp -a "$share" "$runs/.uploads/$1" work/parent/files
+  ln -s work/parent/files files
   list_files >manifest
 }
 
@@ -49,7 +52,7 @@ list_files() {
   for name in "${never_copied[@]}"; do skipped+=(-name "$name" -o); done
   # Each new hard link changes the ctime.
   [[ ! -e values ]] || stamp=%s,%T@
-  find files -mindepth 1 \( "${skipped[@]}" -lname '/*/.data/*' -o -lname '/*/data/s3-*' \) -prune \
+  find files/ -mindepth 1 \( "${skipped[@]}" -lname '/*/.data/*' -o -lname '/*/data/s3-*' \) -prune \
     -o \( -type f -o -type l \) -printf "$stamp %P\0" | sort -z
 }
 
@@ -113,16 +116,28 @@ collect() {
   # What the installation has generated is no result. A running job may delete a file at any time.
   list_files >current || ! has_ended
   comm -z -13 manifest current | paths_of | comm -z -23 - <(sort -z software/generated 2>/dev/null) |
-    (cd files && xargs -0r cp -a "$share" --parents -t ../results --) || ! has_ended
+    (cd files && xargs -0r cp -a "$share" --parents -t "$OLDPWD/results" --) || ! has_ended
   [[ ! -e values ]] || collect_tasks
+  collect_outside work/parent files outside
+  collect_outside work parent outside-2
   find results -type l -printf '%d\t%l\t%P\n' | awk -F'\t' '($2 ~ /^\// || gsub(/\.\.(\/|$)/, "", $2) >= $1) && n++ < 5 { print "muster\tlink\t" $3 }'
   comm -z -23 <(paths_of <manifest) <(paths_of <current) | tr '\n\0' ' \n' | sed -n '1,5s/^/muster\tdeleted\t/p'
   find results ! -type d -printf '%s\n' | awk '{ bytes += $1 } END { printf "muster\tresults\t%d\t%.0f\n", NR, bytes }'
 }
 
+# collect_outside FOLDER OWN NAME: adds what the job has written above its folder as job-ID/NAME, and reports it as `outside`.
+collect_outside() {
+  local target
+  [[ -n $(find "$1" -path "$1/$2" -prune -o ! -type d -print -quit) ]] || return 0
+  target=job-$(cat first-job 2>/dev/null || cat job)/$3
+  mkdir -p "results/$target"
+  find "$1" -mindepth 1 -maxdepth 1 ! -name "$2" -exec cp -a "$share" -t "results/$target" {} +
+  report outside "$target"
+}
+
 # A path that only one task has written is kept. The others, and the logs, go to job-ID/TASK.
 collect_tasks() {
-  local -A writers folders succeeded
+  local -A writers folders succeeded=()
   local own kind entry path task name
   own=$PWD/results/job-$(cat first-job 2>/dev/null || cat job)
   cp -a "$share" tasks merging
@@ -151,6 +166,11 @@ collect_tasks() {
     printf '%s\0' "$path" >&3
   done <entries >colliding 3>>taken
   (cd merging && xargs -0r cp -a "$share" --parents -t "$own" -- <../colliding && xargs -0r rm -f -- <../colliding)
+  # If only one task has completed, those that are repeated may yet collide with it. job-ID/*/FILE must then have all.
+  name=${!succeeded[*]}
+  if [[ -n $name && -d merging/$name && ! -e first-job ]] && (($(<total) > 1)) && has_ended; then
+    cp -af "$share" -t "$own" "merging/$name"
+  fi
   find merging -mindepth 1 -maxdepth 1 -type d -printf '%p/.\0' | xargs -0r cp -af "$share" -t results
   find results -mindepth 1 -type d -empty -delete
   remove merging entries colliding
@@ -173,12 +193,12 @@ release() {
   local queued
   enter_run "$1"
   [[ -d files ]] || return 0
-  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/files* || $queued == */$1/staging/* ]] ||
-    [[ -n $(find files -newer collected ! -newermt now -print -quit) ]]; then
+  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/work* || $queued == */$1/staging/* ]] ||
+    [[ -n $(find work -newer collected ! -newermt now -print -quit) ]]; then
     report in-use
     return
   fi
   keep_results "$@"
-  mv files fetched
-  remove fetched results tasks staging attempts current collected runtime session data-versions
+  rm files
+  remove work results tasks staging attempts current collected runtime session data-versions
 }

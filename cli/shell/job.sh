@@ -28,7 +28,7 @@ set_up() {
   find_scratch || return
   cache=$scratch
   if [[ $install_on == login ]]; then cache=$runs/.cache && claim_folder "$cache" || return; fi
-  if [[ -n $has_files ]]; then cd "$run/files" || return; else cd || return; fi
+  if [[ -n $has_files ]]; then cd -P "$run/files" || return; else cd || return; fi
   export MUSTER_RUN=$run PYTHONUNBUFFERED=1
   # The user's variables may have the names of this script's own, so those in lower case reach only her command.
   local variable

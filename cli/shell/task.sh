@@ -14,7 +14,7 @@ MAX_COPIED_BYTES=20000000
 overlay_prefix() {
   # shellcheck disable=SC2016
   prefix=(/usr/bin/unshare --map-root-user --mount /bin/sh -c '
-    /bin/mount -n -t overlay overlay -o "lowerdir=$1,upperdir=$2/changes,workdir=$2/overlay,userxattr,volatile" "$1" && cd "$1" &&
+    /bin/mount -n -t overlay overlay -o "lowerdir=$1,upperdir=$2/changes,workdir=$2/overlay,userxattr,volatile" "$1" && cd -P "$1" &&
     shift 2 && exec /usr/bin/unshare "$@"' sh "$1" "$2" "--map-user=$UID" "--map-group=${GROUPS[0]}")
   # Apptainer leaves this mount namespace. If nothing stayed in it, a relocated Apptainer could no longer find its files.
   # shellcheck disable=SC2016
@@ -33,7 +33,7 @@ choose_layout() (
     "${prefix[@]}" sh -c 'echo >>info && rm -r software && mkdir software' 2>/dev/null; then
     exec touch overlay
   fi
-  cp -as "$run/files" links && find links -type d -exec chmod u+rwx {} + && cd "$run/files" || exit
+  cp -as "$run/files/" links && find links -type d -exec chmod u+rwx {} + && cd "$run/files" || exit
   count=0 bytes=0
   # Code is small and near the top. It must be copied, because programs find their folder by resolving links.
   find . -type f -printf '%d %s %p\0' | sort -z -k1,1n -k2,2n | while IFS= read -r -d '' entry; do
@@ -55,14 +55,16 @@ choose_layout() (
 
 list_task_files() { find . ! -type d -printf '%i,%s,%T@,%C@ %p\0' | LC_ALL=C sort -z; }
 
-# Enters the task's working folder, and sets `work` and `prefix`.
+# Enters the task's working folder, and sets `work`, `changes` and `prefix`.
 enter_task_folder() {
   local shared=$scratch/tasks/${run##*/}
   [[ -e $shared/overlay || -e $shared/links.tar ]] || choose_layout >>"$run/setup" || return
   work=$shared/$task_index.$attempt
-  if [[ -e $shared/overlay ]]; then overlay_prefix "$run/files" "$work" && return; fi
+  changes=$work/changes
+  if [[ -e $shared/overlay ]]; then overlay_prefix "$PWD" "$work" && return; fi
   [[ ! -e $run/has-steps ]] || work=$run/staging/$task_index.$attempt
-  mkdir -p "$work/changes" && cd "$work/changes" && tar -xpf "$shared/links.tar" || return
+  changes=$work/work/parent/files
+  mkdir -p "$changes" && cd "$changes" && tar -xpf "$shared/links.tar" || return
   # A task may well change its own input, as gzip does.
   if [[ -L $MUSTER_VALUE && -f $MUSTER_VALUE && $(readlink -- "$MUSTER_VALUE") == "$run"/files/* ]]; then
     cp -p --remove-destination -- "$run/files/$MUSTER_VALUE" "$MUSTER_VALUE" && chmod u+w -- "$MUSTER_VALUE" || return
@@ -73,11 +75,13 @@ enter_task_folder() {
 # stage_results FOLDER: copies what the task has written there, if anything.
 stage_results() {
   local name skipped=()
-  cd "$work/changes" || return
+  cd "$changes" || return
   save_log "${output_file:-$error_file}" "$run/logs/$task_index"
   if [[ -e $work/before ]]; then
     find . -type d ! -perm -700 -exec chmod u+rwx {} \;
     list_task_files | LC_ALL=C comm -z -12 "$work/before" - | cut -z -d' ' -f2- | xargs -0r rm -f
+    # What it has written above its folder goes where it would with an overlay.
+    (cd ../.. && find . -path ./parent/files -prune -o ! -type d -exec cp -a --parents -t "$run/work" {} +) || return
   fi
   for name in "${never_copied[@]}"; do skipped+=(-name "$name" -o); done
   # An overlay records a deletion as a device.
@@ -87,7 +91,7 @@ stage_results() {
 }
 
 run_task() {
-  local record at prefix=() work='' staged=$run/staging/$task_index.$attempt.results
+  local record at prefix=() work='' changes staged=$run/staging/$task_index.$attempt.results
   [[ ! -e setup-failed ]] || exit "$SETUP_FAILED"
   IFS= read -r -d '' record < <(LC_ALL=C grep -az -m 1 "^$task_index " values) || exit
   record=${record#* }

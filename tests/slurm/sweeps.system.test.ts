@@ -48,6 +48,16 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
       expect(contentOf(folder)).toEqual({ ...input, ...Object.fromEntries(own), 'x/y': '', 'job-N/it_s_x_/X': '' })
     })
 
+    test.each([[['--values', 'α']], [[]]])('what is written above the folder comes back, with %j', async (sweep) => {
+      const folder = laptop.project({ 'job.sh': 'mkdir ../results; echo 1 >../results/a.txt; echo 2 >../../exit.txt' })
+      const { stderr } = await laptop.muster(folder, ['run', ...sweep, '--', 'sh', '-e', 'job.sh']).ended
+      expect(stderr).toContain('wrote above its folder')
+      expect(contentOf(folder)).toMatchObject({
+        'job-N/outside/results/a.txt': '1\n',
+        'job-N/outside-2/exit.txt': '2\n',
+      })
+    })
+
     test('a large input is on the disk once, and no task changes it for the others', async () => {
       const name = `${layout}.dat`
       const folder = laptop.project({ [name]: 'x'.repeat(3e6) })
@@ -80,9 +90,11 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
     expect(readdirSync(folder)).toEqual([`job-${retry[2]}`, 'job.sh', 'out.csv'])
     expect(contentOf(folder)).toMatchObject({
       'out.csv': 'good\n',
+      'job-N/good/out.csv': 'good\n',
       'job-N/_-0.5/out.csv': '-0.5 7\n',
       'job-N/_-0.5.log': '-0.5 7\n',
     })
+    expect((await laptop.muster(folder, retry).ended).stderr).toContain('nothing to repeat')
   })
 
   test('after a requeue and a killed CLI, only the last attempt of each task arrives', async () => {

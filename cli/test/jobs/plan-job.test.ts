@@ -2,6 +2,7 @@ import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { explainRejection, readDirectives, submitOptions } from '../../src/jobs/cluster/slurm.ts'
+import { explainFileFailure } from '../../src/jobs/results/explain-files.ts'
 import { memoryHint } from '../../src/jobs/results/summary.ts'
 import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
 import { formatIndexes } from '../../src/jobs/submit/sweep.ts'
@@ -22,8 +23,8 @@ test('tasks get unique and harmless names, and the paths that the job sees', asy
     'f2 big/f2.csv',
     'f10 big/f10.csv',
   ])
-  const names = (await plan({ values: 'a,A,a.log,..,../é' })).sweep?.tasks.map(({ name }) => name)
-  expect(names).toEqual(['a', 'A-2', 'a_log', '_._', '_.._e'])
+  const names = (await plan({ values: 'a,A,a.log,..,../é,東京' })).sweep?.tasks.map(({ name }) => name)
+  expect(names).toEqual(['a', 'A-2', 'a_log', '_._', '_.._é', '東京'])
 })
 
 test.each(['1-100000', '0-100:10%3', '1-3,7'])('the array %s reaches Slurm as it is', async (array) => {
@@ -92,4 +93,16 @@ test('hints fit the cluster', () => {
   const hint = (message: string) => explainRejection(message, choices, undefined).hint
   expect(hint('Invalid account or account/partition combination specified')).toContain('--account: a, b')
   expect(hint('Invalid job array specification')).toContain('up to 1000')
+})
+
+test.each([
+  ['./sim', 'env: ‘./sim’: No such file or directory', 'set aside in .muster-review-60'],
+  ['./job.sh', 'env: ‘./job.sh’: No such file or directory', 'line endings'],
+  ['python', "FileNotFoundError: [Errno 2] No such file or directory: '../data/a.csv'", 'top folder'],
+  ['python', "PermissionError: [Errno 13] Permission denied: 'survey/cache'", '../survey is read-only'],
+])('after %s has failed with "%s", the hint names the cause', (program, output, hint) => {
+  const { root, write } = setUp(['local/.muster-review-60/sim'])
+  write({ 'local/job.sh': '#!/bin/sh\r\ntrue\r\n' })
+  const record = { folder: join(root, 'local'), command: [program], options: { data: ['../survey'] } }
+  expect(explainFileFailure(record, output)).toContain(hint)
 })

@@ -109,7 +109,10 @@ async function planRetry(
         : `Its command and options are on the cluster, in ${RUNS_FOLDER}/${name}/run.json.`,
     })
   }
-  const { options, sweep } = record
+  const { options, sweep, retriedAs } = record
+  // Job IDs only rise, so this ends whatever the cluster reports.
+  if (retriedAs !== undefined && Number(retriedAs) > Number(flags.retry))
+    return await planRetry(deps, connection, argv, { ...flags, retry: retriedAs })
   const lists = (['data', 'env', 'secret', 'copySecret'] as const).map(
     (list) => [list, [...(options[list] ?? []), ...(flags[list] ?? [])]] as const,
   )

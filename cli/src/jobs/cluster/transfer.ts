@@ -113,7 +113,7 @@ export async function upload(
     await reconnecting(deps, host, () => connection.run(headScript(['put_links', target, links]), deps.signal))
   }
   await saveSynced(deps, host, id, files.versions)
-  const count = `${total.fileCount < files.fileCount ? `${total.fileCount} of ` : ''}${formatCount(files.fileCount, 'file')}`
+  const count = `${total.fileCount < files.fileCount - files.links.length ? `${total.fileCount} of ` : ''}${formatCount(files.fileCount, 'file')}`
   deps.terminal.note(
     total.fileCount === 0
       ? `${dataName ?? 'This folder'} is up to date on ${host}.`

@@ -16,6 +16,7 @@ import { transfer } from '../cluster/transfer.ts'
 import { projectOf, readUpload, removeUpload, saveUpload, type Upload, withFolderLock } from '../laptop/local-state.ts'
 import { stampOf } from '../laptop/project-files.ts'
 import { acceptResults, type Results } from './accept-results.ts'
+import { RUN_FROM_TOP } from './explain-files.ts'
 
 /** Options of {@link fetchResults}. */
 export interface FetchOptions {
@@ -97,6 +98,8 @@ export async function fetchResults(
 function reportDifferences({ terminal }: CliDeps, reports: readonly Report[]): void {
   const paths = (kind: string) => printable(reports.flatMap(([tag, path]) => (tag === kind ? path : [])).join(', '))
   if (paths('link') !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${paths('link')}`)
+  if (paths('outside') !== '')
+    terminal.warn(`What the job wrote above its folder comes back in ${paths('outside')}. ${RUN_FROM_TOP}`)
   if (paths('deleted') !== '') terminal.note(`The job deleted files that are kept here, such as ${paths('deleted')}`)
 }
 

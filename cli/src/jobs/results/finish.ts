@@ -8,6 +8,7 @@ import type { Run } from '../cluster/runs.ts'
 import { formatJobCommand } from '../cluster/select-cluster.ts'
 import { explainSoftwareFailure } from '../software/explain-failure.ts'
 import { type RunRecord, readRecord } from '../submit/run-record.ts'
+import { explainFileFailure } from './explain-files.ts'
 import { type FetchOptions, fetchResults, NO_RESULTS } from './fetch-results.ts'
 import { formatUsage, memoryHint, readSummary, type Summary } from './summary.ts'
 
@@ -98,10 +99,12 @@ function chooseHint({ environment }: CliDeps, { host, status, end, summary, reco
   const { exitCode, hint } = (task && endOf({ state, code: task.exitCode, node: '', reason: '' })) ?? end
   if (state === 'OUT_OF_MEMORY') return memoryHint(summary)
   if (exitCode === KILLED) return `It was killed, possibly for lack of memory. ${memoryHint(summary)}`
-  if (/Exec format error|cannot execute binary file|version `GLIBC/.test(log.text))
-    return "A program was built for another system. List it in .musterignore, and build it in the job: bash -c 'make && …'"
   if (record === undefined || state === 'TIMEOUT') return hint
   const { folder, software: source } = record
   const { variables } = environment
-  return explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, host, folder, variables }) ?? hint
+  return (
+    explainFileFailure(record, log.text) ??
+    explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, host, folder, variables }) ??
+    hint
+  )
 }

@@ -54,7 +54,7 @@ export async function readSummary(deps: CliDeps, connection: Connection, run: Ru
 }
 
 /** A name goes into commands that the user may paste. */
-const safeName = (name: string) => printable(name.slice(0, 100)).replaceAll(/[^\w.=-]/g, '_')
+const safeName = (name: string) => printable(name.slice(0, 100)).replaceAll(/[^\p{L}\p{M}\p{N}_.=-]/gu, '_')
 
 function parseUsage([, ...fields]: Report): Usage {
   const [seconds = 0, busy = 0, peakKiB = 0, cpus = 1, memoryMiB = 0] = fields.map((field) => Number(field) || 0)

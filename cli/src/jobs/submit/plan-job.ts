@@ -147,7 +147,9 @@ async function reviewInput(deps: CliDeps, input: JobInput, { argv, flags }: JobR
   if (credentials !== '')
     terminal.warn(`Credentials are not copied: ${credentials}. If the job needs one, add --copy-secret FILE.`)
   if (links !== '')
-    terminal.warn(`Links that point outside this folder are copied without their targets: ${links}. See --data.`)
+    terminal.warn(
+      `These links are absolute or lead outside, so they may dangle in the job: ${links}. Make them relative, or name each with --data.`,
+    )
   for (const warning of warnAboutPaths(input, argv, environment.home).slice(0, 3)) terminal.warn(warning)
 
   const { bytes, fileCount, sizes } = input.files

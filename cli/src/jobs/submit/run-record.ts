@@ -46,6 +46,8 @@ const RunRecord = Type.Object({
   /** The folder's git commit, with `-dirty` if files had changed. */
   commit: Type.Optional(Type.String()),
   sweep: Type.Optional(Sweep),
+  /** The job that has repeated its failed tasks. */
+  retriedAs: Type.Optional(Type.String()),
 })
 
 /**

@@ -18,7 +18,7 @@ import { readShell } from '../read-shell.ts'
 import { type JobInput, shortHash, syncDataset } from './data.ts'
 import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
-import { JobOptions, type RunRecord, readCommit, saveRecord } from './run-record.ts'
+import { JobOptions, type RunRecord, readCommit, readRecord, saveRecord } from './run-record.ts'
 import { formatIndexes, protectValues } from './sweep.ts'
 
 /** What the login node has reported about its cluster. */
@@ -82,6 +82,8 @@ export async function submitJob(
   })
   const job = reports.get('job') ?? ''
   if (/^\d{1,10}$/.test(job)) {
+    const earlier = plan.retry && (await readRecord(deps, plan.retry.run))
+    if (plan.retry && earlier) await saveRecord(deps, plan.retry.run, { ...earlier, retriedAs: job })
     await rememberCluster(deps, host, flags)
     return { name: run, job, hasFiles: input !== undefined }
   }

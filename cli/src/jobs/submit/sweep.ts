@@ -96,9 +96,9 @@ function sweepOf(values: readonly string[], labels = values): Sweep {
   checkCount(values.length)
   const used = new Set<string>()
   const tasks = values.map((value, at) => {
-    const plain = (labels[at] ?? '').normalize('NFD').replaceAll(/\p{M}/gu, '')
+    const plain = (labels[at] ?? '').normalize('NFC')
     // NAME.log is the task's log, and hidden names would be set aside for review.
-    const safe = plain.replaceAll(/[^\w.=-]+|\.(?=(log)?$)/gi, '_').slice(-MAX_NAME_CHARS)
+    const safe = [...plain.replaceAll(/[^\p{L}\p{M}\p{N}_.=-]+|\.(?=(log)?$)/giu, '_')].slice(-MAX_NAME_CHARS).join('')
     let name = safe.replace(/^(?=[.-]|$)/, '_')
     while (used.has(name.toLowerCase())) name = `${name}-${at + 1}`
     used.add(name.toLowerCase())
