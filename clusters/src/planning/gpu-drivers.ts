@@ -44,6 +44,8 @@ export function driversIn({ name, tags }: Pick<CatalogImage, 'name' | 'tags'>): 
 export function driverSource(flavor: CatalogFlavor, image: CatalogImage): (typeof DRIVER_SOURCES)[number] {
   const [needed, included] = [driverFor(flavor), driversIn(image)]
   if (included.includes(needed)) return 'included'
+  // A card that is passed through usually has a known model. At a site with a vGPU image, any other is a share.
+  if (needed === 'nvidia' && flavor.gpus?.model === undefined && included.includes('vgpu')) return 'included'
   // Names do not reliably tell NVIDIA's two drivers apart.
   if (included.length > 0 && ![needed, ...included].includes('rocm')) return 'unknown'
   const { os = '' } = image

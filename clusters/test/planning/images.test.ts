@@ -258,6 +258,7 @@ describe('workers with GPUs', () => {
   test.each([
     ['an image with the driver', site([...ALL, VGPU, CUDA], T4), ['ubuntu-24.04', CUDA.id]],
     ["the site's image for a share", site([...ALL, CUDA, VGPU], SHARE), ['ubuntu-24.04', VGPU.id]],
+    ["the site's image for an unknown GPU", site([...ALL, VGPU], { ...SHARE, tags: [] }), ['ubuntu-24.04', VGPU.id]],
     ['a prebuilt driver, and no share', site(ALL, SHARE, V100), ['ubuntu-24.04', 'ubuntu-24.04']],
     ['open modules', site([stock('debian-13'), stock('almalinux-10')], T4), ['almalinux-10', 'almalinux-10']],
     ["the host's driver", site([stock('debian-13', 'c', { tags: ['container'] }), ...ALL], T4), ['c', 'c']],
