@@ -207,6 +207,28 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
     await expect(aws(region, `iam get-role ${role}`)).rejects.toThrow('NoSuchEntity')
   })
 
+  test('a given key encrypts the volumes, and a given role is attached and outlives the gateway', async () => {
+    const region = 'ap-south-1'
+    const given = { ...settingsOf(region), vpc: 'new', instance_profile: 'given', kms_key: 'alias/typo' }
+    const problemsOf = async (settings: DriverSettings) =>
+      (await (await openEc2Infrastructure(settings, contextOf())).plan(SPEC, signal)).problems.map(
+        ({ message }) => message,
+      )
+    expect(String(await problemsOf(given))).toMatch(/no enabled KMS key.*given does not exist/)
+    const settings = { ...given, kms_key: await aws(region, 'kms create-key', 'KeyMetadata.Arn') }
+    await aws(region, 'iam create-role --role-name given --assume-role-policy-document {}')
+    await aws(region, 'iam create-instance-profile --instance-profile-name given')
+    await aws(region, 'iam add-role-to-instance-profile --instance-profile-name given --role-name given')
+    expect(await problemsOf(settings)).toEqual([])
+    expect((await up(settings)).credential).toMatchObject({ files: {}, isFromMetadata: true })
+    expect(await aws(region, 'ec2 describe-volumes', 'Volumes[].KmsKeyId')).toEqual([
+      settings.kms_key,
+      settings.kms_key,
+    ])
+    await down(settings)
+    expect(await aws(region, 'iam list-instance-profiles', 'InstanceProfiles[].Roles[].RoleName')).toEqual(['given'])
+  })
+
   test('without flavors in the settings, the catalog has current types, and no price that it could not read', async () => {
     const cloud = await openCloud({ region: 'eu-west-1', endpoint: moto.endpoint, stock_images: 'off' })
     const flavors = new Map((await cloud.catalog(signal)).flavors.map((flavor) => [flavor.id, flavor]))

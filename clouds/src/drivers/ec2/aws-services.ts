@@ -20,7 +20,7 @@ export interface AwsServices {
   ): Promise<string>
   /** Sends a request in the JSON protocol, and returns the response's text. */
   json(
-    action: `${'pricing' | 'servicequotas' | 'freetier'}:${string}`,
+    action: `${'pricing' | 'servicequotas' | 'freetier' | 'kms'}:${string}`,
     input: object,
     signal: AbortSignal,
   ): Promise<string>
@@ -40,6 +40,7 @@ const VERSIONS: Readonly<Record<string, string>> = {
   iam: '2010-05-08',
   sts: '2011-06-15',
   freetier: 'AWSFreeTierService',
+  kms: 'TrentService',
   pricing: 'AWSPriceListService',
   servicequotas: 'ServiceQuotasV20190624',
 }
@@ -85,7 +86,7 @@ export function createAwsServices(
       headers: signed.headers,
       body,
       isRepeatable: true,
-      isReadOnly: /:(Get|List|Simulate)/.test(action),
+      isReadOnly: /:(Describe|Get|List|Simulate)/.test(action),
       signal,
     })
     if (response.status === 200) return response.text

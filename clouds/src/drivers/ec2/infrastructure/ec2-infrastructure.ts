@@ -21,7 +21,7 @@ import { isAwsError, permissionHint, ROLE_HINT } from '../ec2-error.ts'
 import { EC2_FIELDS, type Ec2Settings, isOtherPartition } from '../ec2-settings.ts'
 import { type Inventory, readInventory } from './inventory.ts'
 import { chooseNetwork, ensureVpc, isGatewayPublic, type Network, planNetwork } from './network.ts'
-import { checkLaunches, checkPermissions, checkQuotas, readCpuQuotas } from './preflight.ts'
+import { checkKey, checkLaunches, checkPermissions, checkQuotas, readCpuQuotas } from './preflight.ts'
 import { deleteResource, listResources } from './removal.ts'
 import {
   attachRole,
@@ -109,6 +109,7 @@ async function plan(session: Session, spec: InfrastructureSpec): Promise<Infrast
   const problems = await Promise.all([
     checkPermissions(session, draft),
     checkQuotas(session, draft),
+    checkKey(session),
     isCopy ? checkCopy(session, role) : checkGivenProfile(session, gateway),
   ])
   return { ...common, resources, problems: problems.flat(), cpuQuotas: await readCpuQuotas(session) }

@@ -150,6 +150,21 @@ export async function checkPermissions(session: Session, draft: Draft): Promise<
   return problems.flat()
 }
 
+/** EC2 accepts a key that it cannot use, and then deletes the volume without an error. A key that cannot be read passes. */
+export async function checkKey({ services, settings, signal }: Session): Promise<Problems> {
+  const { KmsKeyId: KeyId } = encryptionOf(settings)
+  if (KeyId === undefined) return []
+  const isUsable = await services.json('kms:DescribeKey', { KeyId }, signal).then(
+    (text) => !/"Enabled"\s*:\s*false/.test(text),
+    (error: unknown) => {
+      if (!(error instanceof CloudError)) throw error
+      return !isAwsError(error, /^(NotFound|InvalidArn)Exception$/)
+    },
+  )
+  const hint = "Correct --set kms_key=ARN, or use the account's default key with: --set kms_key="
+  return isUsable ? [] : [{ message: `${settings.region} has no enabled KMS key ${KeyId}`, hint }]
+}
+
 /** Compares what a new gateway needs with the account's quotas. A quota that cannot be read is not checked. */
 export async function checkQuotas(session: Session, draft: Draft): Promise<Problems> {
   const check = async (kind: string, service: string, code: string, used: number) => {
