@@ -1,33 +1,37 @@
 import { CloudError, sanitizeCloudMessage } from '@muster/clouds/cloud/cloud-error.ts'
 import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { stretched } from '@muster/runtime/time/clock.ts'
 import { runOnGateway } from '../access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { waitFor } from '../retries.ts'
 import type { GatewayRun } from './gateway-run.ts'
 
+const CONNECT_TIMEOUT_SECONDS = 15
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
 /** How apt and dnf report that a name has no address. */
 const UNRESOLVED = /resolv/i
 
-/** Takes pairs of host and port, and prints lines of `KEY DETAIL`. It needs nothing that a stock image may lack. */
+/** Takes a timeout and pairs of host and port, and prints lines of `KEY DETAIL`. It needs nothing that a stock image may lack. */
 const PROBE = String.raw`export LC_ALL=C
+limit=$1
+shift
 mirror() {
   if command -v apt-get >/dev/null; then
     uri=$(apt-get update --print-uris | sed -n "s/^'\(.*InRelease\)'.*/\1/p" | head -n 1)
     folder=$(mktemp -d)
-    /usr/lib/apt/apt-helper -o Acquire::Retries=0 -o Acquire::http::Timeout=15 download-file "$uri" "$folder/index"
+    /usr/lib/apt/apt-helper -o Acquire::Retries=0 -o Acquire::http::Timeout=$limit download-file "$uri" "$folder/index"
     status=$?
     rm -rf "$folder"
     return $status
   fi
   # The index of this repository has a few kilobytes.
-  dnf -q --repo=extras --setopt=timeout=15 makecache
+  dnf -q --repo=extras --setopt=timeout=$limit makecache
 }
 probe() {
   while [ $# -gt 0 ]; do
     getent ahosts "$1" >/dev/null || { echo "unresolved $1"; return; }
-    timeout 20 bash -c ': <>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null || { echo "unreachable $1:$2"; return; }
+    timeout $limit bash -c ': <>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null || { echo "unreachable $1:$2"; return; }
     shift 2
   done
   output=$(mirror 2>&1) ||
@@ -37,7 +41,7 @@ probe() {
 ! systemctl show-environment 2>/dev/null | grep -qi ^https_proxy= || set --
 [ -n "$(probe "$@")" ] || exit 0
 # cloud-init may not have set the site's mirror or proxy yet.
-timeout 300 sh -c 'while systemctl list-jobs 2>/dev/null | grep -q cloud-config; do sleep 1; done'
+timeout $((limit * 20)) sh -c 'while systemctl list-jobs 2>/dev/null | grep -q cloud-config; do sleep 1; done'
 probe "$@"
 echo resolvers $(sed -n 's/^nameserver //p' /run/systemd/resolve/resolv.conf /etc/resolv.conf 2>/dev/null | grep -vx 127.0.0.53 | sort -u)
 command -v socat >/dev/null || echo lacks socat`
@@ -102,7 +106,7 @@ async function probe({ deps, record }: GatewayRun, { apiUrls, agentSettings }: S
   const { output } = await runOnGateway(
     deps,
     record(),
-    `sh -c ${quoteShell(PROBE)} sh ${[...new Set(targets)].join(' ')}`,
+    `sh -c ${quoteShell(PROBE)} sh ${stretched(deps.clock, CONNECT_TIMEOUT_SECONDS)} ${[...new Set(targets)].join(' ')}`,
   )
   return Object.fromEntries(
     [...output.matchAll(/^(\w+) (.*)$/gm)].map(([, key, text = '']) => [key, sanitizeCloudMessage(text)]),
