@@ -64,10 +64,10 @@ export const up: Benchmark = {
       sentMB.push(((await sentBytes(laptop)) - sentBefore) / 1e6)
       muster.push(seconds)
       phases = phasesOf(output, seconds)
+      report(`up: Muster ${seconds.toFixed(0)} s, script ${script.at(-1)?.toFixed(0)} s`)
       memoryMiB.push(await gatewayMemoryMiB(site))
       rsyncRatios.push(await compareRsync(laptop))
       await laptop.run('muster down --yes; muster volume delete lab.home --yes --delete-data')
-      report(`up: Muster ${muster.at(-1)?.toFixed(0)} s, script ${script.at(-1)?.toFixed(0)} s`)
     }
     const ratio = median(muster) / median(script)
     const memory = Math.max(...memoryMiB)
@@ -139,7 +139,7 @@ async function compareRsync(laptop: Laptop): Promise<number> {
   const computer = { environment, clock: systemClock, signal: new AbortController().signal }
   const [gateway] = await listGatewayRecords(computer)
   if (gateway === undefined) throw new Error('The laptop knows no gateway')
-  const [head] = (await laptop.run('ssh lab hostname -I')).split(' ')
+  const [, , head] = (await laptop.run('ssh lab printenv SSH_CONNECTION')).split(' ')
   const jump = ['ssh', '-W', `${head}:22`, ...(await gatewaySshArguments(computer, gateway))]
   writeFileSync(join(laptop.home, 'jump'), `#!/bin/sh\nexec ${jump.map(quoteShell).join(' ')}\n`, { mode: 0o755 })
   await laptop.run(`head -c ${RSYNC_MB}MB /dev/urandom > large`)
