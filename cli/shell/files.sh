@@ -38,11 +38,11 @@ copy_input() {
   local share=--reflink=auto
   prune "$runs/.uploads/$1" "$2"
   [[ ! -e values ]] || detect_links
-  remove files work
+  remove files tree
   # Scripts write to ../results and the like, which must not be a folder of ours.
-  mkdir -p work/parent
-  cp -a "$share" "$runs/.uploads/$1" work/parent/files
-  ln -s work/parent/files files
+  mkdir -p tree/parent
+  cp -a "$share" "$runs/.uploads/$1" tree/parent/files
+  ln -s tree/parent/files files
   list_files >manifest
 }
 
@@ -118,8 +118,8 @@ collect() {
   comm -z -13 manifest current | paths_of | comm -z -23 - <(sort -z software/generated 2>/dev/null) |
     (cd files && xargs -0r cp -a "$share" --parents -t "$OLDPWD/results" --) || ! has_ended
   [[ ! -e values ]] || collect_tasks
-  collect_outside work/parent files outside
-  collect_outside work parent outside-2
+  collect_outside tree/parent files outside
+  collect_outside tree parent outside-2
   find results -type l -printf '%d\t%l\t%P\n' | awk -F'\t' '($2 ~ /^\// || gsub(/\.\.(\/|$)/, "", $2) >= $1) && n++ < 5 { print "muster\tlink\t" $3 }'
   comm -z -23 <(paths_of <manifest) <(paths_of <current) | tr '\n\0' ' \n' | sed -n '1,5s/^/muster\tdeleted\t/p'
   find results ! -type d -printf '%s\n' | awk '{ bytes += $1 } END { printf "muster\tresults\t%d\t%.0f\n", NR, bytes }'
@@ -193,12 +193,12 @@ release() {
   local queued
   enter_run "$1"
   [[ -d files ]] || return 0
-  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/work* || $queued == */$1/staging/* ]] ||
-    [[ -n $(find work -newer collected ! -newermt now -print -quit) ]]; then
+  if ! queued=$(batch_list_folders 2>/dev/null) || [[ $queued == */$1/tree* || $queued == */$1/staging/* ]] ||
+    [[ -n $(find tree -newer collected ! -newermt now -print -quit) ]]; then
     report in-use
     return
   fi
   keep_results "$@"
   rm files
-  remove work results tasks staging attempts current collected runtime session data-versions
+  remove tree results tasks staging attempts current collected runtime session data-versions
 }

@@ -63,7 +63,7 @@ enter_task_folder() {
   changes=$work/changes
   if [[ -e $shared/overlay ]]; then overlay_prefix "$PWD" "$work" && return; fi
   [[ ! -e $run/has-steps ]] || work=$run/staging/$task_index.$attempt
-  changes=$work/work/parent/files
+  changes=$work/tree/parent/files
   mkdir -p "$changes" && cd "$changes" && tar -xpf "$shared/links.tar" || return
   # A task may well change its own input, as gzip does.
   if [[ -L $MUSTER_VALUE && -f $MUSTER_VALUE && $(readlink -- "$MUSTER_VALUE") == "$run"/files/* ]]; then
@@ -81,7 +81,7 @@ stage_results() {
     find . -type d ! -perm -700 -exec chmod u+rwx {} \;
     list_task_files | LC_ALL=C comm -z -12 "$work/before" - | cut -z -d' ' -f2- | xargs -0r rm -f
     # What it has written above its folder goes where it would with an overlay.
-    (cd ../.. && find . -path ./parent/files -prune -o ! -type d -exec cp -a --parents -t "$run/work" {} +) || return
+    (cd ../.. && find . -path ./parent/files -prune -o ! -type d -exec cp -a --parents -t "$run/tree" {} +) || return
   fi
   for name in "${never_copied[@]}"; do skipped+=(-name "$name" -o); done
   # An overlay records a deletion as a device.
