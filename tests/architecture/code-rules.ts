@@ -83,7 +83,7 @@ export const requestsUseTheTransport: Rule = (file) => {
 }
 
 const TIMERS = new Set(['setTimeout', 'setInterval'])
-const FREE_OF_CLOCK_RULE = /^(runtime|coordinator\/web|bin|tests\/run)\//
+const FREE_OF_CLOCK_RULE = /^(runtime|coordinator\/web|bin|tests\/(run|acceptance))\//
 
 /**
  * Time and randomness are injected. Timers and `Math.random` are allowed only in `runtime` and the web UI. Elsewhere,
