@@ -54,7 +54,7 @@ test.runIf(process.getuid?.() === 0 && hasProgram('sshd'))(
     mkdirSync('/run/sshd', { recursive: true })
 
     async function listContexts(hostKeys: string[]) {
-      const addresses = { public: ADDRESS, private: ADDRESS, ports: { ...GATEWAY_PORTS, coordinator: port } }
+      const addresses = { public: ADDRESS, private: ADDRESS, ports: { ...GATEWAY_PORTS, ssh: port, coordinator: port } }
       await saveGatewayRecord(computer, {
         id: 'gw0123456789',
         cloudName: 'site',
@@ -71,5 +71,16 @@ test.runIf(process.getuid?.() === 0 && hasProgram('sshd'))(
 
     expect(await listContexts([hostKey.publicKey])).toMatchObject({ code: 0, stderr: '' })
     expect(await listContexts([])).toMatchObject({ code: 69, stderr: expect.stringContaining('host key') })
+
+    const jump = `Host jump\n  ProxyCommand /usr/sbin/sshd -i -f ${home}/sshd_config\n  BatchMode yes\n  UserKnownHostsFile /dev/null\n`
+    const through = async (...settings: string[]) => {
+      writeFileSync(join(home, 'config'), `Host ${ADDRESS}\n  ProxyJump jump\n${jump}${settings.join('\n')}\n`)
+      return (await listContexts([hostKey.publicKey])).stderr
+    }
+    expect(await through()).toMatch(/jump host.*Host key verification failed/)
+    expect(await through('StrictHostKeyChecking no')).toMatch(/jump host.*Permission denied/)
+    expect(await through('StrictHostKeyChecking no', `IdentityFile ${home}/muster/gateways/ssh-key`)).toMatch(
+      /Cannot reach the gateway.*refused/,
+    )
   },
 )

@@ -25,7 +25,7 @@ export const PROBE_OPTIONS = [
   '-oRemoteCommand=none',
   '-oClearAllForwardings=yes',
   '-oPermitLocalCommand=no',
-  '-oLogLevel=ERROR',
+  '-oLogLevel=INFO',
 ]
 
 /** Explains the errors of `ssh HOST`. Undefined if the connection to the head has just broken. @param home - the user's home folder */

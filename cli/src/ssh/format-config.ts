@@ -33,7 +33,7 @@ const BASTION_SETTINGS = [
   // Everything is encrypted twice, and this is several times faster than the default.
   'Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr',
   'ConnectTimeout 30',
-  'LogLevel ERROR',
+  'LogLevel INFO',
 ]
 
 /** What an ssh client needs to know about a cluster. */

@@ -54,7 +54,8 @@ const OPTIONS = [
   'RemoteCommand=none',
   'RequestTTY=no',
   'ServerAliveInterval=10',
-  'LogLevel=ERROR',
+  // `parseSshFailure` needs this level.
+  'LogLevel=INFO',
 ]
 
 /**

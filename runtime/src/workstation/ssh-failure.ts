@@ -11,9 +11,11 @@ export interface SshFailure {
 /** What each ssh adds when its proxy has ended. A proxy has no address, hence the placeholders. */
 const PROXY_ENDED = /^Connection (closed|reset) by UNKNOWN port 65535/
 const NOISE = /^(kex_exchange_identification:|stdio forwarding failed|rsync|$)/
+/** The `reason` if no hop has given one. */
+export const NO_REASON = 'the connection was closed'
 const MAX_REASON_CHARS = 300
 
-/** Finds the hop that has failed, in the standard error of an ssh that has exited with 255. */
+/** Finds the hop that has failed, in the standard error of an ssh that has exited with 255. It needs `LogLevel INFO`. */
 export function parseSshFailure(errors: string): SshFailure {
   const lines = errors.split(/\r?\n/).filter((line) => !NOISE.test(line))
   const ended = lines.filter((line) => PROXY_ENDED.test(line)).length
@@ -22,9 +24,6 @@ export function parseSshFailure(errors: string): SshFailure {
   const isNextHop = reason === undefined || reason.includes('open failed: connect failed')
   return {
     hopsBefore: Math.max(0, ended - Number(isNextHop)),
-    reason: printable(reason?.replace(/^(ssh|channel \d+: open failed): /, '') ?? 'the connection was closed').slice(
-      0,
-      MAX_REASON_CHARS,
-    ),
+    reason: printable(reason?.replace(/^(ssh|channel \d+: open failed): /, '') ?? NO_REASON).slice(0, MAX_REASON_CHARS),
   }
 }

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { installHint, PORTABLE_RSYNC } from '../../platform/platform.ts'
@@ -101,7 +102,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
     const hop = await explainHop(
       environment.home,
       host,
-      errors.includes('by UNKNOWN port') ? (await probe()).errors : errors,
+      parseSshFailure(errors).reason === NO_REASON ? (await probe()).errors : errors,
     )
     if (hop === undefined) return
     if (failures !== undefined && !hop.isPassing) failures += 1
