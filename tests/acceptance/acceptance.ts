@@ -17,7 +17,7 @@ tutorial's first job, reboots the head and the gateway, runs another job, and re
 configuration of its own, so your other clusters are not touched. If a step fails, it leaves a file for a bug report.`
 
 const ROOT = join(import.meta.dirname, '../..')
-const SIZES = ['--cpus', '1', '--max-workers', '2', '--home-size', '10']
+const SIZES = ['--cpus', '1', '--memory', '4', '--max-workers', '2', '--home-size', '10']
 /** These would make it use, and then remove, something that it has not created. */
 const REFUSED = /^--(gateway|server|cluster|add-cloud|name|home)(=|$)/
 const TIMEOUT_MS = 30 * 60_000 * (Number(process.env['MUSTER_TIMEOUT_FACTOR']) || 1)
@@ -143,7 +143,7 @@ async function runSteps(up: readonly string[]): Promise<boolean> {
     (await step('A job with its software', analyze)) &&
     (await step('A reboot of the head and the gateway', reboot)) &&
     (await step('Another job', analyze))
-  if (!hasPassed) await run(['muster', 'doctor', name, '--report', '--json']).catch(() => undefined)
+  if (!hasPassed) await run(['muster', 'doctor', name, '--report', '--json'], { isQuiet: true }).catch(() => undefined)
   return hasPassed
 }
 
@@ -161,6 +161,7 @@ async function main(): Promise<number> {
   const isClean = !isConfirmed || (await step('Removing everything', cleanUp))
   print(`\n${results.join('\n')}`)
   if (!isConfirmed) print('Nothing was created.')
+  else if (!hasPassed) print('Please attach muster-report-*.txt to a bug report, after you have read it.')
   if (isClean) for (const path of [folder, `${name}.yaml`]) rmSync(path, { recursive: true, force: true })
   else
     print(
