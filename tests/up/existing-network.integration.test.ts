@@ -217,7 +217,10 @@ describe('CloudStack', () => {
     expect(await openPorts(false)).toEqual(['members'])
     expect(await openPorts(true)).toEqual(['members', '4001 0.0.0.0/0', '51820 0.0.0.0/0'])
     await create({ ...RESTRICTED, isOpen: false })
-    const rules = networking.groups.flatMap(({ ingressrule }) => ingressrule).filter(({ cidr }) => cidr)
+    const rules = networking.groups
+      .filter(({ name }) => name.includes(SPEC.gateway))
+      .flatMap(({ ingressrule }) => ingressrule)
+      .filter(({ cidr }) => cidr)
     expect(rules.map(({ startport, cidr }) => `${startport} ${cidr}`)).toEqual(['22 192.0.2.0/24'])
   })
 

@@ -11,7 +11,8 @@ test.each([
   ['centos', '9', 'cernvm-5'],
   ['ubuntu', '24.10', undefined],
   ['debian', '120', undefined],
-  ['almalinux', '10.0', undefined],
+  ['almalinux', '10.0', 'almalinux-10'],
+  ['almalinux', '11.0', undefined],
   ['', '', undefined],
 ])('os-release %s %s is %s', (id, version, expected) => {
   expect(findDistribution({ id, version })?.id).toBe(expected)

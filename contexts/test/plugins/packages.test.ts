@@ -118,7 +118,7 @@ describe('[repositories]', () => {
   })
 
   it('asks for the suite on a release whose name it does not know', () => {
-    const os = { id: 'ubuntu', version: '26.04', name: 'Ubuntu 26.04' }
+    const os = { id: 'ubuntu', version: '28.04', name: 'Ubuntu 28.04' }
     expect(planText(SIGNED, { os }).diagnostics).toMatchObject([{ hint: expect.stringContaining('own.suite') }])
     expect(planText(`${SIGNED}own.suite=resolute\n`, { os }).codes).toEqual([])
   })
