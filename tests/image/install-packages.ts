@@ -18,7 +18,7 @@ export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
 sed -i '/^Conflicts: cloud-init/s/, firewalld//' "$draft/merged/var/lib/dpkg/status"
 chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
 sed -i '/=network-pre.target/d' "$draft/merged/usr/lib/systemd/system/firewalld.service" 2>/dev/null || true
-rm -f "$draft/merged/var/lib/dpkg/info/python3-azure.postinst"
+rm -f "$draft/merged/var/lib/dpkg/info/python3-azure"*.postinst
 chroot "$draft/merged" dpkg --force-unsafe-io --configure --pending
 rm -rf "$draft/merged/var/log/"*.log "$draft/merged/var/log/apt"`
 
