@@ -206,7 +206,8 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
     const values = { parameters: { key, folders: '/data:/mnt/data' } }
     const without = await me.tryApply(stock, 'apptainer', values)
     expect(without.code).not.toBe(0)
-    expect(without.stdout + without.stderr).toContain('Cannot download micromamba')
+    const [log] = /\/\S+install-apptainer\.log/.exec(without.stdout + without.stderr) ?? []
+    expect(await stock.must(`cat ${log}`)).toContain('Cannot download micromamba')
     await addApptainer(stock)
     await stock.must('mkdir /data; touch /data/events')
     const login = usageLine(await me.apply(stock, 'apptainer', values), LOGIN)
