@@ -13,7 +13,7 @@ import { setTimeout } from 'node:timers/promises'
 const HELP = `npm run acceptance -- [--yes] [OPTIONS OF "muster up"]
 
 Tests Muster in your cloud account. It shows the plan and its cost, and asks. Then it starts a small cluster, runs the
-tutorial's first job, reboots the head and the gateway, runs another job, and removes everything. It has a gateway and a
+tutorial's jobs, with a reboot of the head and the gateway in between, and removes everything. It has a gateway and a
 configuration of its own, so your other clusters are not touched. If a step fails, it leaves a file for a bug report.`
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -23,6 +23,9 @@ const REFUSED = /^--(gateway|server|cluster|add-cloud|name|home)(=|$)/
 const TIMEOUT_MS = 30 * 60_000 * (Number(process.env['MUSTER_TIMEOUT_FACTOR']) || 1)
 const POLL_MS = 3000
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
+/** Shows what has been tested: the distribution, the kernel, and what AppArmor or SELinux enforces. */
+const DESCRIBE_SYSTEM = `. /etc/os-release; echo "$PRETTY_NAME"; uname -srm
+sudo -n grep enforce /sys/kernel/security/apparmor/profiles || getenforce || true`
 
 const options = process.argv.slice(2).filter((arg) => arg !== '--yes' && arg !== '-y')
 const name = `acceptance-${randomBytes(3).toString('hex')}`
@@ -75,9 +78,9 @@ function prepareFolder(): void {
   mkdirSync(own.XDG_CONFIG_HOME, { recursive: true, mode: 0o700 })
   for (const entry of existsSync(config) ? readdirSync(config) : [])
     if (entry !== 'muster') symlinkSync(join(config, entry), join(own.XDG_CONFIG_HOME, entry))
-  cpSync(join(ROOT, 'examples/analysis'), join(folder, 'analysis'), {
+  cpSync(join(ROOT, 'examples'), join(folder, 'examples'), {
     recursive: true,
-    filter: (path) => !path.endsWith('.png'),
+    filter: (path) => !/\.png$|\/(fits|pi)$/.test(path),
   })
 }
 
@@ -91,11 +94,23 @@ function findGateway(): readonly [cloud: string, { readonly gateway: string }] |
   return Object.entries<{ gateway: string }>(readState('clusters.json').clouds)[0]
 }
 
+function runExample(example: string, args: string): Promise<string> {
+  return run(['muster', 'run', '--cluster', name, ...args.split(' ')], { cwd: join(folder, 'examples', example) })
+}
+
 async function analyze(): Promise<void> {
-  const cwd = join(folder, 'analysis')
-  await run(['muster', 'run', '--cluster', name, '--', 'python', 'analyze.py'], { cwd })
-  assert(readFileSync(join(cwd, 'pendulum.png')).includes('PNG'), 'The plot has not come back')
-  rmSync(join(cwd, 'pendulum.png'))
+  await runExample('analysis', '-- python analyze.py')
+  assert(readFileSync(join(folder, 'examples/analysis/pendulum.png')).includes('PNG'), 'The plot has not come back')
+}
+
+async function sweep(): Promise<void> {
+  await runExample('sweep', '--each data/*.csv -- python fit.py {}')
+  const count = (part: string) => readdirSync(join(folder, 'examples/sweep', part)).length
+  assert.equal(count('fits'), count('data'))
+}
+
+async function computePi(): Promise<void> {
+  assert.match(await runExample('mpi', '--nodes 2 -- make run'), /pi = 3\.14159/)
 }
 
 async function reboot(): Promise<void> {
@@ -116,6 +131,7 @@ async function reboot(): Promise<void> {
   await until('the head', async () => (await ssh([name], `sinfo >/dev/null && ${BOOT_ID}`)) !== headBoot)
   await until('a healthy cluster', () => run(['muster', 'doctor', name, '--json'], { isQuiet: true }))
   assert.equal(await ssh([name], 'cat marker'), 'kept')
+  print(`The head is back:\n${await ssh([name], DESCRIBE_SYSTEM)}`)
 }
 
 async function cleanUp(): Promise<void> {
@@ -124,8 +140,9 @@ async function cleanUp(): Promise<void> {
   await run(['muster', 'down', '--all', '--yes', '--delete-data'])
   const hasVolume = async () =>
     (await run(['muster', 'volume', 'list', '--cloud', cloud, '--json'], { isQuiet: true })).includes(gateway)
-  if (await hasVolume())
-    await run(['muster', 'volume', 'delete', `${name}.home`, '--cloud', cloud, '--yes', '--delete-data'])
+  if (!(await hasVolume())) return
+  print(`Deleting ${name}.home, which "muster down" has kept.`)
+  await run(['muster', 'volume', 'delete', `${name}.home`, '--cloud', cloud, '--yes', '--delete-data'])
   assert(!(await hasVolume()), 'The cloud still lists the volume')
 }
 
@@ -142,7 +159,8 @@ async function runSteps(up: readonly string[]): Promise<boolean> {
     (await step('muster up', () => run([...up, '--yes']))) &&
     (await step('A job with its software', analyze)) &&
     (await step('A reboot of the head and the gateway', reboot)) &&
-    (await step('Another job', analyze))
+    (await step('A sweep', sweep)) &&
+    (await step('An MPI job on two workers', computePi))
   if (!hasPassed) await run(['muster', 'doctor', name, '--report', '--json'], { isQuiet: true }).catch(() => undefined)
   return hasPassed
 }

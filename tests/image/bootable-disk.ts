@@ -12,9 +12,10 @@ import {
 import { join } from 'node:path'
 import { takeStateLock } from '@muster/runtime/lifecycle/state-lock.ts'
 import { cachedEntry, cacheFolder } from '../machine-cache.ts'
+import { writeFiles } from '../trees/debootstrap.ts'
 import { digestOf } from './recipe.ts'
 import { runTool, runWithMounts } from './run-tool.ts'
-import { testImage } from './test-image.ts'
+import { type TestImageOptions, testImage } from './test-image.ts'
 
 /** Offset of the file system. The boot loader comes before it. */
 const START_BYTES = 2 ** 20
@@ -23,7 +24,7 @@ const SECTOR = 512
 const GRUB = '/usr/lib/grub/i386-pc'
 const LINUX = 0x83
 /** Kernel options that save time under emulation, and tolerate a busy host. */
-const EMULATION = 'mitigations=off nowatchdog no_timer_check cryptomgr.notests'
+const EMULATION = 'mitigations=off nowatchdog norandmaps init_on_alloc=0 no_timer_check cryptomgr.notests'
 /** Boot loader configuration: loads the kernel and initrd from the first partition. */
 const MENU = `linux (hd0,msdos1)/vmlinuz root=LABEL=muster-root rw quiet ${EMULATION} console=tty0 console=ttyS0
 initrd (hd0,msdos1)/initrd.img
@@ -44,6 +45,8 @@ echo MODULES=list > etc/initramfs-tools/conf.d/modules
 echo RESUME=none > etc/initramfs-tools/conf.d/resume
 printf '%s\\n' virtio_pci virtio_blk virtio_scsi ata_piix sd_mod crc32c_generic ext4 > etc/initramfs-tools/modules
 echo LANG=C.UTF-8 > etc/default/locale
+[ ! -e usr/bin/resolvectl ] || ln -sf ../run/systemd/resolve/resolv.conf etc/resolv.conf
+touch etc/.updated var/.updated
 mount -t proc proc proc
 chroot . update-initramfs -c -k "$version"
 umount proc
@@ -52,19 +55,21 @@ mv "boot/vmlinuz-$version" vmlinuz
 mv "boot/initrd.img-$version" initrd.img
 mkfs.ext4 -q -L muster-root -E offset=${START_BYTES} -d . "$3" ${(DISK_BYTES - START_BYTES) / 1024}k`
 
+/** What a disk has besides the stock test image. Debian 13 needs a kernel among its packages. */
+export interface DiskContents extends Pick<TestImageOptions, 'release' | 'installed'> {
+  readonly files?: Readonly<Record<string, string>>
+}
+
 /**
- * Builds Debian 12 like a real cloud image: a qcow2 file with a BIOS boot loader, an initrd, and a partition that
- * grows with the disk. It has no name server, so lookups fail at once.
+ * Builds Debian like a real cloud image: a qcow2 file with a BIOS boot loader, an initrd, and a partition that
+ * grows with the disk. Without systemd-resolved it has no name server, so lookups fail at once.
  *
- * @param hasGraphics - adds the generic kernel, because the smaller cloud kernel has no graphics or USB drivers
  * @returns its path in the cache; do not modify the file
  */
-export async function bootableDisk(hasGraphics = false): Promise<string> {
-  const { layers } = await testImage('stock', {
-    installed: hasGraphics ? [...PACKAGES, 'linux-image-amd64'] : PACKAGES,
-  })
+export async function bootableDisk({ installed = [], files = {}, ...image }: DiskContents): Promise<string> {
+  const { layers } = await testImage('stock', { ...image, installed: [...PACKAGES, ...installed] })
   const cache = cacheFolder(process.env, 'images')
-  const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM) }
+  const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM, JSON.stringify(files)) }
   const lock = await takeStateLock(cache, {
     file: 'lock',
     waitSeconds: 3600,
@@ -74,15 +79,20 @@ export async function bootableDisk(hasGraphics = false): Promise<string> {
     lockedError: (holder) => new Error(`the image cache is locked by ${holder}`),
   })
   try {
-    return join(await cachedEntry(cache, name, (draft) => buildDisk(layers, draft)), 'disk.qcow2')
+    return join(await cachedEntry(cache, name, (draft) => buildDisk(layers, files, draft)), 'disk.qcow2')
   } finally {
     await lock.release()
   }
 }
 
-async function buildDisk(layers: readonly string[], draft: string): Promise<void> {
+async function buildDisk(
+  layers: readonly string[],
+  files: Readonly<Record<string, string>>,
+  draft: string,
+): Promise<void> {
   const scratch = join(draft, 'scratch')
   for (const folder of ['upper', 'work', 'merged']) mkdirSync(join(scratch, folder), { recursive: true })
+  writeFiles(join(scratch, 'upper'), files)
   const disk = join(scratch, 'disk.raw')
   writeFileSync(disk, '')
   truncateSync(disk, DISK_BYTES)

@@ -1,8 +1,8 @@
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { arch } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { cachedEntry } from '../machine-cache.ts'
-import { downloadPackages, makeDebianTree, type Report } from '../trees/debootstrap.ts'
+import { downloadPackages, makeDebianTree, type Report, writeFiles } from '../trees/debootstrap.ts'
 import { createSigningKey, publishRepository, signingKeyIn } from './apt-repository.ts'
 import { installPackages } from './install-packages.ts'
 import { BATCH_PACKAGES, baseDigest, digestOf, imageRecipe, MIRROR_KEY, type Release, type Variant } from './recipe.ts'
@@ -65,10 +65,7 @@ function buildBase(cache: string, release: Release, report: Report): Promise<str
     report(`building Debian ${release} with cloud-init and sshd (first run only; takes two minutes or more) …`)
     const tree = join(draft, 'tree')
     await makeDebianTree(recipe, tree, report)
-    for (const [path, text] of Object.entries(recipe.files)) {
-      mkdirSync(dirname(join(tree, path)), { recursive: true })
-      writeFileSync(join(tree, path), text)
-    }
+    writeFiles(tree, recipe.files)
     await runTool('systemctl', ['--quiet', `--root=${tree}`, 'enable', ...recipe.enabled])
     copyFileSync((await createSigningKey(join(draft, 'key'))).publicFile, join(tree, MIRROR_KEY))
     if (release === 'bookworm') takeKernelOut(tree, join(draft, 'vmlinuz'))

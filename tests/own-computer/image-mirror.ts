@@ -15,7 +15,8 @@ export type DownloadFault = 'none' | 'stall' | 'corrupt'
 
 /** Adds the stock images and their checksums to a mirror. */
 export async function publishImages({ folder }: Mirror, hasGraphics = false): Promise<void> {
-  const disk = await bootableDisk(hasGraphics)
+  // The smaller cloud kernel has no graphics or USB drivers.
+  const disk = await bootableDisk({ installed: hasGraphics ? ['linux-image-amd64'] : [] })
   const hash = createHash('sha512')
   for await (const chunk of createReadStream(disk)) hash.update(chunk)
   const checksum = hash.digest('hex')

@@ -16,6 +16,10 @@ export const MIRRORS = {
   registry: `http://${REGISTRY}`,
 }
 
+/** A site's cloud-init vendor data, which sets the package mirrors on each of its machines. */
+export const VENDOR_DATA = `#cloud-config
+bootcmd: ["(echo conda=${MIRRORS.conda}; echo pypi=${MIRRORS.pypi}) >/etc/muster-mirrors"]`
+
 /** The variables that give access to the only object, `s3://survey/night/stars.txt`. */
 export const S3_VARIABLES = {
   AWS_ENDPOINT_URL: `http://${S3}`,

@@ -46,6 +46,11 @@ export const SUITES: readonly Suite[] = [
     summary: 'the driver and a cluster on a real OpenStack',
   },
   {
+    name: 'openstack-boot',
+    command: ['tests/clouds/openstack/main.ts', '--boot'],
+    summary: 'the acceptance test on an OpenStack that boots emulated machines (about an hour)',
+  },
+  {
     name: 'postgres',
     command: ['tests/run/test.ts', 'system', '--project', 'system-postgres'],
     summary: "the coordinator's route tests on PostgreSQL",
@@ -54,7 +59,7 @@ export const SUITES: readonly Suite[] = [
 ]
 
 /** Test files that only the runners in `SUITES` may start. */
-export const OWN_RUNNER_FILES = ['tests/cluster/*.test.ts', 'tests/clouds/openstack/*.test.ts']
+export const OWN_RUNNER_FILES = ['tests/cluster/*.test.ts', 'tests/clouds/openstack/**/*.test.ts']
 
 /** What `npm run test:system` runs. */
 export interface Selection {

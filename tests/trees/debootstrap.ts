@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { runTool } from '../image/run-tool.ts'
 
 /** The contents of a Debian tree. */
@@ -35,6 +35,14 @@ export async function makeDebianTree(contents: DebianContents, tree: string, rep
   const status = await debootstrap(contents, tree, report)
   if (status !== 0) throw new Error(`mmdebstrap ended with ${status}`)
   leaveNoHostBehind(tree)
+}
+
+/** Writes small files, given by absolute path, into a tree. */
+export function writeFiles(tree: string, files: Readonly<Record<string, string>>): void {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(tree, path)), { recursive: true })
+    writeFileSync(join(tree, path), text)
+  }
 }
 
 /**

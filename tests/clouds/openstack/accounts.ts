@@ -16,17 +16,21 @@ interface Created {
 }
 
 /** Creates the service account and registers the service endpoints. */
-export async function connectServices(call: OpenstackRequest): Promise<void> {
+export async function connectServices(call: OpenstackRequest, publicUrl: (url: string) => string): Promise<void> {
   const { name, password, project } = SERVICE_USER
   const projectId = await addProject(call, project)
   await addUser(call, { name, password, role: 'admin', projectId })
+  const { endpoints } = await call<{ endpoints: readonly Created[] }>('identity', 'GET', '/endpoints?interface=public')
+  await call('identity', 'PATCH', `/endpoints/${endpoints[0]?.id}`, {
+    endpoint: { url: publicUrl(SERVICE_URLS.identity) },
+  })
   for (const type of ['image', 'placement', 'compute', 'network', 'volume'] as const) {
     const { service } = await call<{ service: Created }>('identity', 'POST', '/services', {
       service: { type: type === 'volume' ? 'volumev3' : type, name: type },
     })
-    const endpoint = { service_id: service.id, region_id: REGION, url: SERVICE_URLS[type] }
-    for (const side of ['public', 'internal']) {
-      await call('identity', 'POST', '/endpoints', { endpoint: { ...endpoint, interface: side } })
+    const endpoint = { service_id: service.id, region_id: REGION }
+    for (const [side, url] of Object.entries({ public: publicUrl(SERVICE_URLS[type]), internal: SERVICE_URLS[type] })) {
+      await call('identity', 'POST', '/endpoints', { endpoint: { ...endpoint, interface: side, url } })
     }
   }
 }

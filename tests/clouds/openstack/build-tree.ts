@@ -1,10 +1,11 @@
-import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { copyFileSync, mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { installPackages } from '../../image/install-packages.ts'
 import { runTool } from '../../image/run-tool.ts'
 import { cachedEntry } from '../../machine-cache.ts'
-import { makeDebianTree } from '../../trees/debootstrap.ts'
+import { makeDebianTree, writeFiles } from '../../trees/debootstrap.ts'
 import { ADMIN_PASSWORD, configurationFiles, REGION, SERVICE_URLS } from './configuration.ts'
-import { CONFIGURED, OPENSTACK_CACHE, OPENSTACK_PACKAGES, PACKAGES, SET_UP } from './tree.ts'
+import { COMPUTE, COMPUTE_PACKAGES, CONFIGURED, OPENSTACK_CACHE, OPENSTACK_PACKAGES, PACKAGES, SET_UP } from './tree.ts'
 
 /**
  * Runs `set-up.sh` on the package tree (`$1`), writing changes below `$2`. The database is unreachable from any network
@@ -20,7 +21,7 @@ TMPDIR=/tmp chroot "$root" nice sh /set-up "$@" &
 wait $!`
 
 /**
- * `flock LOCK node tests/clouds/openstack/build-tree.ts`: builds the missing layers. The caller holds the lock; see
+ * `flock LOCK node tests/clouds/openstack/build-tree.ts [--boot]`: builds the missing layers. The caller holds the lock; see
  * {@link openstackLayers}.
  */
 async function main(): Promise<void> {
@@ -32,14 +33,16 @@ async function main(): Promise<void> {
     report('making its databases, once (a minute) …')
     await configure(join(packages, 'tree'), draft)
   })
+  if (!process.argv.includes('--boot')) return
+  await cachedEntry(OPENSTACK_CACHE, COMPUTE, async (draft) => {
+    report("installing libvirt, QEMU and Neutron's agents, once …")
+    await installPackages(join(packages, 'tree'), { packages: COMPUTE_PACKAGES }, draft)
+  })
 }
 
 async function configure(packages: string, draft: string): Promise<void> {
   const tree = join(draft, 'tree')
-  for (const [path, text] of Object.entries(configurationFiles())) {
-    mkdirSync(dirname(join(tree, path)), { recursive: true })
-    writeFileSync(join(tree, path), text)
-  }
+  writeFiles(tree, configurationFiles())
   const script = join(tree, 'set-up')
   copyFileSync(SET_UP, script)
   mkdirSync(join(draft, 'work'))

@@ -1,5 +1,5 @@
 /** An INI file: sections with their keys. */
-type Sections = Readonly<Record<string, Readonly<Record<string, string | number | boolean>>>>
+export type Sections = Readonly<Record<string, Readonly<Record<string, string | number | boolean>>>>
 
 export const ADMIN_PASSWORD = 'muster-admin'
 /** The service account that all services share. */
@@ -17,11 +17,11 @@ export const SERVICE_URLS = {
 } as const
 
 /** Host name of the one hypervisor. Neutron binds ports for it because of a row that `set-up.sh` writes. */
-const HYPERVISOR = 'fake1'
+export const HYPERVISOR = 'fake1'
 const TRANSPORT = 'rabbit://guest:guest@127.0.0.1:5672/'
 
 /** How a service signs in at keystone. */
-const SIGN_IN = {
+export const SIGN_IN = {
   auth_type: 'password',
   auth_url: SERVICE_URLS.identity,
   username: SERVICE_USER.name,
@@ -170,17 +170,22 @@ const POLICIES = {
   keystone: { 'identity:create_application_credential': 'user_id:%(user_id)s and not role:no-credentials' },
 }
 
-/** The configuration of all services, by absolute path. */
-export function configurationFiles(): Readonly<Record<string, string>> {
+/**
+ * The configuration of all services, by absolute path.
+ *
+ * @param changes - keys to add or replace in each file
+ */
+export function configurationFiles(changes: Readonly<Record<string, Sections>> = {}): Readonly<Record<string, string>> {
   return Object.fromEntries([
-    ...Object.entries(FILES).map(([path, sections]) => [path, iniOf(sections)]),
+    ...Object.entries(FILES).map(([path, sections]) => [path, iniOf(sections, changes[path])]),
     ...Object.entries(POLICIES).map(([name, rules]) => [`/etc/${name}/policy.d/90-muster.yaml`, JSON.stringify(rules)]),
   ])
 }
 
-function iniOf(sections: Sections): string {
-  return Object.entries(sections)
-    .map(([name, values]) => {
+function iniOf(sections: Sections, changes: Sections = {}): string {
+  return Object.keys({ ...sections, ...changes })
+    .map((name) => {
+      const values = { ...sections[name], ...changes[name] }
       const lines = Object.entries(values).map(([key, value]) => `${key} = ${value}\n`)
       return `[${name}]\n${lines.join('')}`
     })

@@ -9,7 +9,7 @@ export type OpenstackRequest = <T = unknown>(
   service: keyof typeof SERVICE_URLS,
   method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
   path: string,
-  body?: object | string,
+  body?: object,
 ) => Promise<T>
 
 /** Recent enough to return user-data and what a server was created from. */
@@ -43,13 +43,13 @@ export async function signIn({ name, password, project }: Login = ADMIN): Promis
   if (!response.ok) throw new Error(`keystone answered ${response.status}: ${await response.text()}`)
   const token = response.headers.get('x-subject-token') ?? ''
   return async <T>(...[service, method, path, body]: Parameters<OpenstackRequest>) => {
-    const type = typeof body === 'string' ? 'application/octet-stream' : 'application/json'
+    const type = body instanceof Uint8Array ? 'application/octet-stream' : 'application/json'
     const version = service === 'volume' ? VOLUME_VERSION : COMPUTE_VERSION
     const response = await fetch(SERVICE_URLS[service] + path, {
       method,
       signal: AbortSignal.timeout(LIMIT_MS),
       headers: { 'x-auth-token': token, 'content-type': type, 'openstack-api-version': version },
-      ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
+      ...(body === undefined ? {} : { body: body instanceof Uint8Array ? body : JSON.stringify(body) }),
     })
     const text = await response.text()
     if (!response.ok) throw new Error(`${method} ${path} of ${service} was answered with ${response.status}: ${text}`)

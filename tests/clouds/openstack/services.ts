@@ -1,3 +1,6 @@
+import { appendFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type RunningProgram, startProgram } from '../../program.ts'
 import { until } from '../../until.ts'
 import { addPeople, connectServices } from './accounts.ts'
@@ -11,6 +14,20 @@ interface ServiceProgram {
   readonly command: readonly string[]
   readonly env?: Readonly<Record<string, string>>
 }
+
+/** What differs between the cloud that boots machines and the one that only pretends to. */
+export interface Backend {
+  /** The command that runs its arguments inside the tree. */
+  readonly enter: readonly [string, ...string[]]
+  readonly programs: readonly ServiceProgram[]
+  /** Neutron's agents, which start once its server responds. */
+  readonly agents: readonly ServiceProgram[]
+  publicUrl(internalUrl: string): string
+  addCatalog(call: OpenstackRequest, projectId: string): Promise<void>
+}
+
+/** The arguments of all of Neutron's programs. */
+export const NEUTRON_OPTIONS = configured('/etc/neutron/neutron.conf', '/etc/neutron/plugins/ml2/ml2_conf.ini')
 
 /** Startup timeout per service. It is generous because the host may be busy. */
 const READY = { timeoutMs: 600_000, everyMs: 200 }
@@ -42,17 +59,19 @@ FakeLoggingVolumeDriver.clone_image = lambda *_: (None, True)
 sys.argv[0] = "cinder-volume"
 main()`
 
+/** Returns the backend with Nova's and Cinder's own test drivers. @param root - the tree, which must be writable */
+export function fakeBackend(root: string): Backend {
+  const programs = [{ name: 'cinder-volume', command: ['python3', '-c', CINDER_VOLUME] }]
+  return { enter: ['chroot', root], programs, agents: [], publicUrl: (url) => url, addCatalog }
+}
+
 /** Services that need keystone at startup, and each other only when handling requests. */
 const OTHERS: readonly ServiceProgram[] = [
   wsgi('placement', SERVICE_URLS.placement, '/usr/bin/placement-api'),
   { name: 'glance', command: ['glance-api'] },
-  {
-    name: 'neutron',
-    command: ['neutron-server', ...configured('/etc/neutron/neutron.conf', '/etc/neutron/plugins/ml2/ml2_conf.ini')],
-  },
+  { name: 'neutron', command: ['neutron-server', ...NEUTRON_OPTIONS] },
   wsgi('cinder-api', SERVICE_URLS.volume, '/usr/bin/cinder-wsgi'),
   { name: 'cinder-scheduler', command: ['cinder-scheduler'] },
-  { name: 'cinder-volume', command: ['python3', '-c', CINDER_VOLUME] },
   { name: 'nova-conductor', command: ['nova-conductor'] },
   { name: 'nova-api', command: ['nova-api'] },
   { name: 'nova-scheduler', command: ['nova-scheduler'] },
@@ -88,14 +107,17 @@ export interface OpenstackServices {
 
 /**
  * Starts all services of a tree and creates the cloud's initial resources. They exit with their PID namespace.
- *
- * @param root - root of the tree; it must be writable
+ * Each one's output is also in `NAME.log` in the temporary folder.
  */
-export async function startServices(root: string, report: (line: string) => void): Promise<OpenstackServices> {
+export async function startServices(backend: Backend, report: (line: string) => void): Promise<OpenstackServices> {
   const running = new Map<string, RunningProgram>()
   const start = ({ name, command, env }: ServiceProgram) => {
     const options = { env: { TMPDIR: '/tmp', LC_ALL: 'C.UTF-8', PYTHONWARNINGS: 'ignore', ...env } }
-    running.set(name, startProgram('chroot', [root, ...WITHOUT_INPUT, ...command], options))
+    const [enter, ...args] = backend.enter
+    const program = startProgram(enter, [...args, ...WITHOUT_INPUT, ...command], options)
+    for (const stream of [program.child.stdout, program.child.stderr])
+      stream?.on('data', (text) => appendFileSync(join(tmpdir(), `${name}.log`), text))
+    running.set(name, program)
   }
   /** Polls until success, and fails immediately if a service exits. */
   const succeeds = async <T>(what: string, poll: () => Promise<T | undefined>): Promise<T> => {
@@ -119,8 +141,8 @@ export async function startServices(root: string, report: (line: string) => void
   start(MARIADB)
   start(KEYSTONE)
   const call = await succeeds('keystone', () => signIn())
-  await connectServices(call)
-  for (const one of OTHERS) start(one)
+  await connectServices(call, backend.publicUrl)
+  for (const one of [...backend.programs, ...OTHERS]) start(one)
   const projectId = await addPeople(call)
   for (const [service, path] of [
     ['placement', '/'],
@@ -130,7 +152,13 @@ export async function startServices(root: string, report: (line: string) => void
   ] as const) {
     await succeeds(service, async () => (await call(service, 'GET', path)) ?? true)
   }
-  await addCatalog(call, projectId)
+  for (const agent of backend.agents) start(agent)
+  await backend.addCatalog(call, projectId)
+  for (const { name } of backend.agents)
+    await succeeds(
+      name,
+      async () => (await call<{ agents: unknown[] }>('network', 'GET', `/v2.0/agents?binary=${name}`)).agents[0],
+    )
   await succeeds('a hypervisor that is ready', async () => (await isMaking(call)) || undefined)
   await succeeds(
     'a storage backend that is ready',

@@ -3,27 +3,30 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { PROJECT_ROOT } from '../../program.ts'
 import { PEOPLE, PROJECT } from './accounts.ts'
+import { prepareBooting } from './boot/backend.ts'
 import { SERVICE_URLS } from './configuration.ts'
 import { ROOT } from './namespace.ts'
-import { startServices } from './services.ts'
+import { fakeBackend, startServices } from './services.ts'
 
-/** `session.ts --test|--open [FILTER…]`: starts OpenStack, then the tests. Launched by `startBeside`. */
-const [mode, ...filters] = process.argv.slice(2)
+/** `session.ts fake|boot --test|--open [FILTER…]`: starts OpenStack, then the tests. Launched by `startBeside`. */
+const [kind, mode, ...filters] = process.argv.slice(2)
 const started = performance.now()
 
 async function main(): Promise<number> {
   report('starting OpenStack …')
-  const services = await startServices(ROOT, report)
+  const services = await startServices(kind === 'boot' ? await prepareBooting(ROOT) : fakeBackend(ROOT), report)
   if (mode === '--open') {
     report(`keystone is at ${SERVICE_URLS.identity}, in a separate network namespace. Enter it with:`)
-    report(`  nsenter --target $(pgrep --full '${import.meta.filename} --open' | tail -1) --mount --net --pid`)
+    report(`  nsenter --target $(pgrep --full '${import.meta.filename} ${kind} --open' | tail -1) --mount --net --pid`)
     for (const [name, { password, role }] of Object.entries(PEOPLE)) {
       report(`  OS_USERNAME=${name} OS_PASSWORD=${password} OS_PROJECT_NAME=${PROJECT}  (role: ${role ?? 'none'})`)
     }
     await once(process, 'SIGTERM')
     return 0
   }
-  const vitest = [join(PROJECT_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--root', import.meta.dirname]
+  const root = join(import.meta.dirname, kind === 'boot' ? 'boot' : '.')
+  const config = join(import.meta.dirname, 'vitest.config.ts')
+  const vitest = [join(PROJECT_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--root', root, '--config', config]
   const child = spawn(process.execPath, [...vitest, ...filters], { stdio: 'inherit' })
   const [code] = await once(child, 'exit')
   if (code !== 0) for (const line of services.errors(10)) report(line)

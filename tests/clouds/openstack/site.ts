@@ -60,7 +60,11 @@ export async function openSite(...roles: readonly string[]) {
     make('rbac_policy', { object_type: 'network', object_id, action: 'access_as_shared', target_tenant: project })
   const uplink = { name: 'uplink', external_gateway_info: { network_id: outside } }
   const openstack = async (...commands: readonly string[]) => {
-    const output = await outputOf(startProgram('/usr/bin/python3', ['-c', CLIENT, ...commands], { env: variables }))
+    const output = await outputOf(
+      startProgram('/usr/bin/python3', ['-c', CLIENT, ...commands], {
+        env: { ...variables, OS_INTERFACE: 'internal' },
+      }),
+    )
     return output
       .trim()
       .split('\n')

@@ -46,6 +46,17 @@ export const SET_UP = fileURLToPath(new URL('./set-up.sh', import.meta.url))
 /** The packages as Debian installs them. */
 export const PACKAGES: EntryName = { kind: 'packages', digest: digestOf(JSON.stringify(OPENSTACK_PACKAGES)) }
 
+/** What it takes to boot and connect machines. */
+export const COMPUTE_PACKAGES: readonly string[] = [
+  ...['linuxbridge', 'l3', 'dhcp', 'metadata'].map((name) => `neutron-${name}-agent`),
+  ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'python3-libvirt'],
+  ...['qemu-system-x86', 'qemu-utils', 'genisoimage', 'dnsmasq-base', 'dnsmasq-utils', 'haproxy'],
+  ...['iptables', 'ipset', 'conntrack', 'iproute2', 'iputils-arping', 'procps', 'sudo', 'openssl'],
+]
+
+/** The optional layer with those packages. */
+export const COMPUTE: EntryName = { kind: 'compute', digest: digestOf(PACKAGES.digest, ...COMPUTE_PACKAGES) }
+
 /** The layer on top: configuration and databases. */
 export const CONFIGURED: EntryName = {
   kind: 'configured',
@@ -58,21 +69,25 @@ export const CONFIGURED: EntryName = {
  * @returns the layers, topmost first
  * @throws if they cannot be built; the builder's output has been printed
  */
-export async function openstackLayers(): Promise<readonly string[]> {
-  const ready = takeLayers()
+export async function openstackLayers(canBoot: boolean): Promise<readonly string[]> {
+  const ready = takeLayers(canBoot)
   if (ready !== undefined) return ready
   mkdirSync(OPENSTACK_CACHE, { recursive: true })
   const builder = fileURLToPath(new URL('./build-tree.ts', import.meta.url))
-  const child = spawn('flock', [join(OPENSTACK_CACHE, 'lock'), process.execPath, builder], {
-    stdio: ['ignore', 'inherit', 'inherit'],
-  })
+  const child = spawn(
+    'flock',
+    [join(OPENSTACK_CACHE, 'lock'), process.execPath, builder, ...(canBoot ? ['--boot'] : [])],
+    {
+      stdio: ['ignore', 'inherit', 'inherit'],
+    },
+  )
   const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('exit', resolve))
-  const built = code === 0 ? takeLayers() : undefined
+  const built = code === 0 ? takeLayers(canBoot) : undefined
   if (built === undefined) throw new Error('the tree with OpenStack could not be built')
   return built
 }
 
-function takeLayers(): readonly string[] | undefined {
-  const found = [CONFIGURED, PACKAGES].map((name) => takeEntry(OPENSTACK_CACHE, name))
+function takeLayers(canBoot: boolean): readonly string[] | undefined {
+  const found = [CONFIGURED, ...(canBoot ? [COMPUTE] : []), PACKAGES].map((name) => takeEntry(OPENSTACK_CACHE, name))
   return found.every((path) => path !== undefined) ? found.map((path) => join(path, 'tree')) : undefined
 }
