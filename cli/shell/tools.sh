@@ -263,7 +263,8 @@ sw_explain() {
     next='The server requires credentials. Put them in ~/.netrc on the cluster, or pass a token with --secret NAME.'
   elif [[ $text =~ sha256\ (checksum|does)|hash\ mismatch|incorrect\ download ]]; then
     next='A download is damaged or was altered. Try again, and then check the mirror or proxy.'
-  elif [[ $text == *404* && $sw_output =~ Subdir\ ([[:alnum:]/_.-]+)/noarch\ not\ loaded ]]; then
+  elif [[ $sw_output =~ status:\ 404\ [^[:space:]]*/([[:alnum:]_.-]+)/noarch/repodata ]]; then
+    # The channels that are "not loaded" also include those whose download was cut short.
     next="The channel ${BASH_REMATCH[1]} does not exist${sw_conda:+ on the mirror}. Correct it, or remove it from $sw_source."
   elif sw_is_unreachable; then
     next='A download failed. Check the address above. If the workers have no internet, use --install-on login, or set a mirror or proxy in ~/.config/muster/mirrors on the cluster.'
