@@ -16,7 +16,8 @@ mount --bind "$draft/packages" "$draft/merged/mnt"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
 # Unlike on AlmaLinux, cloud-init conflicts with firewalld, because their units form a cycle.
 sed -i '/^Conflicts: cloud-init/s/, firewalld//' "$draft/merged/var/lib/dpkg/status"
-chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
+# Pre-dependencies are configured with everything else, below.
+chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --force-depends --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
 sed -i '/=network-pre.target/d' "$draft/merged/usr/lib/systemd/system/firewalld.service" 2>/dev/null || true
 rm -f "$draft/merged/var/lib/dpkg/info/python3-azure"*.postinst
 chroot "$draft/merged" dpkg --force-unsafe-io --configure --pending
