@@ -1,6 +1,6 @@
 import { homedir, hostname } from 'node:os'
 import { isSea } from 'node:sea'
-import { systemClock } from '@muster/runtime/time/clock.ts'
+import { stretchSystemClock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
 const interrupted = new AbortController()
@@ -23,6 +23,7 @@ function workingFolder(): string {
 
 async function main(args: readonly string[]): Promise<number> {
   const command = [process.execPath, ...(isSea() ? [] : process.argv.slice(1, 2))]
+  stretchSystemClock(process.env)
   const deps = { clock: systemClock, random: systemRandom, signal: interrupted.signal }
   // The listener runs all day, so it must not load the other commands.
   if (args[0] === 'vm' && args[1] === 'listen' && args[2] !== undefined) {

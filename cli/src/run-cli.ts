@@ -1,8 +1,12 @@
-import { MAX_TIMEOUT_FACTOR } from '@muster/clouds/cloud/gateway-setup.ts'
 import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes.ts'
 import { noteStoppedProcesses } from '@muster/gateway/local/processes.ts'
 import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
+import {
+  MAX_TIMEOUT_FACTOR,
+  parseTimeoutFactor,
+  TIMEOUT_FACTOR_VARIABLE,
+} from '@muster/protocol/time/timeout-factor.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
@@ -88,9 +92,10 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
 }
 
 function withTimeoutFactor({ clock, environment }: CliInputs, terminal: Terminal): CliInputs['clock'] {
-  const text = environment.variables['MUSTER_TIMEOUT_FACTOR']
+  const text = environment.variables[TIMEOUT_FACTOR_VARIABLE]
   if (!text) return clock
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_TIMEOUT_FACTOR) return { ...clock, timeoutFactor: Number(text) }
+  const timeoutFactor = parseTimeoutFactor(text)
+  if (timeoutFactor !== undefined) return { ...clock, timeoutFactor }
   terminal.warn(`MUSTER_TIMEOUT_FACTOR is ignored, because it is not a whole number from 1 to ${MAX_TIMEOUT_FACTOR}.`)
   return clock
 }

@@ -1,9 +1,11 @@
 import { runCommandLine } from '@muster/runtime/commands/command-line.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
+import { stretchSystemClock } from '@muster/runtime/time/clock.ts'
 import type { AgentIo } from './commands/agent-io.ts'
 import { COMMAND_LINE } from './program.ts'
 
+stretchSystemClock(process.env)
 const { drain, now } = stopSignals()
 now.addEventListener('abort', () => process.exit(EXIT.failed), { once: true })
 

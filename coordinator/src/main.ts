@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
+import { stretchSystemClock } from '@muster/runtime/time/clock.ts'
 import { type Command, CommanderError } from 'commander'
 import { createCommands } from './commands.ts'
 import { exitCodeOf } from './exit-code.ts'
@@ -10,6 +11,7 @@ import { formatFailure } from './format-failure.ts'
 
 /** This file's folder. The single executable unpacks its files in the same layout as a checkout. */
 const here = dirname(fileURLToPath(import.meta.url))
+stretchSystemClock(process.env)
 const { drain, now } = stopSignals()
 now.addEventListener('abort', () => process.exit(EXIT.failed))
 let exitCode: ExitCode = EXIT.done

@@ -1,5 +1,5 @@
 import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Computer } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
 

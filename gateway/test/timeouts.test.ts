@@ -1,5 +1,6 @@
 import { repeatIfLost, unreachable } from '@muster/protocol/api/api-error.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { expect, test } from 'vitest'
 import { waitFor } from '../src/retries.ts'
 
@@ -25,4 +26,11 @@ test('a request is repeated after a timeout, but not after a refusal', async () 
     })
   expect(await after('ETIMEDOUT', 'ECONNRESET')).toBe('accepted')
   await expect(after('ECONNREFUSED')).rejects.toThrow('cannot be reached')
+})
+
+test('the factor stretches timeouts, but not the pauses between polls', async () => {
+  const clock = { ...createVirtualClock(), timeoutFactor: 5 }
+  const waits = [intervalSignal(clock, 1000), timeoutSignal(clock, 1000)]
+  await clock.advance(4000)
+  expect(waits.map(({ signal }) => signal.aborted)).toEqual([true, false])
 })

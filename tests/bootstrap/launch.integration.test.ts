@@ -35,7 +35,7 @@ const ARCH = process.arch === 'arm64' ? 'arm64' : 'x64'
 const LARGE_BYTES = 16 * 1024 * 1024
 
 /** Opens a cloud agent's port, and an empty machine. Machines are booting unless their name is in `joined`. */
-async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = COMPRESSED) {
+async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = COMPRESSED, clock = systemClock) {
   const machine = await createShellWorld(fetchers)
   onTestFinished(() => machine[Symbol.dispose]())
   machine.stub('sleep', '#!/bin/sh\nexit 0\n')
@@ -44,7 +44,7 @@ async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = C
   writeFileSync(file.path, content)
   const errors: string[] = []
   const joined = new Set<string>()
-  const shared = { seed: new Uint8Array(32).fill(7), clock: systemClock, log: silentLog }
+  const shared = { seed: new Uint8Array(32).fill(7), clock, log: silentLog }
   const server = createBootstrapServer({
     ...shared,
     files: async () => ({ current: [{ ...file, arch: ARCH }], stored: new Map([[sha256, file]]) }),
@@ -92,6 +92,14 @@ describe("a cloud agent's user-data", () => {
     expect(readFileSync(inMachine('etc/muster/join.conf'), 'utf8')).toBe(JOIN)
     expect(statSync(inMachine('etc/muster/join.conf')).mode & 0o777).toBe(0o600)
     expect(readdirSync(inMachine('var/lib'))).toEqual([])
+  })
+
+  test("passes the cloud agent's timeout factor on to the VM agent and to systemd", async () => {
+    const { userData, boot, inMachine } = await setUp(['curl'], COMPRESSED, { ...systemClock, timeoutFactor: 10 })
+    expect((await boot(await userData())).code).toBe(0)
+    const read = (folder: string) => readFileSync(inMachine(`etc/systemd/${folder}/muster-timeouts.conf`), 'utf8')
+    expect(read('system/muster-agent.service.d')).toContain('\nEnvironment=MUSTER_TIMEOUT_FACTOR=10\n')
+    expect(read('system.conf.d')).toContain('\nDefaultTimeoutStartSec=900\n')
   })
 
   test('verifies with openssl where there is one', async () => {

@@ -2,7 +2,10 @@ import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import { runCommandLine } from '@muster/runtime/commands/command-line.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { type StopSignals, stopSignals } from '@muster/runtime/lifecycle/signals.ts'
+import { stretchSystemClock } from '@muster/runtime/time/clock.ts'
 import { COMMAND_LINE } from './commands/program.ts'
+
+stretchSystemClock(process.env)
 
 let signals: StopSignals | undefined
 /** Installs signal handlers lazily, because the daemon installs its own. */

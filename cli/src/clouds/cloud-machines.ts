@@ -12,6 +12,7 @@ import {
 } from '@muster/clusters/operations/cloud-machines.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CloudMachine, MachineAction } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -141,7 +142,7 @@ async function waitUntilDone(
 ): Promise<readonly CloudMachine[]> {
   const keyOf = ({ id, createdAt }: CloudMachine) => `${id} ${createdAt}`
   const keys = new Set(selected.map(keyOf))
-  const deadline = clock.monotonic() + WAIT_TIMEOUT_MS
+  const deadline = clock.monotonic() + stretched(clock, WAIT_TIMEOUT_MS)
   for (;;) {
     const machines = (await listCloudMachines(send)).filter((machine) => keys.has(keyOf(machine)))
     const unfinished = machines.filter(({ state }) => state !== ACTIONS[action].done)

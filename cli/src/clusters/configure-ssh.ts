@@ -90,7 +90,7 @@ async function writeHosts(deps: CliDeps, reference: string, { host, config, ...f
   requireQuotable(config, target.identity ?? '')
   const { hosts, knownHosts } = sshFilesOf(config, host)
   await updateFile(knownHosts, formatKnownHosts(target))
-  await updateFile(hosts, formatHosts(target, { knownHosts, config: flags.sshConfig && config }))
+  await updateFile(hosts, formatHosts(target, { knownHosts, config: flags.sshConfig && config }, deps.clock))
   return target
 }
 

@@ -1,5 +1,6 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { openConnection } from '../jobs/cluster/connection.ts'
@@ -31,7 +32,7 @@ export async function checkJob(outer: CliDeps, host: string, yes: boolean): Prom
   const request = { argv: ['cp', 'input.txt', 'result.txt'], flags: { software: 'none' } }
   const run = await submitJob(deps, connection, await planJob(deps, host, request))
   const status = await followJob(deps, connection, run).catch(async (error: unknown) => {
-    const limit = AbortSignal.timeout(CANCEL_TIMEOUT_MS)
+    const limit = AbortSignal.timeout(stretched(deps.clock, CANCEL_TIMEOUT_MS))
     await connection.run(headScript(['cancel_run', run.name]), limit).catch(() => undefined)
     throw error
   })

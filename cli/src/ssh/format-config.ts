@@ -1,5 +1,6 @@
 import type { LoginMachine } from '@muster/clusters/status/logins.ts'
 import { hostKeyAlias } from '@muster/contexts/cluster/host-key.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { BASTION_USER, type BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { SshFiles } from '@muster/runtime/workstation/ssh-config.ts'
 import { quote } from '@muster/runtime/workstation/ssh-config.ts'
@@ -32,7 +33,6 @@ const BASTION_SETTINGS = [
   'Compression no',
   // Everything is encrypted twice, and this is several times faster than the default.
   'Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr',
-  'ConnectTimeout 30',
   'LogLevel INFO',
 ]
 
@@ -59,7 +59,7 @@ export interface SshPaths {
 }
 
 /** Formats the entries for the head and, through it, every other machine. @see ssh_config(5) */
-export function formatHosts(target: SshTarget, paths: SshPaths): string {
+export function formatHosts(target: SshTarget, paths: SshPaths, clock: Stretchable = {}): string {
   const { host, cluster, user, head, hostKeys } = target
   const options = paths.config === undefined ? '' : ` -F ${quoteForShell(paths.config)}`
   // A machine's name resolves only on the head, and without the suffix.
@@ -89,11 +89,16 @@ export function formatHosts(target: SshTarget, paths: SshPaths): string {
       'CanonicalizeHostname no',
       'ServerAliveInterval 30',
       // A worker that was deleted still has a name and an address, which nobody responds at.
-      'ConnectTimeout 60',
+      `ConnectTimeout ${stretched(clock, 60)}`,
     ),
     ...(head.bastion === undefined
       ? []
-      : [`Match user ${BASTION_USER}`, ...[...LOGIN_SETTINGS, ...BASTION_SETTINGS].map((line) => `  ${line}`)]),
+      : [
+          `Match user ${BASTION_USER}`,
+          ...[...LOGIN_SETTINGS, ...BASTION_SETTINGS, `ConnectTimeout ${stretched(clock, 30)}`].map(
+            (line) => `  ${line}`,
+          ),
+        ]),
     // For a file that continues with settings for all hosts.
     'Match all',
   ]

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'

@@ -62,6 +62,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
     files: proposal.definition.files,
     builtIn,
     surveys: proposal.clouds.map(({ survey }) => survey),
+    timeoutFactor: deps.clock.timeoutFactor,
     applied:
       deployed && proposal.definition.source === undefined
         ? { cluster: deployed.id, users: deployed.users }

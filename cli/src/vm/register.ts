@@ -17,6 +17,7 @@ import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { resolveSharedFolders } from '@muster/local-vm/vm/shared-folders.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { type ComputerPolicy, formatVmSize } from '@muster/protocol/wire/machines/computers.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -138,7 +139,7 @@ async function stopListener(deps: CliDeps): Promise<void> {
 
 async function waitUntilOnline(deps: CliDeps): Promise<void> {
   const { clock, signal } = deps
-  const deadline = clock.monotonic() + ONLINE_TIMEOUT_MS
+  const deadline = clock.monotonic() + stretched(clock, ONLINE_TIMEOUT_MS)
   const status = () => readText(computerPath(deps, STATUS_FILE))
   while (status() !== ONLINE) {
     if (clock.monotonic() > deadline) {

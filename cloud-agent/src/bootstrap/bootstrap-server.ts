@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { renderLaunchScript } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_ERROR_BYTES } from '@muster/contexts/bootstrap/program.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -135,7 +136,15 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
     },
     async userDataFor(name, join, addresses, delaysSsh = false) {
       const { current: files } = await deps.files()
-      return renderLaunchScript({ name, join, sources: originsOf(addresses), path: pathOf(name), files, delaysSsh })
+      return renderLaunchScript({
+        name,
+        join,
+        sources: originsOf(addresses),
+        path: pathOf(name),
+        files,
+        delaysSsh,
+        timeoutFactor: deps.clock.timeoutFactor,
+      })
     },
     downloadOf: (name) => downloads.get(name)?.state,
     sweep() {
@@ -156,7 +165,7 @@ async function send({ path, bytes }: StoredFile, request: IncomingMessage, respo
   const closed = new AbortController()
   socket.once('close', () => closed.abort())
   // The timeout ends only with the connection, because a client may leave the last bytes unread.
-  clock.sleep(RESPONSE_TIMEOUT_MS, closed.signal).then(
+  clock.sleep(stretched(clock, RESPONSE_TIMEOUT_MS), closed.signal).then(
     () => socket.destroy(),
     () => undefined,
   )

@@ -1,6 +1,7 @@
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { ERROR_PREFIX, MAX_ERROR_BYTES } from '@muster/contexts/bootstrap/program.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -93,7 +94,12 @@ export function createBootstrapWatch(deps: BootstrapWatchDeps): BootstrapWatch {
       if (cloud.traits.hasConsoles)
         await Promise.all(due.slice(0, MAX_READS_PER_POLL).map((record) => readConsole(record, signal)))
       for (const { name } of created) {
-        if (ageOf(name) < SILENT_MS || deps.downloadOf(name) !== undefined || bootOf(name).reported.size > 0) continue
+        if (
+          ageOf(name) < stretched(clock, SILENT_MS) ||
+          deps.downloadOf(name) !== undefined ||
+          bootOf(name).reported.size > 0
+        )
+          continue
         emit(name, formatSilence(deps.origins()))
       }
     },

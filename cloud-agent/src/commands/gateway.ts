@@ -7,6 +7,7 @@ import {
   MountRequest,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -74,12 +75,16 @@ async function check({ environment, signal }: AgentIo): Promise<object> {
     environment,
     stateFolder: settings.stateFolder,
   })
-  const timeout = AbortSignal.timeout(CHECK_TIMEOUT_MS)
+  const timeout = AbortSignal.timeout(stretched(systemClock, CHECK_TIMEOUT_MS))
   try {
     return { instances: (await cloud.list(AbortSignal.any([signal, timeout]))).length }
   } catch (cause) {
     if (!timeout.aborted) throw cause
-    throw new AgentError('not-ready', `The API did not respond within ${CHECK_TIMEOUT_MS / 1000} s`, { cause })
+    throw new AgentError(
+      'not-ready',
+      `The API did not respond within ${stretched(systemClock, CHECK_TIMEOUT_MS) / 1000} s`,
+      { cause },
+    )
   }
 }
 

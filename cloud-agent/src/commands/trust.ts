@@ -1,4 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -47,7 +48,7 @@ async function trust(io: AgentIo, text: string, flags: TrustFlags): Promise<Exit
   const settings = await loadAgentSettings(flags)
   await requireEnrollment(settings.stateFolder)
   await writeKeyringPin(settings.stateFolder, pin)
-  const deadline = systemClock.monotonic() + FETCH_TIMEOUT_MS
+  const deadline = systemClock.monotonic() + stretched(systemClock, FETCH_TIMEOUT_MS)
   const poll = async () => (await requestAgent(settings, 'trust', decodeResponse, io.signal))?.clients[pin.accountId]
   let clients = await poll()
   while (clients?.length === 0 && systemClock.monotonic() < deadline) {

@@ -9,7 +9,7 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
+import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { BASTION_FOLDER, RELAY_SCRIPT, RELAY_SCRIPT_TEXT } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
@@ -125,6 +125,7 @@ ${isFromMetadata ? guard : ''}
 [Service]
 User=${program}
 TimeoutStartSec=${stretched(setup, START_TIMEOUT_SECONDS)}
+Environment=${TIMEOUT_FACTOR_VARIABLE}=${stretched(setup, 1)}
 StateDirectory=
 ReadWritePaths=${folder}
 `

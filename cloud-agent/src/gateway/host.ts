@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
@@ -14,7 +15,8 @@ const SHOWN_LINES = 4
 
 /** Runs a system tool. Returns its exit code, and its standard output and error as one text. */
 export async function tryTool(argv: Argv): Promise<{ readonly exitCode: number | undefined; readonly text: string }> {
-  const request = { argv, env: environmentFor(ROOT_ACCOUNT), clock: systemClock, timeoutMs: TOOL_TIMEOUT_MS }
+  const env = { ...environmentFor(ROOT_ACCOUNT), [TIMEOUT_FACTOR_VARIABLE]: `${stretched(systemClock, 1)}` }
+  const request = { argv, env, clock: systemClock, timeoutMs: TOOL_TIMEOUT_MS }
   const { exitCode, output, startError } = await runProgram(request)
   const text = new TextDecoder().decode(output).trim()
   return { exitCode, text: startError === undefined ? text : `${argv[0]} cannot be started (${startError})` }

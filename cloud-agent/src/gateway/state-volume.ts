@@ -1,5 +1,6 @@
 import { chmod, mkdir, realpath } from 'node:fs/promises'
 import { GATEWAY_STATE_FOLDER, type MountRequest } from '@muster/clouds/cloud/gateway-setup.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { installError, readText, runTool, tryTool, writePublicFile } from './host.ts'
@@ -89,7 +90,8 @@ async function findDevice(
   const labeled = await tryTool(['blkid', '--cache-file=/dev/null', '--output=device', `--match-token=LABEL=${LABEL}`])
   if (labeled.exitCode === 0) return labeled.text.split('\n')[0]
   // Device names change with the order of attachment, so a path is trusted only for a blank disk of the right size.
-  if (path === undefined || (serial !== undefined && waitedMs < SERIAL_TIMEOUT_MS)) return undefined
+  if (path === undefined || (serial !== undefined && waitedMs < stretched(systemClock, SERIAL_TIMEOUT_MS)))
+    return undefined
   const bytes = Number((await tryTool(['blockdev', '--getsize64', path])).text)
   const hasSize = Math.abs(bytes / (sizeGiB * 2 ** 30) - 1) < SIZE_TOLERANCE
   return hasSize && (await signatureOf(path)).size === 0 ? path : undefined
@@ -101,9 +103,9 @@ async function waitFor(find: (waitedMs: number) => Promise<string | undefined>):
     const waitedMs = systemClock.monotonic() - startedAt
     const found = await find(waitedMs)
     if (found !== undefined) return found
-    if (waitedMs > APPEAR_TIMEOUT_MS) {
+    if (waitedMs > stretched(systemClock, APPEAR_TIMEOUT_MS)) {
       throw installError(
-        `The state volume did not appear within ${APPEAR_TIMEOUT_MS / 1000} s`,
+        `The state volume did not appear within ${stretched(systemClock, APPEAR_TIMEOUT_MS) / 1000} s`,
         'The image may not support adding disks while it runs. Reboot the gateway in the cloud, and run "muster up" again.',
       )
     }

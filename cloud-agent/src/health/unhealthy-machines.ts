@@ -1,4 +1,5 @@
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { Type } from 'typebox'
 import { defineEntry } from '../journal/entries.ts'
@@ -25,14 +26,14 @@ const REPLACEMENTS = defineEntry(
  *
  * @returns a function that takes all machines that fail their probe now, and the time in epoch milliseconds
  */
-export function createUnhealthyWatch(journal: Pick<Journal, 'getEntry' | 'setEntry'>) {
+export function createUnhealthyWatch(journal: Pick<Journal, 'getEntry' | 'setEntry'>, clock: Stretchable = {}) {
   let failingSince = new Map<string, number>()
   let replacements = REPLACEMENTS.get(journal) ?? {}
   return (failing: readonly InstanceRecord[], now: number): readonly InstanceRecord[] => {
     failingSince = new Map(failing.map(({ name }) => [name, failingSince.get(name) ?? now]))
     const chosen: InstanceRecord[] = []
     for (const record of failing) {
-      if (now - (failingSince.get(record.name) ?? now) < UNHEALTHY_TIMEOUT_MS) continue
+      if (now - (failingSince.get(record.name) ?? now) < stretched(clock, UNHEALTHY_TIMEOUT_MS)) continue
       const key = `${record.cluster} ${record.slot.service}`
       const last = replacements[key]
       if (last !== undefined && now - last.at < backoffMs(last.count - 1, BACKOFF_BASE_MS, BACKOFF_MAX_MS)) continue

@@ -1,4 +1,5 @@
 import { REGISTRATION_TIMEOUT_MS } from '@muster/clusters/autoscaler/unusable-workers.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
@@ -71,9 +72,18 @@ function hasReported(status: MachineStatus | undefined): boolean {
  * Whether a worker's context has advanced recently, for example in a slow package installation. Its time to configure
  * then starts again. @param joinedAt - epoch milliseconds, like `now`
  */
-export function isInstalling(status: MachineStatus | undefined, joinedAt: number, now: number): boolean {
+export function isInstalling(
+  status: MachineStatus | undefined,
+  joinedAt: number,
+  time: Stretchable & { readonly now: number },
+): boolean {
+  const { now } = time
   const at = status?.progress?.at
-  return at !== undefined && now - at < CONFIGURING_TIMEOUT_MS && now - joinedAt < MAX_INSTALL_MS
+  return (
+    at !== undefined &&
+    now - at < stretched(time, CONFIGURING_TIMEOUT_MS) &&
+    now - joinedAt < stretched(time, MAX_INSTALL_MS)
+  )
 }
 
 /** Whether a worker has been starting for too long. Without a head that would delete it, a context may take any time. */

@@ -61,7 +61,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   const watchUnreachable = createUnreachableWatch()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
-  const watchUnhealthy = createUnhealthyWatch(deps.journal)
+  const watchUnhealthy = createUnhealthyWatch(deps.journal, clock)
   const agentStartedAt = clock.now()
 
   /** Dispatches joins and unreachable machines. */
@@ -127,6 +127,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const { events, hasChanged } = deps.scaling.workers.observe({
       ...{ deployment, isReady, now, records: recordsOf(state, cluster), targets: deps.scaling.of(cluster) },
       statusOf: deps.assignments.statusOf,
+      timeoutFactor: clock.timeoutFactor,
       isUnreachable: (record) => state.unreachableSince.has(record),
     })
     for (const event of events) deps.events.add({ cluster, at: isoTime(now), ...event })

@@ -4,7 +4,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createTaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type AgentState, nextState, type RecordChange, type StateEvent } from '../lifecycle/agent-state.ts'
@@ -148,7 +148,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   const reconcileLoop = async (signal: AbortSignal) => {
     for (;;) {
       advance({ type: 'tick' })
-      const pause = timeoutSignal(clock, waitMs(state, clock.now()), signal)
+      const pause = intervalSignal(clock, waitMs(state, clock.now()), signal)
       await changeNotifier.next(pause.signal).catch(() => undefined)
       pause.cancel()
       signal.throwIfAborted()

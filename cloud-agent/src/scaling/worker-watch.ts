@@ -1,6 +1,7 @@
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudCondition, Condition } from '@muster/protocol/wire/clusters/status.ts'
@@ -15,7 +16,7 @@ import { LaunchBlock, nextLaunchBlock, type WorkerFacts } from './next-launch-bl
 import type { StoredTargets } from './scaling-targets.ts'
 
 /** What is known about one cluster in this cloud. */
-export interface WorkerInputs {
+export interface WorkerInputs extends Stretchable {
   readonly deployment: Pick<Deployment, 'cluster' | 'definition'>
   /** The cluster's records. */
   readonly records: readonly InstanceRecord[]
@@ -226,8 +227,9 @@ function watchService(service: ClusterService, watched: WatchedCluster, inputs: 
     const isFromBefore = previous === undefined && record.since < watched.startedAt && health.state === 'working'
     const since = previous?.health.state === health.state ? previous.since : isFromBefore ? 0 : now
     if (health.state === 'working') return { health, since, hasWorked: true, condition: undefined, hasFailed: false }
-    const forMs = now - Math.max(since, excusedAt)
-    const isAdvancing = isInstalling(inputs.statusOf(record.name), record.since, now)
+    // As long as it would have been on a machine of the usual speed.
+    const forMs = (now - Math.max(since, excusedAt)) / stretched(inputs, 1)
+    const isAdvancing = isInstalling(inputs.statusOf(record.name), record.since, inputs)
     const isLate = isOverdue(health, forMs, head !== undefined && !isAdvancing)
     return {
       health,

@@ -19,7 +19,7 @@ import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import { createTaskGroup, type TaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { Type } from 'typebox'
@@ -245,7 +245,7 @@ export function createVolumeController(deps: VolumeControllerDeps): VolumeContro
   const runCalls = async (tasks: TaskGroup, signal: AbortSignal) => {
     while (!signal.aborted) {
       const dueAt = advance(tasks) ? nextCallAt(state) : Infinity
-      const pause = timeoutSignal(clock, Math.max(0, Math.min(dueAt - clock.now(), RESYNC_INTERVAL_MS)), signal)
+      const pause = intervalSignal(clock, Math.max(0, Math.min(dueAt - clock.now(), RESYNC_INTERVAL_MS)), signal)
       await changeNotifier.next(pause.signal).catch(() => undefined)
       pause.cancel()
       await clock.sleep(DEBOUNCE_MS, signal)

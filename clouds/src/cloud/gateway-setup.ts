@@ -1,3 +1,4 @@
+import { MAX_TIMEOUT_FACTOR } from '@muster/protocol/time/timeout-factor.ts'
 import { type Static, Type } from 'typebox'
 import { GATEWAY_FORMAT } from './gateway-names.ts'
 
@@ -27,8 +28,6 @@ MaxStartups 100:30:150
 PerSourceMaxStartups 25
 LoginGraceTime 60
 `
-/** Keeps the boot timeout below a day. */
-export const MAX_TIMEOUT_FACTOR = 50
 
 /** A program on a gateway. Its systemd unit and its Unix user have the same name. */
 export type GatewayProgram = 'muster-cloud-agent' | 'muster-coordinator'

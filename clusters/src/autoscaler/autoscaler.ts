@@ -1,3 +1,4 @@
+import type { Stretchable } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
@@ -125,7 +126,7 @@ export const INITIAL_AUTOSCALER_STATE: AutoscalerState = {
 }
 
 /** Everything that the autoscaler knows when it makes a decision. */
-export interface AutoscalerInput {
+export interface AutoscalerInput extends Stretchable {
   readonly now: number
   /** When this head started polling the agents, in epoch milliseconds. */
   readonly startedAt: number

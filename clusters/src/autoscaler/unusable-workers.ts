@@ -1,3 +1,4 @@
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { scalableServices } from '../definition/scalable-services.ts'
 import type { AutoscalerInput } from './autoscaler.ts'
 import { type WorkerId, workerKey } from './worker-id.ts'
@@ -43,7 +44,10 @@ export function unlistedToRemove(
   return (queue?.unlisted ?? []).filter((worker) => {
     const key = workerKey(worker)
     if (installing.has(key)) return false
-    return now - (unlistedSince.get(key) ?? now) >= (crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)
+    return (
+      now - (unlistedSince.get(key) ?? now) >=
+      stretched(input, crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)
+    )
   })
 }
 

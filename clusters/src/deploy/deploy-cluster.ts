@@ -5,6 +5,7 @@ import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
@@ -25,7 +26,7 @@ import {
 } from '../operations/data-loss.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import type { DeploymentStep } from '../planning/deployment-steps.ts'
-import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
+import { CATALOG_TIMEOUT_MS, fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { formatQuota, formatSize } from '../planning/format-catalog.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
 import { planCluster } from '../planning/plan-cluster.ts'
@@ -87,7 +88,7 @@ export interface DeploymentInput {
 }
 
 /** What only the computer that runs `muster up` knows. */
-export interface LocalInputs extends Pick<ContextSources, 'files' | 'builtIn'> {
+export interface LocalInputs extends Pick<ContextSources, 'files' | 'builtIn'>, Stretchable {
   /** The clouds in which it has a gateway, or is about to create one. */
   readonly surveys: readonly CloudSurvey[]
   /** The file's `users` when they were last applied to a cluster. Only what has changed since is applied now. */
@@ -177,6 +178,7 @@ export async function draftDeployment(
     client &&
     (await fetchCatalogs(catalogsFor(client.api, current), definition.clouds, clouds, {
       signal,
+      timeoutMs: stretched(input.local ?? {}, CATALOG_TIMEOUT_MS),
       userDataBytes: joinSectionBytes(definition),
     }))
   const users = await draftUsers(client, { ...input, definition }, current, clouds)

@@ -11,7 +11,7 @@ import type { CatalogResult } from './plan-deployment.ts'
 import { guestUsageIn, quotaIn } from './shared-cloud-quota.ts'
 
 /** Overall timeout for fetching the catalogs of all clouds. */
-const CATALOG_TIMEOUT_MS = 3000
+export const CATALOG_TIMEOUT_MS = 3000
 
 /** Options for `fetchCatalogs`. */
 export interface FetchCatalogsOptions {

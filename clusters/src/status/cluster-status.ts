@@ -1,6 +1,7 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { machineNameIn } from '@muster/protocol/network/machine-name.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterMachine, ClusterStatus, ServiceCounts } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -35,7 +36,7 @@ import { type NextSteps, nextStepsFor } from './next-steps.ts'
 import { countStates } from './state-counts.ts'
 
 /** Everything that is known about a cluster. */
-export interface StatusInput {
+export interface StatusInput extends Stretchable {
   /** The cluster's name, as commands accept it. */
   readonly name: string
   /** The definition that is deployed, which may be older than the latest one. */
@@ -53,6 +54,8 @@ type DeploymentFacts = Pick<
   Deployment,
   'revision' | 'state' | 'changedAt' | 'machines' | 'clouds' | 'isPaused' | 'deleteDataAtEnd'
 >
+
+type Time = Pick<StatusInput, 'now' | 'timeoutFactor'>
 
 type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook' | 'isPoweringOff'>
 
@@ -136,7 +139,7 @@ function endOf({ definition, deployment }: StatusInput): ClusterStatus['end'] {
 }
 
 function assessMachines(input: StatusInput, steps: NextSteps): readonly AssessedMachine[] {
-  const { definition, deployment, manualMachines = [], now } = input
+  const { definition, deployment, manualMachines = [], now, timeoutFactor } = input
   const services = new Map(definition.services.map((service) => [service.name, service]))
   const launched =
     deployment?.clouds.flatMap((cloud) =>
@@ -146,7 +149,7 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
         return {
           ...{ name, service, cloud: cloud.name, slot, generation, addresses, isManual: false },
           ...withoutUndefined({ peer }),
-          ...assessMachine(machine, { service: defined, cloud, deployment, steps, now }),
+          ...assessMachine(machine, { service: defined, cloud, deployment, steps, now, timeoutFactor }),
         }
       }),
     ) ?? []
@@ -333,7 +336,7 @@ function cloudFindings(facts: Facts): readonly Finding[] {
     const cause = problem === undefined || rejected !== undefined ? '' : `: ${problem}`
     const reason = `the agent of ${name} has not picked up revision ${revision} yet${cause}`
     const finding = { reason, since: changedAt, advice: 'wait' } as const
-    return now - Date.parse(changedAt) < PICKUP_TIMEOUT_MS
+    return now - Date.parse(changedAt) < stretched(facts, PICKUP_TIMEOUT_MS)
       ? [{ ...finding, state: 'starting', nextSteps: [] }]
       : [{ ...finding, state: 'degraded', nextSteps: [steps.doctor(name)] }]
   })
@@ -343,7 +346,7 @@ function cloudFindings(facts: Facts): readonly Finding[] {
 function reportedFindings(
   cloud: DeployedCloud,
   { changedAt, isPaused }: DeploymentFacts,
-  { machines, steps, now }: Facts,
+  { machines, steps, ...time }: Facts,
 ): readonly Finding[] {
   const { name, problem, conditions = [], needed = [] } = cloud
   const degraded = (reason: string, since: string, ...nextSteps: NextStep[]): Finding => ({
@@ -359,7 +362,7 @@ function reportedFindings(
       (condition): Finding => ({
         ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
         // A queue is briefly unreadable while its head starts, and a new revision lets a blocked cloud try again.
-        advice: needsOwner(condition) ? 'give-up' : adviceByAge({ since: latest([condition.since, changedAt]) }, now),
+        advice: needsOwner(condition) ? 'give-up' : adviceByAge({ since: latest([condition.since, changedAt]) }, time),
         ...(needsOwner(condition) && !machines.some(({ state }) => state === 'ready')
           ? { state: 'failed' as const }
           : {}),
@@ -447,7 +450,7 @@ function offlineFinding(cloud: DeployedCloud, deployment: DeploymentFacts, facts
 
 /** One finding for each group of machines of a service that are not ready for the same reason. */
 function machineFindings(facts: Facts): readonly Finding[] {
-  const { definition, deployment, machines, steps, now } = facts
+  const { definition, deployment, machines, steps } = facts
   const clouds = new Map(activeClouds(facts).map((cloud) => [cloud.name, cloud]))
   const relevant = machines.filter(({ state, nextSteps, isManual, cloud, peer }) => {
     // A machine that is stopped with nothing for its owner to do is not needed now.
@@ -474,7 +477,7 @@ function machineFindings(facts: Facts): readonly Finding[] {
         state: effectOf(oldest, service, { isServiceUp: working.has(oldest.service), isAnyUp: working.size > 0 }),
         reason: `${group.slice(0, MAX_NAMED_MACHINES).map(steps.nameOf).join(', ')}${more}: ${oldest.reason}`,
         // The revision that the agent has yet to pick up may be the fix.
-        advice: cloud === undefined || isCurrent(cloud, facts) ? adviceFor(oldest, now) : 'wait',
+        advice: cloud === undefined || isCurrent(cloud, facts) ? adviceFor(oldest, facts) : 'wait',
       }
     })
 }
@@ -500,15 +503,16 @@ function effectOf(
   }
 }
 
-function adviceFor(machine: AssessedMachine, now: number): Finding['advice'] {
+function adviceFor(machine: AssessedMachine, time: Time): Finding['advice'] {
   const { state, outlook } = machine
   if (state === 'failed') return 'give-up'
-  if (outlook === 'fault') return state === 'stopped' && machine.peer === undefined ? 'none' : adviceByAge(machine, now)
+  if (outlook === 'fault')
+    return state === 'stopped' && machine.peer === undefined ? 'none' : adviceByAge(machine, time)
   return outlook === 'fine' ? 'none' : 'wait'
 }
 
-function adviceByAge({ since }: Pick<Status, 'since'>, now: number): Finding['advice'] {
-  return now - Date.parse(since) < PATIENCE_MS ? 'wait' : 'give-up'
+function adviceByAge({ since }: Pick<Status, 'since'>, time: Time): Finding['advice'] {
+  return time.now - Date.parse(since) < stretched(time, PATIENCE_MS) ? 'wait' : 'give-up'
 }
 
 /** Services that have fewer or more machines than desired. */

@@ -1,4 +1,5 @@
 import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
+import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { MemberStatus, MeshEndpoint } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -24,7 +25,7 @@ export interface Assessment extends Status {
 }
 
 /** The surroundings of a machine that a cloud agent reports. */
-export interface MachineInputs {
+export interface MachineInputs extends Stretchable {
   /** Undefined if the service has been removed, or the cluster is being deleted. */
   readonly service: ClusterService | undefined
   readonly cloud: DeployedCloud
@@ -275,7 +276,8 @@ function assessSpec(machine: MachineReport, { deployment, steps }: MachineInputs
   return assess('degraded', 'fine', reason, deployment.changedAt, { text: 'Deploy its old settings again.' }, replace)
 }
 
-function assessHealth(machine: MachineReport, { service, cloud, steps, now }: MachineInputs): Assessment {
+function assessHealth(machine: MachineReport, inputs: MachineInputs): Assessment {
+  const { service, cloud, steps, now } = inputs
   const { since, changedAt = since, context } = machine
   const slot = { ...machine, cloud: cloud.name }
   const offline = conditionOf(machine, 'network-unavailable')
@@ -286,12 +288,12 @@ function assessHealth(machine: MachineReport, { service, cloud, steps, now }: Ma
   const closed = conditionOf(machine, 'not-forwarded')
   if (closed !== undefined) {
     const text = `On the gateway of ${cloud.name}, check "systemctl status muster-cloud-agent muster-forward", and the agent's "forward_ports".`
-    return now - Date.parse(closed.since) < FORWARDING_TIMEOUT_MS
+    return now - Date.parse(closed.since) < stretched(inputs, FORWARDING_TIMEOUT_MS)
       ? assess('starting', 'progress', closed.message, closed.since)
       : assess('degraded', 'fault', closed.message, closed.since, { text })
   }
   const pending = conditionOf(machine, 'probe-pending', 'queue-pending')
-  const timeoutMs = pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS
+  const timeoutMs = stretched(inputs, pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS)
   const overdue = pending !== undefined && now - Date.parse(pending.since) >= timeoutMs ? pending : undefined
   const fault = conditionOf(machine, 'dependency-unreachable', 'queue-unusable', 'probe-failing') ?? overdue
   if (fault !== undefined) {

@@ -1,4 +1,5 @@
 import { Secret } from '@muster/protocol/secret.ts'
+import { type Stretchable, stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { JOIN_FILE } from '../join/join-section.ts'
 import { folderOf, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
 import { IS_PRESENT, type PinnedFile, renderProgram } from './program.ts'
@@ -6,7 +7,7 @@ import { RUN_DIRECTLY, writeLines, writeProgram } from './script.ts'
 import { quoteShell } from './shell-quote.ts'
 
 /** Input for `renderLaunchScript`. */
-export interface LaunchScriptInput {
+export interface LaunchScriptInput extends Stretchable {
   /** The instance's name, which is unique to this launch. */
   readonly name: string
   /** The `[muster]` section. */
@@ -35,18 +36,34 @@ const MAX_SSH_DELAY_SECONDS = 600
  * Drops the responses of port 22, so that clients keep trying instead of seeing the image's host key. A routing rule needs
  * no firewall package, and leaves sshd and the boot alone. systemd-networkd would delete one of any other protocol.
  */
-const DELAY_SSH = `  rule='priority 22 iif lo ipproto 6 sport 22 protocol kernel blackhole'
+const delaySsh = (input: Stretchable) => `  rule='priority 22 iif lo ipproto 6 sport 22 protocol kernel blackhole'
   if [ -z "$root" ] && systemd-run --quiet --no-block --unit=${SSH_DELAY_UNIT} -p DefaultDependencies=no \\
-    -p "ExecStopPost=-/bin/sh -c 'ip rule del $rule'" sleep ${MAX_SSH_DELAY_SECONDS}; then
+    -p "ExecStopPost=-/bin/sh -c 'ip rule del $rule'" sleep ${stretched(input, MAX_SSH_DELAY_SECONDS)}; then
     sh -c "ip rule add $rule" || true
   fi
 `
+
+/** Passes the timeout factor on to the agent, and applies it to the usual limits of systemd and of the agent's unit. */
+function stretchTimeouts(input: Stretchable): string {
+  const factor = stretched(input, 1)
+  if (factor === 1) return ''
+  const dropIns = {
+    'system.conf.d': `[Manager]\nDefaultTimeoutStartSec=${90 * factor}\nDefaultEnvironment=${TIMEOUT_FACTOR_VARIABLE}=${factor}`,
+    'system/muster-agent.service.d': `[Service]\nTimeoutStartSec=${300 * factor}\nWatchdogSec=${300 * factor}\nEnvironment=${TIMEOUT_FACTOR_VARIABLE}=${factor}`,
+  }
+  const writes = Object.entries(dropIns).map(([name, text]) => {
+    const folder = `"$root/etc/systemd/${name}"`
+    return `  (umask 022; mkdir -p ${folder}; ${writeLines(text, `${folder}/muster-timeouts.conf`)})\n`
+  })
+  return `${writes.join('')}  [ -n "$root" ] || systemctl daemon-reload || true\n`
+}
 
 /**
  * Renders the user-data of a machine that a cloud agent launches: a script, `sh FILE [ROOT]`, that writes the join
  * settings and, unless the image has the agent, starts the bootstrap. It is safe to run at every boot.
  */
-export function renderLaunchScript({ name, join, sources, path, files, delaysSsh }: LaunchScriptInput): Secret {
+export function renderLaunchScript(input: LaunchScriptInput): Secret {
+  const { name, join, sources, path, files, delaysSsh } = input
   const program = renderProgram({ sources, files, server: { kind: 'cloud-agent', path } })
   // No line may start with the section's header, or the agent would also read this text as a context.
   return new Secret(`${BOOTHOOK}#!/bin/sh
@@ -62,7 +79,7 @@ if ! grep -qsxF ${quoteShell(name)} "$root${LAUNCH_FILE}"; then
   sync "$root${JOIN_FILE}.new"
   mv -f "$root${JOIN_FILE}.new" "$root${JOIN_FILE}"
   echo ${quoteShell(name)} >"$root${LAUNCH_FILE}"
-${delaysSsh === true ? DELAY_SSH : ''}fi
+${stretchTimeouts(input)}${delaysSsh === true ? delaySsh(input) : ''}fi
 ${IS_PRESENT}
 if present; then exit 0; fi
 ${writeProgram(program)}

@@ -51,6 +51,7 @@ export async function readStatusInput(
     deployment,
     manualMachines: await readManualMachines(parts, cluster, now),
     now,
+    timeoutFactor: parts.clock.timeoutFactor,
   }
 }
 

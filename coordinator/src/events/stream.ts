@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { Event } from '@muster/protocol/wire/coordinator/events.ts'
-import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import type { Parts } from '../parts.ts'
 
@@ -44,7 +44,7 @@ export async function streamEvents(parts: Parts, out: ServerResponse, request: S
       if (!(await isDrained(parts, out, signal))) return
       if (!isSignedIn) return
       if (events.length > 0) continue
-      const heartbeat = timeoutSignal(parts.clock, HEARTBEAT_MS, signal)
+      const heartbeat = intervalSignal(parts.clock, HEARTBEAT_MS, signal)
       await subscription.wait(heartbeat.signal)
       heartbeat.cancel()
       if (heartbeat.signal.aborted && !signal.aborted) out.write(': still here\n\n')

@@ -7,9 +7,9 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
+import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
 import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer } from '../deps.ts'
@@ -98,7 +98,9 @@ export async function runOnGateway(
   command: string,
   input: string | Readable = '',
 ): Promise<RemoteResult> {
-  const args = [...(await gatewaySshArguments(deps, target)), command]
+  const { timeoutFactor } = deps.clock
+  const prefix = timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${timeoutFactor}; `
+  const args = [...(await gatewaySshArguments(deps, target)), prefix + command]
   const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
   // A command that ends without reading its input breaks the pipe, and its exit code says why.
   pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)

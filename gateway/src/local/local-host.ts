@@ -6,6 +6,7 @@ import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { HOST_ADDRESS, VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
@@ -147,7 +148,7 @@ async function ensureCoordinator(deps: GatewayDeps, record: LocalGateway): Promi
   await configure(deps, COORDINATOR, HEADER + formatSettings(settings))
   await ensureRunning(deps, COORDINATOR, [pages, api, mesh])
   await waitFor(deps, COORDINATOR, Number.POSITIVE_INFINITY, async (waitedMs) => {
-    const signal = AbortSignal.any([deps.signal, AbortSignal.timeout(START_TIMEOUT_MS)])
+    const signal = AbortSignal.any([deps.signal, AbortSignal.timeout(stretched(deps.clock, START_TIMEOUT_MS))])
     const status = await requestStatus(`http://127.0.0.1:${pages}/readyz`, { signal }).catch(() => undefined)
     if (status === 200) return true
     await requireRunning(deps, COORDINATOR)

@@ -1,7 +1,7 @@
 import { CloudError, sanitizeCloudMessage } from '@muster/clouds/cloud/cloud-error.ts'
 import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { runOnGateway } from '../access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { waitFor } from '../retries.ts'

@@ -9,6 +9,7 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { compareVersions, isVersion } from '@muster/protocol/wire/releases/version.ts'
 import {
   applyDeltaCommand,
@@ -17,7 +18,6 @@ import {
   type NodePin,
   readDelta,
 } from '@muster/runtime/files/executable-delta.ts'
-import { stretched } from '@muster/runtime/time/clock.ts'
 import { NODE_IN_TARBALL, nodePackageUrl, npmEnvironment } from '@muster/runtime/workstation/node-package.ts'
 import { requireSuccess } from '../access/gateway-commands.ts'
 import { type RemoteResult, runOnGateway } from '../access/gateway-ssh.ts'

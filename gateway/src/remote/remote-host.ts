@@ -21,6 +21,7 @@ import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { createConsoleFilter } from '@muster/clouds/hypervisors/console-text.ts'
 import { pinnedUrl, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CloudGateway } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
@@ -374,7 +375,7 @@ async function install(
 /** Adds the step and the end of the instance's console to an error. */
 async function explain(run: GatewayRun, cloud: Cloud, error: GatewayError): Promise<GatewayError> {
   const id = run.record().launch?.id
-  const signal = AbortSignal.any([run.deps.signal, AbortSignal.timeout(CONSOLE_TIMEOUT_MS)])
+  const signal = AbortSignal.any([run.deps.signal, AbortSignal.timeout(stretched(run.deps.clock, CONSOLE_TIMEOUT_MS))])
   const text = id === undefined ? undefined : await cloud.console(id, signal).catch(() => undefined)
   const lines = createConsoleFilter()(text ?? '')
     .split('\n')

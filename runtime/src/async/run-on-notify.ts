@@ -1,4 +1,4 @@
-import { type Clock, timeoutSignal } from '../time/clock.ts'
+import { type Clock, intervalSignal } from '../time/clock.ts'
 import type { Notifier } from './notifier.ts'
 
 /** Options for `runOnNotify`. */
@@ -21,7 +21,7 @@ export async function runOnNotify(
   { notifier, intervalMs, clock, signal }: RunOnNotifyOptions,
 ): Promise<void> {
   while (!signal.aborted) {
-    const pause = timeoutSignal(clock, intervalMs, signal)
+    const pause = intervalSignal(clock, intervalMs, signal)
     try {
       // Subscribe before running the task, so that no notification is missed.
       const notified = notifier.next(pause.signal).catch(() => undefined)

@@ -3,6 +3,8 @@ import type { Agent, ClientRequest, ClientRequestArgs, IncomingMessage } from 'n
 import { isIP, type LookupFunction } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import { systemClock } from '../time/clock.ts'
 import { type ProxyEnvironment, proxyFor } from './proxy.ts'
 import type { Destination } from './tunnel.ts'
 
@@ -81,7 +83,13 @@ export function createTransport(options: TransportOptions = {}): Transport {
     agents.set(key, agent)
     const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) }
     const args: DialArgs = {
-      ...{ method, headers: { ...headers, ...length }, signal, dialSignal: signal, timeout: IDLE_TIMEOUT_MS },
+      ...{
+        method,
+        headers: { ...headers, ...length },
+        signal,
+        dialSignal: signal,
+        timeout: stretched(systemClock, IDLE_TIMEOUT_MS),
+      },
       ...{ agent, socketPath, lookup, autoSelectFamily: true },
     }
     return await exchange(client.request(url, args), request, options)
@@ -153,7 +161,10 @@ async function establish(dial: Dial, isTls: boolean, args: DialArgs): Promise<Du
   // Not the request's own signal, because the connection may outlive the request.
   const dialing = new AbortController()
   const { signal } = dialing
-  using _timer = setTimeout(() => dialing.abort(timeoutError(DIAL_TIMEOUT_MS)), DIAL_TIMEOUT_MS)
+  using _timer = setTimeout(
+    () => dialing.abort(timeoutError(stretched(systemClock, DIAL_TIMEOUT_MS))),
+    stretched(systemClock, DIAL_TIMEOUT_MS),
+  )
   using _listener = args.dialSignal && addAbortListener(args.dialSignal, () => dialing.abort())
   let socket: Duplex | undefined
   try {
@@ -179,7 +190,7 @@ async function exchange(
   using _listener = signal && addAbortListener(signal, () => reject(signal.reason))
   let interimResponses = 0
   pending.on('response', resolve).on('error', reject)
-  pending.on('timeout', () => pending.destroy(timeoutError(IDLE_TIMEOUT_MS)))
+  pending.on('timeout', () => pending.destroy(timeoutError(stretched(systemClock, IDLE_TIMEOUT_MS))))
   pending.on('information', () => ++interimResponses > MAX_INTERIM_RESPONSES && pending.destroy())
   // A server that switches protocols causes neither a response nor an error.
   pending.on('close', () => reject(new Error('connection closed without a response')))

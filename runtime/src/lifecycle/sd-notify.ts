@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process'
 import { constants } from 'node:fs'
 import { access } from 'node:fs/promises'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Service } from '../lifecycle/service.ts'
 import type { Log } from '../logging/log.ts'
-import type { Clock } from '../time/clock.ts'
+import { type Clock, systemClock } from '../time/clock.ts'
 
 /*
  * systemd listens on a Unix datagram socket, which Node cannot open, so messages go through `systemd-notify`. It ships
@@ -144,7 +145,7 @@ function run(
   env: Readonly<Record<string, string>>,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const child = spawn(path, args, { env, stdio: 'ignore', timeout: TIMEOUT_MS })
+    const child = spawn(path, args, { env, stdio: 'ignore', timeout: stretched(systemClock, TIMEOUT_MS) })
     child.once('error', (error) => resolve(error.message))
     child.once('exit', (code, signal) => resolve(code === 0 ? undefined : `exited with ${code ?? signal}`))
   })

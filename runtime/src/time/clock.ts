@@ -1,5 +1,12 @@
+import {
+  parseTimeoutFactor,
+  type Stretchable,
+  stretched,
+  TIMEOUT_FACTOR_VARIABLE,
+} from '@muster/protocol/time/timeout-factor.ts'
+
 /** The only way for programs to read the time or wait, so that tests can control it. */
-export interface Clock {
+export interface Clock extends Stretchable {
   /** Epoch milliseconds of the wall clock; may jump. */
   now(): number
   /** Monotonic milliseconds since an arbitrary start. Use it for durations. */
@@ -11,13 +18,6 @@ export interface Clock {
    * @param signal - its abort rejects at once with `signal.reason`
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
-  /** How many times longer than usual all timeouts are, for very slow machines. @default 1 */
-  readonly timeoutFactor?: number | undefined
-}
-
-/** Returns a timeout as it applies on this clock, in the same unit. `timeoutSignal` does this by itself. */
-export function stretched({ timeoutFactor = 1 }: Pick<Clock, 'timeoutFactor'>, timeout: number): number {
-  return timeout * timeoutFactor
 }
 
 /** Maximum delay of a Node timer, 2^31 - 1 ms. Longer sleeps are split. */
@@ -37,6 +37,11 @@ export const systemClock: Clock = {
       left -= piece
     } while (left > 0)
   },
+}
+
+/** Applies the environment's timeout factor to the whole process. Only entry files call it. */
+export function stretchSystemClock(environment: Readonly<Record<string, string | undefined>>): void {
+  Object.assign(systemClock, { timeoutFactor: parseTimeoutFactor(environment[TIMEOUT_FACTOR_VARIABLE]) })
 }
 
 /**
@@ -70,10 +75,14 @@ export interface Deadline {
 
 /**
  * Returns a signal that aborts after a timeout or with `parent`, whichever comes first. The timer is cleared in both cases,
- * so it does not keep the process alive.
+ * so it does not keep the process alive. The clock's `timeoutFactor` stretches the timeout.
  */
 export function timeoutSignal(clock: Clock, usualMs: number, parent?: AbortSignal): Deadline {
-  const ms = stretched(clock, usualMs)
+  return intervalSignal(clock, stretched(clock, usualMs), parent)
+}
+
+/** The same for a wait that normally runs out, such as the pause between two polls. It is never stretched. */
+export function intervalSignal(clock: Clock, ms: number, parent?: AbortSignal): Deadline {
   const expired = new AbortController()
   const ended = new AbortController()
   const cancel = () => ended.abort(CANCELLED)

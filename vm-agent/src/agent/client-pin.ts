@@ -2,7 +2,7 @@ import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.
 import { PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
-import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { intervalSignal } from '@muster/runtime/time/clock.ts'
 import type { ConsoleBody } from '../console/view.ts'
 import { AgentError } from '../machine/agent-error.ts'
 import { createMachinePairing, type MachinePairing, type PairingDeps } from '../pairing/machine-pairing.ts'
@@ -65,7 +65,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
     const facts = await deps.readMachineFacts(signal)
     // A newer request arrived in the meantime and takes precedence.
     if (requestedBy !== undefined) return
-    const limit = timeoutSignal(deps.clock, PIN_TTL_MS, signal)
+    const limit = intervalSignal(deps.clock, PIN_TTL_MS, signal)
     const done = new AbortController()
     const combined = AbortSignal.any([limit.signal, done.signal])
     const hide = () => done.abort(new DOMException('the PIN is no longer needed', 'AbortError'))

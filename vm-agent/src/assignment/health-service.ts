@@ -7,7 +7,7 @@ import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { type ConnectTcp, formatUnreachable } from '../probes/connect-tcp.ts'
 import type { StorageProblem } from '../storage/storage-check.ts'
@@ -195,7 +195,7 @@ export function createHealthService(deps: HealthDeps): HealthService {
               await deps.changed.next(signal)
               continue
             }
-            const pause = timeoutSignal(clock, await checkOnce(record, signal), signal)
+            const pause = intervalSignal(clock, await checkOnce(record, signal), signal)
             while (settledRecord() === record && !pause.signal.aborted)
               await deps.changed.next(pause.signal).catch(() => undefined)
             pause.cancel()

@@ -3,6 +3,7 @@ import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { CONTEXT_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import {
   type AssignmentRequest,
   AssignmentResponse,
@@ -10,7 +11,7 @@ import {
 } from '@muster/protocol/wire/clusters/assignments.ts'
 import { createPace } from '@muster/runtime/async/token-bucket.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { type Backoff, retryDelayMs } from '@muster/runtime/time/retry.ts'
 
@@ -71,7 +72,7 @@ export function createAssignmentPoller(
   return async ({ node, agents, request }, signal) => {
     const agent = agents[failures % agents.length] ?? ''
     await pace(signal)
-    const limit = timeoutSignal(clock, waits.longPollMs + waits.graceMs, signal)
+    const limit = intervalSignal(clock, waits.longPollMs + stretched(clock, waits.graceMs), signal)
     try {
       const poll = encodeJson({ ...request, waitMs: waits.longPollMs })
       const bytes = await node.programs.send(agent, CONTEXT_PROTOCOL, poll, limit.signal)

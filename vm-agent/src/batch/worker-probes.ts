@@ -1,6 +1,6 @@
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
-import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { intervalSignal } from '@muster/runtime/time/clock.ts'
 import { createTcpConnector, formatUnreachable, type TcpTarget } from '../probes/connect-tcp.ts'
 import type { QueueDeps } from './batch-system.ts'
 
@@ -70,7 +70,7 @@ export function createWorkerProbes(
       .filter(({ dueAt }) => dueAt <= clock.monotonic())
       .toSorted((left, right) => left.dueAt - right.dueAt || 0)
       .slice(0, MAX_RUNNING - running)
-    const wait = timeoutSignal(clock, WAIT_MS, signal)
+    const wait = intervalSignal(clock, WAIT_MS, signal)
     await Promise.race([Promise.all(due.map((probe) => run(probe, signal))), aborted(wait.signal)])
     wait.cancel()
     signal.throwIfAborted()

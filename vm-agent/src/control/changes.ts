@@ -1,5 +1,5 @@
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 
 /** Subscribes to changes and latches them, so that one that occurs between two waits is not lost. */
 export function listenForChange(subscribe: (notify: () => void) => () => void) {
@@ -13,7 +13,7 @@ export function listenForChange(subscribe: (notify: () => void) => () => void) {
     stop,
     /** Resolves after a change, or after `limitMs`. */
     async wait(clock: Clock, limitMs: number | undefined, signal: AbortSignal): Promise<void> {
-      const deadline = limitMs === undefined ? undefined : timeoutSignal(clock, limitMs, signal)
+      const deadline = limitMs === undefined ? undefined : intervalSignal(clock, limitMs, signal)
       try {
         if (!hasChanged) await notifier.next(deadline?.signal ?? signal)
       } catch (error) {

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { ControlError, Refusal } from '@muster/runtime/control/control-error.ts'
 import { requestDaemon } from '@muster/runtime/control/request-daemon.ts'
 import { readHolder } from '@muster/runtime/lifecycle/state-lock.ts'
@@ -50,7 +51,8 @@ export async function* requestAgent<Q extends ControlRequest>(
     } catch (error) {
       const isAbsent = error instanceof ControlError && error.code === 'no-daemon'
       const pid = isAbsent ? await runningAgent(location) : undefined
-      if (pid === undefined || systemClock.monotonic() - start > CONNECT_TIMEOUT_MS) throw toError(error, pid)
+      if (pid === undefined || systemClock.monotonic() - start > stretched(systemClock, CONNECT_TIMEOUT_MS))
+        throw toError(error, pid)
     }
     await systemClock.sleep(RETRY_MS, signal)
   }

@@ -10,6 +10,7 @@ import { serviceLoads } from '@muster/clusters/autoscaler/service-loads.ts'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
@@ -86,7 +87,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   /** From the last poll; see `unreachableMachines`. */
   let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
-  let graceEndsMs = startedMs + STARTUP_GRACE_MS
+  let graceEndsMs = startedMs + stretched(clock, STARTUP_GRACE_MS)
   /** Inputs of the last decision. */
   let basis: { readonly definition: ClusterDefinition; readonly queue: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
@@ -124,7 +125,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       return reading
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
-      if (deps.isApplying?.() === true) graceEndsMs = clock.monotonic() + STARTUP_GRACE_MS
+      if (deps.isApplying?.() === true) graceEndsMs = clock.monotonic() + stretched(clock, STARTUP_GRACE_MS)
       if (!hasResponded && clock.monotonic() < graceEndsMs) return undefined
       if (problem !== error.message) log.warn({ error }, 'cannot read the queue; not scaling up')
       problem = error.message
@@ -171,7 +172,10 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       return RETRY_MS
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
-    const decision = decideScaling({ now, startedAt, definition, queue: reading, clouds: snapshots }, memory)
+    const decision = decideScaling(
+      { now, timeoutFactor: clock.timeoutFactor, startedAt, definition, queue: reading, clouds: snapshots },
+      memory,
+    )
     memory = decision.state
     const explain = (target: ScaleTarget) =>
       problem === '' ? target : { ...target, why: [problem.slice(0, MAX_REASON_LENGTH), ...target.why.slice(1)] }
@@ -214,7 +218,10 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
     const clouds = responsesNow(snapshots, now)
-    const decision = decideScaling({ now, startedAt, definition, queue: reading, clouds }, memory)
+    const decision = decideScaling(
+      { now, timeoutFactor: clock.timeoutFactor, startedAt, definition, queue: reading, clouds },
+      memory,
+    )
     if (decision.quietMs === 0 || !isSameJson(decisionKeyOf(definition, decision, reading), settled?.decisionKey))
       return undefined
     memory = decision.state

@@ -2,7 +2,7 @@ import { aborted } from '@muster/runtime/async/aborted.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { nextUpdate, type UpdateEvent, type UpdateState } from './next-update.ts'
@@ -102,7 +102,7 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
   async function due(waitMs: number, signal: AbortSignal): Promise<void> {
     if (requests.made > requests.taken) return
     if (!isPeriodic) return requested.next(signal)
-    const deadline = timeoutSignal(clock, waitMs, signal)
+    const deadline = intervalSignal(clock, waitMs, signal)
     await requested.next(deadline.signal).catch(() => signal.throwIfAborted())
     deadline.cancel()
   }

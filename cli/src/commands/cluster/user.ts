@@ -3,6 +3,7 @@ import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/plannin
 import { type MachineRollout, rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -213,7 +214,7 @@ async function watchRollout(
   revision: number,
 ): Promise<readonly MachineRollout[]> {
   const { terminal, clock, signal } = deps
-  const deadline = clock.monotonic() + ROLLOUT_TIMEOUT_MS
+  const deadline = clock.monotonic() + stretched(clock, ROLLOUT_TIMEOUT_MS)
   for (let shown = 0; ; await clock.sleep(POLL_INTERVAL_MS, signal)) {
     const machines = rolloutOf(await control.deployment(), revision)
     const pending = machines.filter(({ state }) => state === 'pending').length

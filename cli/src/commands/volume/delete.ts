@@ -9,6 +9,7 @@ import {
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
@@ -82,7 +83,7 @@ async function waitUntilGone(
   { id, cloudId, reference, isOwn }: ListedVolume,
 ): Promise<void> {
   const { terminal, clock, signal } = deps
-  const deadline = clock.monotonic() + WAIT_TIMEOUT_MS
+  const deadline = clock.monotonic() + stretched(clock, WAIT_TIMEOUT_MS)
   const hint = 'The agent keeps trying. Check progress with "muster volume list".'
   terminal.note('Waiting for the cloud to confirm the deletion.')
   try {

@@ -7,6 +7,7 @@ import { devNull, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { CliError } from '../../cli-error.ts'
@@ -67,7 +68,13 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
     // ssh ignores HOME, which "ssh-config" honors.
     ...(environment.home === accountHome() || !existsSync(config) ? [] : ['-F', config]),
     // After a laptop wakes up, the dead connection is noticed within half a minute.
-    ...['-T', '-oServerAliveInterval=10', '-oServerAliveCountMax=3', '-oRemoteCommand=none', '-oLogLevel=ERROR'],
+    ...[
+      '-T',
+      '-oServerAliveInterval=10',
+      `-oServerAliveCountMax=${stretched(deps.clock, 3)}`,
+      '-oRemoteCommand=none',
+      '-oLogLevel=ERROR',
+    ],
     // Whatever the user's configuration says: root on the cluster could use her keys and her screen.
     ...['-oForwardAgent=no', '-oForwardX11=no', '-oPermitLocalCommand=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),

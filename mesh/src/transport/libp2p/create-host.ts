@@ -4,6 +4,7 @@ import { identify } from '@libp2p/identify'
 import { FaultTolerance, type PeerInfo } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -129,8 +130,9 @@ async function configOf(
       // The gater limits handshakes for each network; with this single limit, one host could block the port.
       maxIncomingPendingConnections: MAX_CONNECTIONS,
       inboundConnectionThreshold: MAX_NEW_PER_SECOND,
-      dialTimeout: DIAL_TIMEOUT_MS,
-      addressDialTimeout: ADDRESS_TIMEOUT_MS,
+      dialTimeout: stretched(clock, DIAL_TIMEOUT_MS),
+      addressDialTimeout: stretched(clock, ADDRESS_TIMEOUT_MS),
+      inboundUpgradeTimeout: stretched(clock, DIAL_TIMEOUT_MS),
       reconnectRetries: 0,
     },
     transportManager: { faultTolerance: FaultTolerance.NO_FATAL },

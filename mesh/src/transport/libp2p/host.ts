@@ -1,5 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Connection, Libp2p, PeerInfo, Stream } from '@libp2p/interface'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -289,7 +290,7 @@ function maintainSession(state: HostState, session: Session): void {
     const ageMs = clock.monotonic() - since
     if (cutIfOverLimit(session)) return
     const isBusy = served.countOf(session) > 0
-    if (ageMs > (isBusy ? NON_MEMBER_MAX_TTL_MS : NON_MEMBER_TTL_MS)) void session.hangUp()
+    if (ageMs > stretched(clock, isBusy ? NON_MEMBER_MAX_TTL_MS : NON_MEMBER_TTL_MS)) void session.hangUp()
     return
   }
   nonMemberSince.delete(session)

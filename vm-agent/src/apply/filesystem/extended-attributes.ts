@@ -1,5 +1,7 @@
 import { spawnSync } from 'node:child_process'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 
 const TIMEOUT_MS = 10_000
 
@@ -14,6 +16,6 @@ export function copyExtendedAttributes(from: number, to: number, withAccess: boo
   spawnSync('cp', ['--attributes-only', preserve, '/proc/self/fd/3', '/proc/self/fd/4'], {
     env: { PATH: SYSTEM_PATH },
     stdio: ['ignore', 'ignore', 'ignore', from, to],
-    timeout: TIMEOUT_MS,
+    timeout: stretched(systemClock, TIMEOUT_MS),
   })
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { withHostPath } from '@muster/runtime/files/tree/host-path.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
@@ -74,7 +75,7 @@ export function createMountProber(clock: Clock): (point: string) => Promise<Moun
     const probe = pending.get(point) ?? query(point)
     pending.set(point, probe)
     const done = new AbortController()
-    const late = clock.sleep(PROBE_TIMEOUT_MS + FRESH_MS, done.signal).catch(() => undefined)
+    const late = clock.sleep(stretched(clock, PROBE_TIMEOUT_MS) + FRESH_MS, done.signal).catch(() => undefined)
     return Promise.race([probe, late.then(() => silent)]).finally(() => done.abort())
   }
 }

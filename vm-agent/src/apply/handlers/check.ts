@@ -1,5 +1,6 @@
 import { hideSecrets } from '@muster/contexts/resources/hide-secrets.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
@@ -44,10 +45,13 @@ interface Attempt {
 
 async function run(desired: Check, machine: TargetMachine): Promise<Performed | undefined> {
   const { clock, signal } = machine.setting
-  const { name, timeoutSeconds, hint, secrets = [] } = desired
+  const { name, hint, secrets = [] } = desired
+  const timeoutSeconds = stretched(clock, desired.timeoutSeconds)
   const deadline = clock.monotonic() + timeoutSeconds * 1000
   for (;;) {
-    const { problem, keep } = await attempt(desired, machine, Math.max(MIN_ATTEMPT_MS, deadline - clock.monotonic()))
+    // The attempt stretches its own timeout.
+    const leftMs = (deadline - clock.monotonic()) / stretched(clock, 1)
+    const { problem, keep } = await attempt(desired, machine, Math.max(MIN_ATTEMPT_MS, leftMs))
     throwIfStopped(signal)
     if (problem === undefined) return undefined
     if (clock.monotonic() + RETRY_MS >= deadline) {

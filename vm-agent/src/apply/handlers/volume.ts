@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { STATE_GROUP } from '@muster/contexts/resources/cluster-setup.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import { volumeUuid } from '../filesystem/volume-uuid.ts'
 import { resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
@@ -88,9 +89,9 @@ async function waitFor(desired: Volume, machine: TargetMachine): Promise<Found |
   const { clock, signal } = machine.setting
   const startedAt = clock.monotonic()
   machine.report(`waiting for the volume ${desired.name} to appear`)
-  while (clock.monotonic() - startedAt < APPEAR_TIMEOUT_MS) {
+  while (clock.monotonic() - startedAt < stretched(clock, APPEAR_TIMEOUT_MS)) {
     await clock.sleep(POLL_MS, signal).catch(() => throwIfStopped(signal))
-    const found = await locate(desired, machine, clock.monotonic() - startedAt)
+    const found = await locate(desired, machine, (clock.monotonic() - startedAt) / stretched(clock, 1))
     if (found !== undefined) return found
   }
   return undefined

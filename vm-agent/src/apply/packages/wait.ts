@@ -1,4 +1,5 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import type { PackageFailure, PackageHost } from './package-manager.ts'
@@ -31,7 +32,7 @@ export async function waitForCloudInit(host: PackageHost): Promise<void> {
     if (stage === 'finished' || (await isCalledByCloudInit())) return
     const now = clock.monotonic()
     if (stage === 'running') runningAt = now
-    if (now - startedAt > MAX_WAIT_MS || now - runningAt > MAX_QUEUED_MS) return
+    if (now - startedAt > stretched(clock, MAX_WAIT_MS) || now - runningAt > stretched(clock, MAX_QUEUED_MS)) return
     if (isFirst) host.report('waiting for cloud-init to finish')
     await pause(host, POLL_MS)
   }
@@ -71,8 +72,8 @@ export async function waitForLocks(host: PackageHost): Promise<PackageFailure | 
     const pid = await findLockOwner()
     if (pid === undefined) return undefined
     const owner = `${(await readProcess(pid, 'comm')).trim()} (process ${pid})`
-    if (clock.monotonic() - startedAt > MAX_WAIT_MS) {
-      const message = `${owner} has locked the package database for more than ${MAX_WAIT_MS / 60_000} minutes`
+    if (clock.monotonic() - startedAt > stretched(clock, MAX_WAIT_MS)) {
+      const message = `${owner} has locked the package database for more than ${stretched(clock, MAX_WAIT_MS) / 60_000} minutes`
       return { kind: 'locked', message, culprits: [] }
     }
     if (isFirst) host.report(`waiting for ${owner} to release the package lock`)

@@ -1,5 +1,6 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import type { ApplyWarning, NotDone } from '../apply-report.ts'
 import type { TargetMachine } from '../machine.ts'
@@ -62,8 +63,9 @@ export async function watchUnit(machine: TargetMachine, unit: string): Promise<s
     const seenForMs = state.activeSinceMs === first.activeSinceMs ? waitedMs : 0
     if (isRunning(state) && Math.max(seenForMs, uptimeMs() - state.activeSinceMs) >= STABLE_MS) return undefined
     const restarts = state.restarts - first.restarts
-    if (waitedMs >= TIMEOUT_MS || restarts >= MAX_RESTARTS) {
-      if (restarts <= 0 && !state.isRestarting) return `is still ${state.active} after ${TIMEOUT_MS / 1000} s`
+    if (waitedMs >= stretched(clock, TIMEOUT_MS) || restarts >= MAX_RESTARTS) {
+      if (restarts <= 0 && !state.isRestarting)
+        return `is still ${state.active} after ${stretched(clock, TIMEOUT_MS) / 1000} s`
       return `keeps restarting${state.failure === undefined ? '' : `: it ${state.failure}`}`
     }
     await clock.sleep(POLL_MS, signal).catch(() => throwIfStopped(signal))

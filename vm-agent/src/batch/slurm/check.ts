@@ -1,3 +1,4 @@
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
@@ -54,7 +55,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
   const reconcileRegistration = async (isKnown: boolean, signal: AbortSignal) => {
     const now = clock.monotonic()
     unknownSince = isKnown ? undefined : (unknownSince ?? now)
-    if (now - (unknownSince ?? now) < UNREGISTERED_TIMEOUT_MS) return
+    if (now - (unknownSince ?? now) < stretched(clock, UNREGISTERED_TIMEOUT_MS)) return
     unknownSince = now
     log.info({}, 'restarting slurmd, because the head does not know this node')
     await run(['systemctl', '--no-block', 'try-restart', 'slurmd'], signal)

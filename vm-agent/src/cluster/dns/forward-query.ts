@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram'
 import { connect, isIPv6 } from 'node:net'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import type { ListenAddress } from '../listen-address.ts'
 import type { DnsCarrier } from './dns-message.ts'
 
@@ -20,7 +20,7 @@ export function createForwarder(clock: Clock): Forwarder {
     if (pending >= MAX_PENDING) return undefined
     pending += 1
     const response = Promise.withResolvers<Buffer | undefined>()
-    const deadline = timeoutSignal(clock, TIMEOUT_MS)
+    const deadline = intervalSignal(clock, TIMEOUT_MS)
     deadline.signal.addEventListener('abort', () => response.resolve(undefined))
     const close = (carrier === 'udp' ? sendDatagram : sendOnStream)(query, server, response.resolve)
     try {

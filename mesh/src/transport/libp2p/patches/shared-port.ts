@@ -1,6 +1,7 @@
 import { Server, type Socket } from 'node:net'
 import type { Transport } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Handshakes } from '../inbound/handshakes.ts'
 import { OPEN_TIMEOUT_MS } from '../limits.ts'
@@ -64,7 +65,7 @@ function route(socket: Socket, { serveHttp, handshakes, clock }: SharedPortDeps,
     handshakes.end(handshake)
   }
   handshakes.begin(handshake)
-  clock.sleep(OPEN_TIMEOUT_MS, admitted.signal).then(handshake.abort, () => undefined)
+  clock.sleep(stretched(clock, OPEN_TIMEOUT_MS), admitted.signal).then(handshake.abort, () => undefined)
   socket.once('close', admit).once('data', (first: Buffer) => {
     socket.pause().unshift(first)
     if (first[0] === HTTP_FIRST_BYTE) serveHttp(socket, admit)

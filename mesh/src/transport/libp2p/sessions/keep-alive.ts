@@ -1,3 +1,4 @@
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import {
@@ -59,7 +60,7 @@ export function createKeepAlive({ clock, random, ping }: KeepAliveDeps): KeepAli
     sendPing()
     for (;;) {
       const before = clock.monotonic()
-      const timeoutMs = pingTimeoutMs(rttMs)
+      const timeoutMs = stretched(clock, pingTimeoutMs(rttMs))
       await clock.sleep(timeoutMs, signal)
       if (lastSeenAt > before) return true
       if (clock.monotonic() - before < timeoutMs + STALL_MS) return false

@@ -1,4 +1,4 @@
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { MeshResponse } from '../../../membership/member-messages.ts'
 import {
   decodeRequest,
@@ -39,7 +39,7 @@ export function createMemberRequests(
   let count = 0
   return {
     request(peer, id, body, timeoutMs) {
-      const deadline = timeoutSignal(clock, timeoutMs)
+      const deadline = intervalSignal(clock, timeoutMs)
       send(() => open(peer, deadline.signal), encodeRequest(body), deadline.signal)
         .then(
           (response) => emit({ type: 'responded', peer, id, body: response }),
