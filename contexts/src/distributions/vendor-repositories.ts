@@ -19,7 +19,7 @@ export const EPEL_10: SignedRepository = {
 const OPENHPC = 'https://repos.openhpc.community/OpenHPC/4'
 const OPENHPC_KEY = {
   keyUrl:
-    'https://raw.githubusercontent.com/openhpc/ohpc/4.x/components/admin/ohpc-release/SOURCES/RPM-GPG-KEY-OpenHPC-4',
+    'https://raw.githubusercontent.com/openhpc/ohpc/ce79c1b4a0911065fe805f26fb41c8bfd4967d14/components/admin/ohpc-release/SOURCES/RPM-GPG-KEY-OpenHPC-4',
   fingerprints: ['5E333CA3A1BDBBC9DF149D7409ADFAE4D722A692'],
 }
 
