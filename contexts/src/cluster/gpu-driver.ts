@@ -12,18 +12,18 @@ const UBUNTU_BRANCH = '580-server'
 /** PCI device IDs from here on are Turing or newer. The open modules need that, and the newest GPUs need those. */
 const FIRST_TURING_ID = '0x1e00'
 
-/** Shell commands that install the driver for the running kernel, so that no reboot is needed. */
+/** Shell commands that install the driver for the running kernel, so that no reboot is needed. Their output shows progress. */
 const INSTALL: Readonly<Record<PackageManager, string>> = {
   apt: `export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   variant=${UBUNTU_BRANCH}
   [ $((device)) -lt $((${FIRST_TURING_ID})) ] || variant=$variant-open
-  add() { apt-get -qq -o DPkg::Lock::Timeout=900 install --no-install-recommends nvidia-utils-${UBUNTU_BRANCH} "$@"; }
+  add() { apt-get -qy -o DPkg::Lock::Timeout=900 install --no-install-recommends nvidia-utils-${UBUNTU_BRANCH} "$@"; }
   apt-get -qq update || true
   # Ubuntu rebuilds the modules only for its newest kernel, so an older image has to compile them.
   add "linux-modules-nvidia-$variant-$(uname -r)" "nvidia-headless-no-dkms-$variant" ||
     add "linux-headers-$(uname -r)" "nvidia-headless-$variant"`,
   dnf: `dnf -qy install almalinux-release-nvidia-driver
-  dnf -qy install nvidia-open-kmod nvidia-driver nvidia-driver-cuda`,
+  dnf -y install nvidia-open-kmod nvidia-driver nvidia-driver-cuda`,
 }
 
 /** Plans the distribution's NVIDIA driver. A driver that the image or the context's packages bring is left alone. */

@@ -81,8 +81,19 @@ export async function applyResources(
   )
   const machine = createApplyMachine(setting, await loadPriorState(deps, { isPreview: false }), transaction)
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
-  await executePlan({ contextDigest: 'digest', resources }, machine, execution, { isStrict: false })
-  return { ...execution, runs: machine.runs, runState: machine.runState, transaction, actions: actionsOf(execution) }
+  const details: (string | undefined)[] = []
+  await executePlan({ contextDigest: 'digest', resources }, machine, execution, {
+    isStrict: false,
+    onProgress: ({ detail }) => details.push(detail),
+  })
+  return {
+    ...execution,
+    details,
+    runs: machine.runs,
+    runState: machine.runState,
+    transaction,
+    actions: actionsOf(execution),
+  }
 }
 
 /** Applies resources as the context with this name, including everything that the machine records about it. */

@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { Probe, Resource } from '@muster/contexts/resources/resource.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { rollbackApply } from '../../src/apply/rollback.ts'
 import { readUsage } from '../../src/apply/state/saved-usage.ts'
@@ -32,6 +33,12 @@ describe('a check', () => {
     const applied = await applyAs(deps, 'a', [check({ type: 'http', url: `http://127.0.0.1:${port}/` }, 60)], LIVE)
     expect(applied).toMatchObject({ changed: ['check check:it'], warnings: [] })
     expect((await applyAs(deps, 'b', [], LIVE)).changes).toEqual([])
+  })
+
+  test('gets more time on a slow machine', async () => {
+    const deps = depsFor(makeTree(), { clock: { ...systemClock, timeoutFactor: 50 } })
+    const url = `http://127.0.0.1:${await serve(503, 200)}/`
+    expect((await applyResources(deps, [check({ type: 'http', url })], LIVE)).warnings).toEqual([])
   })
 
   test('that does not pass says why, and what to do', async () => {
@@ -82,4 +89,19 @@ test('the usage follows the current context and the public address', async () =>
   const metadata = { ds: { 'meta-data': { 'public-ipv4': '203.0.113.5' } } }
   fillTree(root, { 'run/cloud-init/instance-data.json': JSON.stringify(metadata) })
   expect(await readUsage(deps)).toEqual([{ label: 'login', text: 'ssh ada@203.0.113.5' }])
+})
+
+test("a slow command's output counts as progress, and stays private", async () => {
+  let now = 0
+  const deps = depsFor('/', { clock: { ...systemClock, monotonic: () => (now += 60_000) } })
+  const command: Resource = {
+    kind: 'command',
+    name: 'build',
+    argv: ['/bin/echo', 'private'],
+    completion: { oncePer: 'context' },
+    timeoutSeconds: 60,
+    onFailure: 'continue',
+    origin: ORIGIN,
+  }
+  expect((await applyResources(deps, [command], LIVE)).details).toContain('still running, with 1 line of output')
 })

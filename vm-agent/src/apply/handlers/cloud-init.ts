@@ -7,7 +7,7 @@ import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-env
 import { throwIfStopped, toApplyError } from '../apply-error.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
-import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
+import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
 import { APPLY_LOCK } from '../state/apply-lock.ts'
 import {
   type Finding,
@@ -79,6 +79,7 @@ async function run(desired: Step, machine: TargetMachine): Promise<Performed | u
       clock: setting.clock,
       timeoutMs: desired.timeoutSeconds * 1000,
       outputLimit: OUTPUT_LIMIT,
+      onLine: reportOutput(machine),
       signal: setting.signal,
     }),
   )

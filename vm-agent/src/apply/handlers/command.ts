@@ -6,7 +6,7 @@ import { supplementaryIds } from '../accounts/group-members.ts'
 import { ApplyError, throwIfStopped } from '../apply-error.ts'
 import { resolveOn, type TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
-import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
+import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
 import { FAILED } from '../state/run-state.ts'
 import {
@@ -102,6 +102,7 @@ async function runLive(desired: Command, machine: TargetMachine, account: Progra
       clock: setting.clock,
       timeoutMs: desired.timeoutSeconds * 1000,
       outputLimit: OUTPUT_LIMIT,
+      onLine: reportOutput(machine),
       signal: setting.signal,
     })
   const result = await machine.effect({ what: `command ${desired.name}`, undo: [] }, call)

@@ -7,7 +7,7 @@ import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-env
 import { ApplyError, throwIfStopped, toApplyError } from '../apply-error.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
-import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
+import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
 import { FAILED } from '../state/run-state.ts'
 import {
@@ -117,6 +117,7 @@ async function runLive(desired: Script, machine: TargetMachine, program: readonl
         clock: setting.clock,
         timeoutMs: desired.timeoutSeconds * 1000,
         outputLimit: OUTPUT_LIMIT,
+        onLine: reportOutput(machine),
         signal: setting.signal,
       })
     const result = await machine.effect({ what: `script (${desired.phase})`, undo: [] }, call)

@@ -10,6 +10,22 @@ import type { TargetMachine } from '../machine.ts'
 /** Maximum saved output of one script or command, in bytes. */
 export const OUTPUT_LIMIT = 1024 * 1024
 const MAX_LINE_LENGTH = 300
+const PROGRESS_INTERVAL_MS = 60_000
+
+/**
+ * Returns a listener for a program's lines that reports them as progress, without their text. A worker that shows none
+ * is replaced long before a command's own timeout.
+ */
+export function reportOutput({ setting: { clock }, report }: TargetMachine): () => void {
+  let reportedAt = clock.monotonic()
+  let lines = 0
+  return () => {
+    lines += 1
+    if (clock.monotonic() - reportedAt < PROGRESS_INTERVAL_MS) return
+    reportedAt = clock.monotonic()
+    report(`still running, with ${formatCount(lines, 'line')} of output`)
+  }
+}
 
 /**
  * Saves a program's output to a private file (0600) in the state directory and summarizes the run. The output is not
