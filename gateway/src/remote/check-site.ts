@@ -76,7 +76,7 @@ export async function checkSite(run: GatewayRun, site: Site, bootTimeoutMs: numb
     })
   if (unreachable !== undefined) {
     throw new CloudError('invalid', `The gateway cannot connect to its cloud's API at ${unreachable}`, {
-      hint: "It needs that to start workers. Ask the cloud's operators to allow it from this network, and run the same command again.",
+      hint: "It needs that to start workers, and Muster cannot set up a proxy for it. Ask the cloud's operators to allow it from this network, and run the same command again.",
     })
   }
   if (mirror === undefined) return

@@ -45,13 +45,16 @@ const SPECIFIC_HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
   ],
 ]
 
-const TAGS = 'tags (--set tags=KEY=VALUE)'
+const TAGS = 'tags (--set tags=KEY=VALUE,KEY=VALUE)'
 /** How to get a role for the gateway. */
 export const ROLE_HINT = `If roles need a boundary, a path, a prefix or tags, add --set permissions_boundary=POLICY, iam_path=/PATH/, iam_prefix=TEXT or tags=KEY=VALUE. Or send the output of "muster up --print-role" to the administrator, and then add --set instance_profile=NAME.`
 
 /** What organizations commonly require, by the type of the resource in a denial. AWS does not reveal the actual rule. */
 const RULES: readonly (readonly [type: RegExp, requirement: string])[] = [
-  [/^instance$/, `${TAGS}, or certain instance types (--set flavors=TYPE,TYPE)`],
+  [
+    /^instance$/,
+    `${TAGS}, or certain instance types (--set flavors=TYPE,TYPE). If it requires a role on every instance, ask for an exemption: Muster gives cluster machines none`,
+  ],
   [/^volume$/, `${TAGS}, or its own key (--set kms_key=ARN)`],
   [/^(image|snapshot)$/, 'its own images (--set image_owners=ACCOUNT --image AMI)'],
   [/^(network-interface|elastic-ip)$/, `private subnets (--set public_addresses=off --set subnet=ID), or ${TAGS}`],

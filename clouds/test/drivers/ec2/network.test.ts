@@ -64,3 +64,9 @@ test('a gateway stays in its VPC', () => {
   expect(choose({}, { groups })?.vpc).toBe('lab')
   expect(() => choose({ vpc: 'new' }, { groups })).toThrow('cannot move')
 })
+
+test('an account without a way out is told that a proxy is not enough', () => {
+  expect(() => choose({ public_addresses: 'off' }, { routeTables: [] })).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining('proxy') }),
+  )
+})

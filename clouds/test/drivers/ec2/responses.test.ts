@@ -184,3 +184,9 @@ test.each([
 ])('reports invalid settings: %j', (text, problem) => {
   expect(() => decodeConfigText(text, 'ec2.conf', EC2_FIELDS)).toThrow(problem)
 })
+
+test('a denied launch names the rules that can be met, and the one that cannot', () => {
+  const text = '<Code>UnauthorizedOperation</Code><Message>on resource: arn:aws:ec2:eu-west-1:1:instance/*</Message>'
+  const { hint } = toCloudError({ status: 403, headers: {}, text }, false, 0, 'ec2:RunInstances')
+  expect(hint).toMatch(/tags=KEY=VALUE,KEY=VALUE.*role on every instance/)
+})

@@ -73,7 +73,7 @@ function choosePrivateNetwork(
       {
         hint:
           choices.length === 0
-            ? "Ask the account's administrator for one."
+            ? "Ask the account's administrator for one. Muster does not support networks whose only way out is a proxy."
             : `Choose with --set subnet=ID: ${choices.join(', ')}.`,
       },
     )

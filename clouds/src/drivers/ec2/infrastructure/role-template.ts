@@ -38,6 +38,6 @@ export async function describeRole(session: Session) {
   const instructions = `Save this as role.json, and ask the administrator of the account ${caller.account} to:
   1. run: aws cloudformation deploy --region ${region} --stack-name muster-gateway --template-file role.json --capabilities CAPABILITY_NAMED_IAM
   2. ${grant}
-Then run: muster up --set instance_profile=${name}`
+Then run, with any other options that you need: muster up --set instance_profile=${name}`
   return { document, instructions }
 }
