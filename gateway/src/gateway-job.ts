@@ -23,6 +23,8 @@ export interface GatewayJob {
   /** The cloud's name at the coordinator. */
   readonly cloudName: string
   readonly driver: string
+  /** The driver settings that the user has chosen. */
+  readonly overrides?: DriverSettings
   /** Opens the account with the user's own credentials, and with `extra` added to its settings. */
   openCloud(extra: DriverSettings): Promise<Cloud>
   readonly infrastructure: Infrastructure

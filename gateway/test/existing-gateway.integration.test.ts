@@ -56,6 +56,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
     cloudName: 'site',
     coordinator: { type: 'own' },
     flavor: { id: 'small' },
+    image: { id: 'debian' },
     fallbackFlavors: [],
     architecture: 'x64',
     openCloud: async () => cloud,
@@ -65,7 +66,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
     cloud,
     deps,
     addVolume: (tags = STATE) => cloud.volumes.create({ tags, sizeGiB: 2, flavor: 'small', image: 'debian' }, signal),
-    remember: (id: string) =>
+    remember: (id: string, more = {}) =>
       saveGatewayRecord(deps, {
         id: ID,
         cloudName: 'site',
@@ -73,9 +74,11 @@ function createGateway(sshError = 'Permission denied (publickey).') {
         hostKeys: ['key'],
         addresses: ADDRESSES,
         volume: { generation: 1, id },
+        ...more,
       }),
     inspect: () => inspectGateway(deps, { gateway: ID, cloud, isOpen: false, architecture: 'x64' }),
-    ensure: (mayReplaceInstance = false) => ensureGateway(deps, { ...job, mayReplaceInstance }),
+    ensure: (mayReplaceInstance = false, overrides = {}) =>
+      ensureGateway(deps, { ...job, mayReplaceInstance, overrides }),
   }
 }
 
@@ -123,4 +126,14 @@ test('state in an older format is refused, in a cloud and on this computer', asy
   await saveLocalGateway(deps, { id: ID, hasCoordinator: true, ports: { agent: 1, pages: 2, api: 3, mesh: 4 } })
   const local = { id: ID, coordinator: { type: 'own', login: 'ada' }, driverSettings: {}, isEmulated: false } as const
   await expect(ensureGateway(deps, local)).rejects.toThrow('older Muster')
+})
+
+test('an instance that never came up is replaced once the user adds the setting in the hint', async () => {
+  const { cloud, addVolume, remember, ensure } = createGateway('Connection timed out')
+  cloud.console = async () => 'Used fallback datasource\n'
+  const hostKey = { privateKey: '', publicKey: 'key' }
+  const launch = { id: 'vm', generation: 1, flavor: 'small', image: 'debian', architecture: 'x64', hostKey }
+  await remember(await addVolume(), { launch })
+  await expect(ensure()).rejects.toMatchObject({ hint: expect.stringContaining('--set config_drive=true') })
+  await expect(ensure(false, { config_drive: 'true' })).rejects.toBe(DELETED)
 })

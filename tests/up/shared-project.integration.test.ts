@@ -179,6 +179,7 @@ test("a community's image can be named by a user who reads the plan, and otherwi
   const named = await muster('up --dry-run --image genomics')
   expect(named.stdout).toContain('(OpenStack, physics in ')
   expect(named.stdout + named.stderr).toContain('genomics (c0ffee) belongs to another account')
+  expect(named.stdout + named.stderr).toContain('does not recognize the distribution of genomics')
   expect((await muster('up --yes --image genomics')).stderr).toContain('use its ID instead of its name: c0ffee')
   expect(await muster('up --dry-run --image c0ffee')).toMatchObject({ code: 0 })
 })
@@ -193,4 +194,13 @@ test("a gateway's changed setting is in the plan, or refused", async () => {
   expect((await muster('up --dry-run --set disk_gib=30')).stdout).toMatch(/update +setting +disk_gib +30/)
   expect((await muster('up --dry-run --set public_network=none')).stderr).toContain('"public_network" cannot change')
   expect(await muster('up --dry-run --set public_network=')).toMatchObject({ code: 0 })
+  const unfinished = { ...launch, hostKey: { privateKey: '', publicKey: '' } }
+  await saveGatewayRecord(laptop, {
+    id: GATEWAY,
+    cloudName: 'site',
+    hasCoordinator: true,
+    hostKeys: [],
+    launch: unfinished,
+  })
+  expect((await muster('up --dry-run --set config_drive=true')).stdout).toMatch(/config_drive .*instance is replaced/)
 })

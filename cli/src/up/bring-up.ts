@@ -5,6 +5,7 @@ import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change
 import { definitionChanges, digestDefinition, termsOf } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { planGateway } from '@muster/clusters/planning/plan-gateways.ts'
+import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -136,7 +137,7 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
   /** Only what the user has seen is signed, so a plan with other terms needs a new confirmation. */
   const planAgain = async (server: string | undefined, isOutdated: boolean) => {
     const confirmed = termsOf(plan.draft, plan.contents)
-    plan = await planner.plan(server)
+    plan = await repeatIfLost(() => planner.plan(server))
     if (!isOutdated && termsOf(plan.draft, plan.contents) === confirmed) return
     outer.terminal.note('\nThe plan has changed in the meantime:\n')
     present(outer, { ...proposal, clouds: [] }, planner, plan, flags)

@@ -10,6 +10,9 @@ const FIXED_SETTINGS: ReadonlySet<string> = new Set([
   ...['instance_profile', 'iam_path', 'iam_prefix'],
 ])
 
+/** Those that even a new instance cannot follow, because it has to be in the zone of the state volume. */
+const ZONE_SETTINGS: ReadonlySet<string> = new Set(['zone', 'gateway_subnet'])
+
 /** The next step for a choice that a gateway keeps for life. */
 export const RECREATE_GATEWAY = 'Leave that option out, or first run "muster down", which keeps your files.'
 
@@ -28,15 +31,20 @@ export function findChangedSettings(saved: SavedCloud | undefined, given: Driver
 export function planSettings(
   cloud: string,
   changed: DriverSettings,
-  isSetUp: boolean,
+  gateway: 'none' | 'unfinished' | 'set-up',
 ): Pick<CloudSurvey, 'resources' | 'problems'> {
-  const refused = Object.keys(changed).filter((key) => isSetUp && FIXED_SETTINGS.has(key))
+  const fixed = gateway === 'set-up' ? FIXED_SETTINGS : ZONE_SETTINGS
+  const refused = Object.keys(changed).filter((key) => gateway !== 'none' && fixed.has(key))
+  const effect =
+    gateway === 'unfinished'
+      ? "the gateway's unfinished instance is replaced"
+      : 'existing machines and volumes stay as they are'
   return {
     resources: Object.entries(changed).map(([name, value]) => ({
       action: 'update',
       kind: 'setting',
       name,
-      detail: `${value || 'the default'}; existing machines and volumes stay as they are`,
+      detail: `${value || 'the default'}; ${effect}`,
     })),
     problems: refused.map((key) => ({
       severity: 'error',

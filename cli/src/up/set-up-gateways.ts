@@ -52,6 +52,7 @@ export async function setUpGateways(
       spec: specOf(target),
       cloudName: cloud,
       driver: account.driver,
+      overrides: choices.overrides,
       owner: ownerOf(deps),
       openCloud: account.openCloud,
       infrastructure: account.infrastructure,

@@ -2,7 +2,8 @@ import type { InfrastructurePlan, InfrastructureSpec } from '@muster/clouds/clou
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
-import { readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import { type GatewayRecord, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
 import { inspectGateway } from '@muster/gateway/remote/inspect-gateway.ts'
@@ -45,7 +46,7 @@ export async function surveyCloud(
       ...common,
       hasAgent: isReportCurrent,
       catalog: toWireCatalog(await api.catalog(deps.signal), extras),
-      resources: [...processes, ...planSettings(cloud, target.changedSettings, false).resources],
+      resources: [...processes, ...planSettings(cloud, target.changedSettings, 'none').resources],
       problems: emulation === undefined ? [] : [{ ...emulation, severity: 'warning' }],
       cpuQuotas: [],
       gateway: undefined,
@@ -74,8 +75,9 @@ export async function surveyCloud(
   const hasInstance = inventory.instances.length > 0
   const record = hasInstance ? await readGatewayRecord(deps, choices.gateway) : undefined
   const launch = record?.launch
-  // Until its setup is complete, a gateway is replaced if the user chooses another flavor or image.
-  const isSetUp = record !== undefined && launch?.hostKey === undefined
+  // Until its setup is complete, a gateway is replaced if the user chooses another flavor, image or setting.
+  const stage = stageOf(record)
+  const isSetUp = stage === 'set-up'
   const flavor = catalog.flavors.find(({ id }) => id === launch?.flavor)
   const image = catalog.images.find(({ id }) => id === launch?.image)
   const keptImage = image && (isSetUp || flags.image === undefined) ? { image: image.id } : {}
@@ -87,7 +89,7 @@ export async function surveyCloud(
     inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture }),
   )
   const isKept = isSetUp && !['rebuild', 'locked-out'].includes(inspection.action)
-  const settings = planSettings(cloud, target.changedSettings, isSetUp)
+  const settings = planSettings(cloud, target.changedSettings, stage)
   const isResized =
     isKept && launch !== undefined && ![undefined, launch.flavor, flavor?.name].includes(flags.gatewayFlavor)
   const refusals = [
@@ -101,7 +103,11 @@ export async function surveyCloud(
     hasAgent: isReportCurrent && hasInstance,
     catalog,
     resources: [...resources, ...settings.resources],
-    problems: [...settings.problems, ...refusals.map((one) => toPlanError(cloud, one))],
+    problems: [
+      ...settings.problems,
+      ...refusals.map((one) => toPlanError(cloud, one)),
+      ...findUnknownImage(catalog.images, flags.image),
+    ],
     cpuQuotas,
     credential,
     gateway: {
@@ -114,6 +120,24 @@ export async function surveyCloud(
       stateVolumeGiB: STATE_VOLUME_GIB,
     },
   }
+}
+
+function stageOf(record: GatewayRecord | undefined) {
+  if (record === undefined) return 'none'
+  return record.launch?.hostKey === undefined ? 'set-up' : 'unfinished'
+}
+
+/** The plan's other checks of an image all depend on its distribution. */
+function findUnknownImage(images: readonly CatalogImage[], requested: string | undefined): readonly PlanProblem[] {
+  const image = images.find(({ id, name }) => id === requested || name === requested)
+  if (image === undefined || image.os !== undefined) return []
+  return [
+    {
+      severity: 'warning',
+      message: `Muster does not recognize the distribution of ${image.name}, and may be unable to install software on it`,
+      hint: `Check that it is based on one of: ${DISTRIBUTION_IDS.join(', ')}.`,
+    },
+  ]
 }
 
 /** Converts a problem that a cloud's driver has found. */

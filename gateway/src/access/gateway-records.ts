@@ -34,6 +34,7 @@ export const GatewayRecord = Type.Object({
       image: Type.String(),
       architecture: Type.Enum(['x64', 'arm64']),
       id: Type.Optional(Type.String()),
+      overrides: Type.Optional(Settings),
       reservation: Type.Optional(Settings),
       /** The one-time host key, until the gateway has its lasting one. */
       hostKey: Type.Optional(Type.Object({ privateKey: Type.String(), publicKey: Type.String() })),

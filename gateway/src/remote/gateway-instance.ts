@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
 import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Volume, VolumeAccess } from '@muster/clouds/cloud/volumes.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
+import type { GatewayRecord } from '../access/gateway-records.ts'
 import { ensureLoginKey } from '../access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { GATEWAY_MINIMUM, type GatewayJob, STATE_VOLUME_GIB } from '../gateway-job.ts'
@@ -69,8 +71,14 @@ export async function tryDeleteInstance(cloud: Cloud, id: string, signal: AbortS
 }
 
 /** The IDs of the flavors that a gateway may have, best first. */
-export function flavorsOf({ flavor, fallbackFlavors }: GatewayJob): readonly string[] {
+function flavorsOf({ flavor, fallbackFlavors }: GatewayJob): readonly string[] {
   return [flavor, ...fallbackFlavors].map(({ id }) => id)
+}
+
+/** Whether an instance was requested with the image, the settings and one of the flavors that the user wants now. */
+export function isLaunchCurrent(launch: NonNullable<GatewayRecord['launch']>, job: GatewayJob): boolean {
+  const hasSettings = isDeepStrictEqual({ ...launch.overrides }, { ...job.overrides })
+  return hasSettings && launch.image === job.image.id && flavorsOf(job).includes(launch.flavor)
 }
 
 /**
@@ -128,11 +136,11 @@ async function requestInstance(
   for (const tags of others) await cloud.release(tags, undefined, deps.signal)
 
   run.step("Creating the gateway's instance")
-  const desired = { flavor, image: job.image.id, architecture: job.architecture }
+  const desired = { flavor, image: job.image.id, architecture: job.architecture, overrides: { ...job.overrides } }
   const canResume =
     earlier?.id === undefined &&
     earlier?.flavor === desired.flavor &&
-    earlier.image === desired.image &&
+    isLaunchCurrent(earlier, job) &&
     !predecessors.some(({ tags }) => tags?.name === earlierTags?.name)
   const hostKey = (canResume ? earlier.hostKey : undefined) ?? (await generateSshKey(deps))
   if (!canResume && earlierTags !== undefined) await cloud.release(earlierTags, earlier?.reservation, deps.signal)

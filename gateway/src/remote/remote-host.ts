@@ -40,7 +40,7 @@ import {
   attachVolume,
   deleteInstances,
   ensureVolume,
-  flavorsOf,
+  isLaunchCurrent,
   launchInstance,
   waitUntilRunning,
 } from './gateway-instance.ts'
@@ -176,9 +176,8 @@ function findInstanceToKeep(run: GatewayRun, survey: Survey) {
   const { job } = run
   const decision = decideInstance(job.spec.gateway, run.record(), survey)
   const { launch } = run.record()
-  // An instance that never came up is replaced if the user has since chosen another image or flavor.
-  const isSuperseded =
-    launch?.hostKey !== undefined && (launch.image !== job.image.id || !flavorsOf(job).includes(launch.flavor))
+  // An instance that never came up is replaced if the user has since chosen another image, flavor or setting.
+  const isSuperseded = launch?.hostKey !== undefined && !isLaunchCurrent(launch, job)
   const found = 'instance' in decision ? decision.instance : undefined
   const isOwnLaunch =
     launch !== undefined && found?.tags?.name === gatewayInstanceTags(job.spec.gateway, launch.generation).name
