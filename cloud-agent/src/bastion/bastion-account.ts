@@ -4,10 +4,14 @@ import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 export const BASTION_FOLDER = '/etc/muster-bastion'
 /** The forced command. Only root can change it. */
 export const RELAY_SCRIPT = '/usr/local/libexec/muster-relay'
+/** What sshd runs before each login. */
+export const KEYS_SCRIPT = '/usr/local/libexec/muster-keys'
 /** Has a lock file for each open connection. */
 export const BASTION_LOCKS = '/var/lib/muster-ssh'
 /** Maximum number of one user's connections. Each takes about 4 MB of the gateway's memory. */
 const MAX_CONNECTIONS = 40
+/** Maximum number of logins without a command. Every login is one for a moment, and a whole class may come at once. */
+export const MAX_IDLE_LOGINS = 30
 const CONNECT_TIMEOUT_SECONDS = 10
 
 /** The account's settings, for the end of an sshd configuration. They override whatever an image or a site has set. */
@@ -18,7 +22,7 @@ export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
   TrustedUserCAKeys none
   AuthorizedKeysFile none
   # sshd would not read a file that belongs to the agent's user.
-  AuthorizedKeysCommand /bin/cat ${BASTION_FOLDER}/keys
+  AuthorizedKeysCommand /bin/sh ${KEYS_SCRIPT}
   AuthorizedKeysCommandUser ${BASTION_USER}
   AcceptEnv LANG
   DisableForwarding yes
@@ -28,6 +32,23 @@ export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
   Banner none
   ClientAliveInterval 60
   ClientAliveCountMax 10
+`
+
+/**
+ * The text of `KEYS_SCRIPT`. It prints the keys, and ends the oldest idle logins: `ssh -N` never runs the forced command,
+ * which counts connections, and sshd has no limit of its own.
+ */
+export const KEYS_SCRIPT_TEXT = `#!/bin/sh
+cat ${BASTION_FOLDER}/keys
+exec >/dev/null 2>&1
+surplus=$(ps -U ${BASTION_USER} --sort=-start_time -o pid=,ppid=,comm= | awk '
+  { hasChild[$2] = 1 }
+  $3 ~ /^sshd/ { logins[count++] = $1 }
+  END { for (at = 0; at < count; at++) if (!hasChild[logins[at]] && ++idle >= ${MAX_IDLE_LOGINS}) print logins[at] }')
+for pid in $surplus; do
+  kill "$pid" && logger -p authpriv.warning -t muster-bastion "too many idle logins: ended sshd[$pid]"
+done
+exit 0
 `
 
 /** The text of `RELAY_SCRIPT`. Its arguments are the key's accounts, as `USER@CLUSTER`. */

@@ -10,7 +10,13 @@ import {
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
-import { BASTION_FOLDER, RELAY_SCRIPT, RELAY_SCRIPT_TEXT } from '../bastion/bastion-account.ts'
+import {
+  BASTION_FOLDER,
+  KEYS_SCRIPT,
+  KEYS_SCRIPT_TEXT,
+  RELAY_SCRIPT,
+  RELAY_SCRIPT_TEXT,
+} from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import { ON_VOLUME } from './layout.ts'
@@ -48,6 +54,7 @@ export function gatewayFiles(
 ): ReadonlyMap<string, string> {
   const files = new Map([
     [DEFAULT_CONFIG_PATH, agentConfig(setup, credential, hostKey)],
+    [KEYS_SCRIPT, KEYS_SCRIPT_TEXT],
     [RELAY_SCRIPT, RELAY_SCRIPT_TEXT],
   ])
   const addUnit = (program: GatewayProgram, folder: string) => {

@@ -67,11 +67,11 @@ export async function installGateway({ setup, credential }: InstallRequest): Pro
   await removeFile(INSTALLED_SETUP)
   await replaceFile(ON_VOLUME.version, `${VERSION}\n`)
   await ensureBastionAccount()
-  await configureSshd()
   if (setup.programs[COORDINATOR] !== undefined) await ensureUser(COORDINATOR, ON_VOLUME.coordinator)
   await linkPrograms(setup)
   for (const [path, content] of files) await writePublicFile(path, content)
   await runTool(['systemctl', 'daemon-reload'])
+  await configureSshd()
 
   const [isAccepted] = await Promise.all([checkCredential(setup, credential !== undefined), startServices(setup, use)])
   if (!isAccepted) return { needsCredential: true }

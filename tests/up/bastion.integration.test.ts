@@ -1,0 +1,63 @@
+import { spawnSync } from 'node:child_process'
+import {
+  BASTION_FOLDER,
+  BASTION_LOCKS,
+  BASTION_SSHD_SETTINGS,
+  KEYS_SCRIPT,
+  KEYS_SCRIPT_TEXT,
+  MAX_IDLE_LOGINS,
+  RELAY_SCRIPT,
+  RELAY_SCRIPT_TEXT,
+} from '@muster/cloud-agent/bastion/bastion-account.ts'
+import { writeLines } from '@muster/contexts/bootstrap/script.ts'
+import { expect, test } from 'vitest'
+import { hasProgram } from '../capabilities.ts'
+
+const ISOLATED = ['--mount', '--net', '--pid', '--kill-child', '--mount-proc']
+
+/** Sets up a bastion, and a head that echoes. `hop` logs in to the bastion. */
+const GATEWAY = `umask 022
+mount -t tmpfs -o mode=755 tmpfs /run
+cd /run
+cp "$(command -v awk)" awk
+for folder in /etc /usr/local /var/lib; do mount -t tmpfs -o mode=755 tmpfs $folder; done
+mkdir -p sshd /usr/local/libexec /etc/alternatives ${BASTION_FOLDER} ${BASTION_LOCKS}
+mv awk /etc/alternatives
+printf '%s::/:/bin/sh\\n' 'root:*:0:0' 'sshd:*:1:1' 'muster-ssh:*:2:2' >/etc/passwd
+echo muster-ssh:x:2: >/etc/group
+chown muster-ssh ${BASTION_LOCKS}
+ssh-keygen -q -t ed25519 -N '' -f key
+${writeLines(BASTION_SSHD_SETTINGS, 'config')}
+${writeLines(KEYS_SCRIPT_TEXT, KEYS_SCRIPT)}
+${writeLines(RELAY_SCRIPT_TEXT, RELAY_SCRIPT)}
+echo 'restrict,command="/bin/sh ${RELAY_SCRIPT} ada@lab"' "$(cat key.pub)" >${BASTION_FOLDER}/keys
+echo head-0.lab 127.0.0.1 >${BASTION_FOLDER}/routes
+ip link set lo up
+socat TCP4-LISTEN:22,fork PIPE &
+until socat /dev/null TCP4:127.0.0.1:22; do :; done
+hop() {
+  ssh -F /dev/null -i key -oStrictHostKeyChecking=no -oUserKnownHostsFile=known -oKexAlgorithms=curve25519-sha256 \\
+    -oProxyCommand='/usr/sbin/sshd -i -f /run/config -h /run/key' muster-ssh@gateway "$@"
+}`
+
+const canRun =
+  ['sshd', 'socat', 'ps'].every((name) => hasProgram(name)) && spawnSync('unshare', [...ISOLATED, 'true']).status === 0
+
+test.runIf(canRun)('idle logins are limited, and an older connection to a head stays', () => {
+  const script = `${GATEWAY}
+    mkfifo sent received
+    hop head-0.lab <sent >received &
+    exec 3>sent 4<received
+    echo before >&3; head -n 1 <&4
+    for login in $(seq ${MAX_IDLE_LOGINS + 8}); do hop -fN; done
+    echo after >&3; head -n 1 <&4
+    pgrep -c -U muster-ssh sshd`
+  const { stdout, stderr } = spawnSync('unshare', [...ISOLATED, 'sh', '-ec', script], {
+    encoding: 'utf8',
+    timeout: 120_000,
+    killSignal: 'SIGKILL',
+  })
+  expect(stdout, stderr).toMatch(/^before\nafter\n\d+\n$/)
+  // The connection to the head counts too, and the last login to be ended may still be exiting.
+  expect(Number(stdout.split('\n')[2])).toBeLessThanOrEqual(MAX_IDLE_LOGINS + 2)
+})
