@@ -10,7 +10,10 @@ export interface SshFailure {
 
 /** What each ssh adds when its proxy has ended. A proxy has no address, hence the placeholders. */
 const PROXY_ENDED = /^Connection (closed|reset) by UNKNOWN port 65535/
-const NOISE = /^(kex_exchange_identification:|stdio forwarding failed|rsync|$)/
+/** All that OpenSSH 8.2 and older say instead, also without a proxy. */
+const NO_GREETING = /^(kex|ssh)_exchange_identification:/
+const NOISE = /^(stdio forwarding failed|rsync|Warning: Permanently added|Killed by signal|\*\* |$)/
+const PROXY_SILENT = 'Connection to UNKNOWN port 65535 timed out'
 /** The `reason` if no hop has given one. */
 export const NO_REASON = 'the connection was closed'
 const MAX_REASON_CHARS = 300
@@ -18,8 +21,11 @@ const MAX_REASON_CHARS = 300
 /** Finds the hop that has failed, in the standard error of an ssh that has exited with 255. It needs `LogLevel INFO`. */
 export function parseSshFailure(errors: string): SshFailure {
   const lines = errors.split(/\r?\n/).filter((line) => !NOISE.test(line))
-  const ended = lines.filter((line) => PROXY_ENDED.test(line)).length
-  const reason = lines.findLast((line) => !PROXY_ENDED.test(line))
+  const namesPeers = /^Connection (closed|reset) by \S+ port /m.test(errors)
+  const ended = lines.filter((line) => (namesPeers ? PROXY_ENDED : NO_GREETING).test(line)).length
+  const reason = lines
+    .findLast((line) => !PROXY_ENDED.test(line) && !NO_GREETING.test(line))
+    ?.replace(PROXY_SILENT, 'no response from it, or from the jump host or proxy in front of it')
   // A proxy that has nothing to say, or only that it cannot connect, has worked. The next hop has not.
   const isNextHop = reason === undefined || reason.includes('open failed: connect failed')
   return {
