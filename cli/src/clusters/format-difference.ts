@@ -11,7 +11,8 @@ const SIGNS: Readonly<Record<DefinitionDifference['change'], readonly [string, S
 /** Formats one difference between two definitions: a sign, the subject and one line per detail. */
 export function differenceText(terminal: Terminal, { change, subject, details }: DefinitionDifference): string {
   const [sign, style] = SIGNS[change]
-  return [`${terminal.paint(style, sign)} ${subject}`, ...details.map((detail) => `    ${printable(detail)}`)].join(
-    '\n',
-  )
+  const lines = details.map((detail) => `    ${printable(detail)}`)
+  // A parameter's value may be a password, whatever its name.
+  if (lines.length > 0) terminal.omitFromTranscript?.(lines.join('\n'))
+  return [`${terminal.paint(style, sign)} ${subject}`, ...lines].join('\n')
 }

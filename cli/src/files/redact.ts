@@ -1,18 +1,26 @@
 import { stripVTControlCharacters } from 'node:util'
 
 const MASK = '[hidden]'
-const SECRET_NAME = 'passw(?:or)?d|passphrase|secret|token|authorization|cookie|[_-]key|apikey'
+const SECRET_NAME =
+  'pass(?:w(?:or)?d|phrase)?|[_-]pwd?|secret|token|authorization|_auth\\b|cookie|(?:[_-]|api|access|secret|private|shared)key'
 /** Shorter values of variables would also match ordinary text. */
 const MIN_SECRET_CHARS = 6
 
 /** What each pattern matches is masked, except for its first group. */
 const PATTERNS = [
-  /()-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(?:PRIVATE KEY-----|$)/g,
-  new RegExp(`((?:${SECRET_NAME})\\\\?["']? ?[:=] ?)(?:"(?:[^"\\\\\\n]|\\\\.)*"|.+)`, 'gi'),
+  /()-----BEGIN [A-Z ]*PRIVATE KEY[\s\S]*?(?:PRIVATE KEY(?: BLOCK)?-----|$)/g,
+  new RegExp(`((?:${SECRET_NAME})\\\\?["']?[ \\t]{0,40}[:=] ?)(?:"(?:[^"\\\\\\n]|\\\\.)*"|.+)`, 'gi'),
   new RegExp(`(--[\\w-]{0,30}(?:${SECRET_NAME}) |Bearer )\\S+`, 'gi'),
   /(:\/\/)[^\s/]{1,500}(?=@)/g,
   /(:\/\/[^\s?"]{1,500}\?)[^\s"]+/g,
   /()\bA[KS]IA[A-Z0-9]{16}\b/g,
+  // Commands that take a password, as `set -x` prints them.
+  /(\b(?:curl\b.{0,500}? (?:-u|--user)|(?:mysql|mariadb|sshpass|login\b).{0,500}? -p) ?).+/g,
+  /(\+ echo '?[\w.-]{1,32}:)\S.*/g,
+  // A password's hash; see crypt(5).
+  /()\$(?:[156y]|2[aby])\$\S+/g,
+  // A webhook's path is its secret.
+  /((?::\/\/hooks\.[\w.]{1,100}|\/(?:web)?hooks)\/)[^\s"]+/g,
   // cloud-init prints the passwords that it has generated.
   /('random' passwords\s+)(?:.*\S:\S+\s*\n)+/g,
 ]
@@ -20,7 +28,9 @@ const LONG_TOKEN = /[\w+/-]{32,}={0,2}/g
 
 /** Whether a string seems generated, unlike a path, a name or a UUID. */
 function isGenerated(token: string): boolean {
-  return /[A-Za-z0-9]{28}/.test(token) || (/\d/.test(token) && (token.match(/[a-z][A-Z]/g)?.length ?? 0) >= 3)
+  const count = (pattern: RegExp) => token.match(pattern)?.length ?? 0
+  const isMixed = Math.min(count(/[a-z]/g), count(/[A-Z]/g)) >= token.length / 5
+  return isMixed || /[A-Za-z0-9]{28}/.test(token) || (/\d/.test(token) && count(/[a-z][A-Z]/g) >= 3)
 }
 
 /**

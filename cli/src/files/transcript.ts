@@ -19,7 +19,9 @@ export async function withTranscript<T>(deps: CliDeps, title: string, work: (dep
   const omitted = new Set<string>()
 
   function record(text: string): void {
-    const shown = [...omitted].reduce((rest, part) => rest.replace(part, '[omitted]'), text)
+    // Longest first, because one part may contain another.
+    const parts = [...omitted].toSorted((left, right) => right.length - left.length)
+    const shown = parts.reduce((rest, part) => rest.replaceAll(part, '[omitted]'), text)
     try {
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
       appendFileSync(path, `${redact(shown, deps.environment.variables)}\n`, { mode: 0o600 })
@@ -38,7 +40,12 @@ export async function withTranscript<T>(deps: CliDeps, title: string, work: (dep
   const { note, print, warn, report } = deps.terminal
   const terminal: Terminal = {
     ...deps.terminal,
-    ...{ note: recorded(note), print: recorded(print), warn: recorded(warn), report: recorded(report) },
+    ...{ note: recorded(note), print: recorded(print), warn: recorded(warn) },
+    report(text, json) {
+      // Diagnostics quote the lines of the user's files.
+      record('diagnostics' in json ? '[diagnostics omitted]' : text)
+      report(text, json)
+    },
     omitFromTranscript: (text) => void omitted.add(text),
   }
   record(`\n${isoTime(deps.clock.now())} ${title} (${version})`)

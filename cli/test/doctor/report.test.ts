@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { CliError } from '../../src/cli-error.ts'
+import { checkCluster } from '../../src/clusters/definition-file.ts'
+import { differenceText } from '../../src/clusters/format-difference.ts'
 import { redact } from '../../src/files/redact.ts'
 import { readTranscript, withTranscript } from '../../src/files/transcript.ts'
 import { createLaptop } from '../jobs/laptop.ts'
@@ -14,6 +16,18 @@ test.each([
   '-----BEGIN OPENSSH PRIVATE KEY-----\nhush',
   "Set the following 'random' passwords\n\nroot:abc\nada:hush\n",
   'joining with aB3_dE-fGhush1jK-lM_nO2pQ-rS_tU4vW-xY',
+  'StoragePass=hush',
+  'MYSQL_PWD=hush',
+  'ONE_AUTH=ada:hush',
+  'password    = hush',
+  '"SecretAccessKey" : "hush"',
+  '-----BEGIN PGP PRIVATE KEY BLOCK-----\nhush',
+  '+ curl -fsS -u ada:hush https://example.org',
+  '+ mysql -u root -phush',
+  '+ echo ada:hush\n+ chpasswd',
+  'usermod -p $6$salt$hush ada',
+  'POST https://hooks.example.org/T1/B2/hush',
+  'joining with QWERhush-ZXCVbnm_ASDFghjk-POIUytr',
   'the cloud said that hush-hush is wrong',
 ])('a report has nothing secret of %j', (text) => {
   expect(redact(text, { OS_PASSWORD: 'hush-hush' })).not.toContain('hush')
@@ -34,4 +48,24 @@ test("a transcript has the steps and the error of a quiet command, but not the u
   })
   await expect(failing).rejects.toThrow('No route')
   expect(await readTranscript(deps)).toMatch(/muster up.*Runs: \[omitted\]\n\[0:07\].*No route/s)
+})
+
+test('a transcript says what has changed in a definition, but has no values', async () => {
+  const { deps } = createLaptop()
+  await withTranscript(deps, 'muster up', async ({ terminal }) => {
+    const changes = [['max: 2'], ['max: 2', 'license: hush'], ['max: 2', 'license: hush']]
+    terminal.note(
+      changes.map((details) => differenceText(terminal, { change: 'changed', subject: 'worker', details })).join('\n'),
+    )
+  })
+  expect(await readTranscript(deps)).toContain('worker')
+  expect(await readTranscript(deps)).not.toContain('hush')
+})
+
+test('a transcript quotes no line of a faulty file', async () => {
+  const { deps, root, write, printed } = createLaptop()
+  write({ 'lab.yaml': 'name: lab\nlicense: hush\n' })
+  await withTranscript(deps, 'muster up', (recorded) => checkCluster(recorded, `${root}/lab.yaml`))
+  expect(printed()).toContain('hush')
+  expect(await readTranscript(deps)).not.toContain('hush')
 })
