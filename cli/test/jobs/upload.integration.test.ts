@@ -1,6 +1,6 @@
 import { mkdirSync, readlinkSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openConnection } from '../../src/jobs/cluster/connection.ts'
 import { upload } from '../../src/jobs/cluster/transfer.ts'
 import { createLaptop } from './laptop.ts'
@@ -32,4 +32,15 @@ test("links that lead nowhere arrive with Apple's rsync", async () => {
   for (const [path, target] of Object.entries(links))
     expect(readlinkSync(join(root, 'cluster/copy', path))).toBe(target)
   expect(laptop.read('cluster/copy/sound')).toBe('text')
+})
+
+test.each(['a b', 'long'.repeat(25)])('one login is shared although TMPDIR ends in %j', async (name) => {
+  const { root, deps, write, read } = createLaptop()
+  write({ 'bin/ssh': '#!/bin/sh\necho "$@" >"$HOME/arguments"', [`${name}/other`]: '' }, 0o755)
+  vi.stubEnv('TMPDIR', join(root, name))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const childEnv = { HOME: root, PATH: `${root}/bin` }
+  await using connection = await openConnection({ ...deps, environment: { ...deps.environment, childEnv } }, 'lab')
+  await connection.run('true', deps.signal)
+  expect(read('arguments')).toMatch(/ControlPath=\S{1,86} -o/)
 })

@@ -46,8 +46,8 @@ const LASTING =
 const MAX_REFUSED_LOGINS = 20
 /** Time for which the login to a foreign cluster is reused, because each one may need a second factor. */
 const LOGIN_SECONDS = 3600
-/** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name. */
-const SAFE_SOCKET_PATH = /^[\w./-]{1,86}$/
+/** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name, and our names 35. */
+const SAFE_SOCKETS_FOLDER = /^\/[\w./-]{1,50}$/
 const MAX_LINE_CHARS = 4 * 2 ** 20
 const MAX_ERROR_CHARS = 2000
 /** Enough for a sweep in which every task has failed. */
@@ -61,7 +61,7 @@ const RETRY_MS = { first: 1000, max: 15_000 } as const
  */
 export async function openConnection(deps: CliDeps, host: string, isForeign = false): Promise<Connection> {
   const { environment, terminal } = deps
-  const folder = await mkdtemp(join(tmpdir(), 'muster-'))
+  const folder = await mkdtemp(join(socketsFolder(), 'muster-'))
   const socket = join(folder, 's')
   const config = join(environment.home, '.ssh', 'config')
   const common = [
@@ -166,9 +166,13 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
   }
 }
 
+/** The temporary folder, unless ssh could not have a socket in it. */
+export function socketsFolder(): string {
+  return SAFE_SOCKETS_FOLDER.test(tmpdir()) ? tmpdir() : '/tmp'
+}
+
 function shareThrough(socket: string, seconds: number): readonly string[] {
-  const options = ['-oControlMaster=auto', `-oControlPath=${socket}`, `-oControlPersist=${seconds}`]
-  return SAFE_SOCKET_PATH.test(socket) ? options : []
+  return ['-oControlMaster=auto', `-oControlPath=${socket}`, `-oControlPersist=${seconds}`]
 }
 
 /** Returns the options with which all commands share one login, or undefined if there is no safe place for its socket. */
@@ -185,7 +189,7 @@ async function shareLogin(
       ? ['-oControlMaster=auto', `-oControlPersist=${LOGIN_SECONDS}`]
       : ['-oControlMaster=auto']
   const uid = process.getuid?.()
-  const folder = join(tmpdir(), `muster-${uid}`)
+  const folder = join(socketsFolder(), `muster-${uid}`)
   await mkdir(folder, { mode: 0o700 }).catch(() => undefined)
   const stats = await lstat(folder).catch(() => undefined)
   if (!stats?.isDirectory() || stats.uid !== uid || (stats.mode & 0o077) !== 0) return undefined

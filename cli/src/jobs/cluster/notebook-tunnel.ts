@@ -1,7 +1,6 @@
 import { once, setMaxListeners } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { addAbortSignal, pipeline } from 'node:stream'
 import { findFreePort } from '@muster/runtime/http/free-port.ts'
@@ -10,7 +9,7 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../../platform/platform.ts'
 import { statePath } from '../laptop/local-state.ts'
-import { type Connection, reconnecting } from './connection.ts'
+import { type Connection, reconnecting, socketsFolder } from './connection.ts'
 
 /** A running Jupyter server. */
 export interface NotebookServer {
@@ -49,7 +48,7 @@ export async function serveNotebook(
     if (opensBrowser) await openSecretUrl(environment, url, page)
   }
 
-  const folder = await mkdtemp(join(tmpdir(), 'muster-'))
+  const folder = await mkdtemp(join(socketsFolder(), 'muster-'))
   const ports = { local: join(folder, 's'), node: server.node, remote: server.port }
   try {
     await listenForBrowser(local, ports.local, signal)
