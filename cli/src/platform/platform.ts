@@ -41,7 +41,13 @@ export function userFolders(
   }
 }
 
-const FOR_PROGRAMS = ['PATH', 'HOME', 'LANG', 'TMPDIR', 'SSH_AUTH_SOCK']
+const FOR_PROGRAMS = ['PATH', 'HOME', 'LANG', 'TMPDIR']
+/** What ssh needs for the user's keys, jump host or `ProxyCommand`. */
+const FOR_SSH = [
+  ...['USER', 'LOGNAME', 'SSH_AUTH_SOCK', 'SSH_ASKPASS', 'SSH_ASKPASS_REQUIRE', 'SSH_SK_PROVIDER'],
+  ...['KRB5CCNAME', 'KRB5_CONFIG'],
+  ...['http_proxy', 'https_proxy', 'all_proxy', 'no_proxy'].flatMap((name) => [name, name.toUpperCase()]),
+]
 const FOR_PROGRAMS_ON: Readonly<Record<Platform, readonly string[]>> = {
   linux: [
     'DISPLAY',
@@ -59,7 +65,7 @@ const FOR_PROGRAMS_ON: Readonly<Record<Platform, readonly string[]>> = {
 
 /** Selects the variables that ssh, a browser and other child processes need. */
 export function childEnvironment(platform: Platform, env: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
-  const names = [...FOR_PROGRAMS, ...FOR_PROGRAMS_ON[platform]]
+  const names = [...FOR_PROGRAMS, ...FOR_SSH, ...FOR_PROGRAMS_ON[platform]]
   return Object.fromEntries(names.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''))
 }
 
