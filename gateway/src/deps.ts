@@ -26,6 +26,8 @@ export interface Computer {
   }
   readonly clock: Clock
   readonly signal: AbortSignal
+  /** The control sockets of open logins, by gateway. See `shareLogin`. */
+  readonly sharedLogins?: Readonly<Record<string, string>>
 }
 
 /** This computer's sign-ins and keys at coordinators. */

@@ -50,9 +50,13 @@ async function createSite(faults: { curl?: Fault; npm?: Fault } = {}) {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
-  writeFileSync(join(folder, 'ssh'), `#!/bin/bash\nscript=\${!#}\nexec sh -c "\${script//'/opt/muster'/$HOME}"\n`, {
-    mode: 0o755,
-  })
+  writeFileSync(
+    join(folder, 'ssh'),
+    `#!/bin/bash\necho Welcome >&2\nscript=\${!#}\nexec sh -c "\${script//'/opt/muster'/$HOME}"\n`,
+    {
+      mode: 0o755,
+    },
+  )
   const environment = {
     configFolder: folder,
     childEnv: { HOME: folder, PATH: `${folder}:${process.env['PATH']}` },

@@ -31,6 +31,7 @@ export interface RemoteResult {
 
 /** The exit code of ssh when it fails itself, as opposed to the remote command. */
 const SSH_FAILED = 255
+const CONTROL_SOCKET = 'control'
 const LOGIN_KEY = 'ssh-key'
 
 /** These override the user's ssh configuration, which is still read, because it may name a jump host. */
@@ -48,6 +49,8 @@ const OPTIONS = [
   'PubkeyAcceptedKeyTypes=+ssh-ed25519',
   'ClearAllForwardings=yes',
   'PermitLocalCommand=no',
+  // Otherwise every host that the user forwards her agent to could log in as root.
+  'AddKeysToAgent=no',
   'ForwardAgent=no',
   'ForwardX11=no',
   'ControlPath=none',
@@ -100,7 +103,10 @@ export async function runOnGateway(
 ): Promise<RemoteResult> {
   const { timeoutFactor } = deps.clock
   const prefix = timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${timeoutFactor}; `
-  const args = [...(await gatewaySshArguments(deps, target)), prefix + command]
+  const socket = deps.sharedLogins?.[target.id]
+  // If that login has ended, ssh makes one of its own.
+  const sharing = socket === undefined ? [] : [`-oControlPath=${socket}`, '-oControlMaster=no']
+  const args = [...sharing, ...(await gatewaySshArguments(deps, target)), prefix + command]
   const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
   // A command that ends without reading its input breaks the pipe, and its exit code says why.
   pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
@@ -126,7 +132,7 @@ export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tun
   const remove = () => rmSync(folder, { recursive: true, force: true })
   // The process may exit right after the signal.
   addAbortListener(signal, remove)
-  const control = `-oControlPath=${folder}/control`
+  const control = `-oControlPath=${join(folder, CONTROL_SOCKET)}`
   const start = (...args: readonly string[]) => spawn('ssh', [control, ...args], { env: environment.childEnv, signal })
   // The command ends with its input, even if this process is killed.
   const child = start('-oControlMaster=yes', '-oControlPersist=no', ...login, 'echo; cat')
@@ -143,6 +149,16 @@ export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tun
       return (await once(request, 'exit'))[0] === 0
     },
   }
+}
+
+/**
+ * Returns `deps` with which all commands on a gateway share one login, until its signal aborts. Each login takes many
+ * round trips, and a jump host may allow only a few per minute.
+ */
+export async function shareLogin<Deps extends Computer>(deps: Deps, target: SshTarget): Promise<Deps> {
+  // The first command reports why a login fails.
+  const tunnel = await openTunnel(deps, target).catch(() => undefined)
+  return tunnel === undefined ? deps : { ...deps, sharedLogins: { [target.id]: join(tunnel.folder, CONTROL_SOCKET) } }
 }
 
 async function resultOf(

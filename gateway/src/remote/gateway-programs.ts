@@ -110,11 +110,12 @@ async function downloadNode({ deps, record, step }: Run, node: NodePin): Promise
   const script = `${IN_DRAFT}
 curl -gfsSL ${limits} ${quoteShell(url)} | head -c ${MAX_DOWNLOAD_BYTES} >tarball
 echo '${sha512}  tarball' | sha512sum --check --status || { echo 'it does not match its pinned hash' >&2; exit 1; }
-tar -xzOf tarball ${NODE_IN_TARBALL} >node
+tar --occurrence -xzOf tarball ${NODE_IN_TARBALL} >node
 ${keepCommand(node, 'node')}`
   const { exitCode, errors } = await runOnGateway(deps, record(), script)
   if (exitCode === 0) return true
-  const reason = errors.split('\n')[0]?.slice(0, 200)
+  // A jump host's banner comes first.
+  const reason = (/curl: .*/.exec(errors)?.[0] ?? errors.trim().split('\n').at(-1))?.slice(0, 200)
   deps.emit({ type: 'note', message: `The gateway could not download ${url} (${reason}), so this computer sends it.` })
   return false
 }

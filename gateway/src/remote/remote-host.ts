@@ -28,7 +28,7 @@ import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { authorizeClients } from '../access/authorize-clients.ts'
 import { callGateway, exclusively, probeGateway, requireSuccess } from '../access/gateway-commands.ts'
 import { backupPaths, type GatewayRecord, readGatewayRecord } from '../access/gateway-records.ts'
-import { isLoginDenied, runOnGateway } from '../access/gateway-ssh.ts'
+import { isLoginDenied, runOnGateway, shareLogin } from '../access/gateway-ssh.ts'
 import type { GatewayDeps } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayJob } from '../gateway-job.ts'
@@ -100,8 +100,11 @@ export async function withRemoteHost<T>(deps: GatewayDeps, job: GatewayJob, work
   )
   try {
     const reached = await reachGateway(run, survey)
-    if (reached.status?.setup === undefined) await checkSite(run, reached.site, BOOT_TIMEOUT_MS)
-    return await work(run.deps, createHost(run, reached))
+    if (reached.status?.setup !== undefined) return await work(run.deps, createHost(run, reached))
+    await checkSite(run, reached.site, BOOT_TIMEOUT_MS)
+    // Not earlier, because the check may reboot the gateway.
+    const shared = await shareLogin(run.deps, run.record())
+    return await work(shared, createHost({ ...run, deps: shared }, reached))
   } catch (error) {
     throw error instanceof GatewayError ? await explain(run, cloud, error) : error
   } finally {

@@ -1,0 +1,70 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { readEnvironment } from '@muster/cli/environment.ts'
+import { ensureLoginKey, runOnGateway, shareLogin } from '@muster/gateway/access/gateway-ssh.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { hasProgram } from '../capabilities.ts'
+import { startProgram } from '../program.ts'
+
+/** A laptop with a space in its home, and a gateway behind a proxy that logs a line for each login. */
+async function createSite(variables: NodeJS.ProcessEnv = {}) {
+  const home = mkdtempSync(join(tmpdir(), 'muster login-'))
+  const finished = new AbortController()
+  onTestFinished(() => {
+    finished.abort()
+    rmSync(home, { recursive: true })
+  })
+  const env = { HOME: home, PATH: `${home}:/usr/bin:/bin`, SSH_AUTH_SOCK: join(home, 'agent'), ...variables }
+  const environment = readEnvironment(env, { home, hostname: 'laptop' })
+  const computer = { environment, clock: systemClock, signal: finished.signal }
+  const hostKey = await generateSshKey(computer)
+  const files = {
+    host_key: hostKey.privateKey,
+    authorized: await ensureLoginKey(computer),
+    sshd_config: `HostKey "${home}/host_key"\nAuthorizedKeysFile "${home}/authorized"\nStrictModes no\n`,
+    config: 'ProxyCommand proxy\nAddKeysToAgent yes\n',
+    proxy:
+      '#!/bin/sh\ncd\necho login $KRB5CCNAME $https_proxy $OS_PASSWORD >>logins\nexec /usr/sbin/sshd -if sshd_config\n',
+    ssh: '#!/bin/sh\nexec /usr/bin/ssh -F "$HOME/config" "$@"\n',
+  }
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text, { mode: 0o700 })
+  mkdirSync('/run/sshd', { recursive: true })
+  const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
+  const gateway = { id: 'gw0123456789', hostKeys: [hostKey.publicKey], addresses }
+  return { env, computer, gateway, logins: () => readFileSync(join(home, 'logins'), 'utf8').trim().split('\n') }
+}
+
+describe.runIf(process.getuid?.() === 0 && hasProgram('sshd'))('the login to a gateway', () => {
+  test('is shared by commands, which log in by themselves once it has broken', async () => {
+    const { computer, gateway, logins } = await createSite()
+    const shared = await shareLogin(computer, gateway)
+    for (const output of ['one', 'two'])
+      expect(await runOnGateway(shared, gateway, 'cat; exit 3', output)).toMatchObject({ exitCode: 3, output })
+    expect(logins()).toHaveLength(1)
+    await expect(runOnGateway(shared, gateway, 'kill -9 $PPID')).rejects.toMatchObject({ code: 'gateway-unreachable' })
+    expect(await runOnGateway(shared, gateway, 'true')).toMatchObject({ exitCode: 0 })
+  })
+
+  test("leaves root's key out of the user's agent", async () => {
+    const { env, computer, gateway } = await createSite()
+    const agent = startProgram('ssh-agent', ['-D', '-a', env.SSH_AUTH_SOCK])
+    onTestFinished(async () => void (await agent.stop()))
+    await expect.poll(() => existsSync(env.SSH_AUTH_SOCK)).toBe(true)
+    await runOnGateway(computer, gateway, 'true')
+    expect(spawnSync('ssh-add', ['-l'], { env, encoding: 'utf8' }).stdout).toContain('no identities')
+  })
+
+  test("gives a proxy the user's Kerberos ticket and proxy setting, but no cloud password", async () => {
+    const { computer, gateway, logins } = await createSite({
+      KRB5CCNAME: 'ticket',
+      https_proxy: 'squid',
+      OS_PASSWORD: 'hush',
+    })
+    await runOnGateway(computer, gateway, 'true')
+    expect(logins()).toEqual(['login ticket squid'])
+  })
+})
