@@ -12,7 +12,7 @@ import { countsLine, countsTable, nextStepLines, statusText } from './format-sta
 
 /** Minimum and maximum poll interval. Polling backs off while nothing changes. */
 const MIN_POLL_INTERVAL_MS = 250
-const MAX_POLL_INTERVAL_MS = 4000
+const MAX_POLL_INTERVAL_MS = 1000
 
 const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unreachable', 'stopped'])
 

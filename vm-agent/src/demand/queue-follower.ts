@@ -60,6 +60,8 @@ export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Prom
 
 /** Minimum pause between two polls of the queue. */
 const POLL_INTERVAL_MS = 5_000
+/** The pause while the queue is empty just after an apply. Whoever has waited for that is about to submit a job. */
+const AFTER_APPLY = { pauseMs: 1_000, durationMs: 60_000 } as const
 /** Maximum pause between two polls of the queue. */
 const MAX_PAUSE_MS = 15_000
 /**
@@ -88,6 +90,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
   let graceEndsMs = startedMs + stretched(clock, STARTUP_GRACE_MS)
+  let appliedMs = Number.NEGATIVE_INFINITY
   /** Inputs of the last decision. */
   let basis: { readonly definition: ClusterDefinition; readonly queue: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
@@ -234,7 +237,11 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const pollStartedAt = clock.monotonic()
     const reading = await poll(session, definition, signal)
     const now = clock.monotonic()
-    const restMs = pauseAfterPoll(now - pollStartedAt)
+    if (deps.isApplying?.() === true) appliedMs = now
+    const tookMs = now - pollStartedAt
+    const expectsJob = now - appliedMs < AFTER_APPLY.durationMs && reading?.waiting.length === 0
+    const isCheap = tookMs * POLL_PAUSE_FACTOR <= AFTER_APPLY.pauseMs
+    const restMs = expectsJob && isCheap ? AFTER_APPLY.pauseMs : pauseAfterPoll(tookMs)
     const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.queue, reading)
     if (isDecided) return nextPoll(restMs, decideAt - now)
     basis = { definition, queue: reading }

@@ -87,7 +87,7 @@ function startHead(definition = DEFINITION) {
     }
     return agent.requests.slice(before)
   }
-  return { queue, agent, context, placeholders, run }
+  return { clock, queue, agent, context, placeholders, run }
 }
 
 test('the head of an idle cluster reports just often enough for agents to trust its data', async () => {
@@ -115,6 +115,21 @@ test('the first job launches a machine at the next poll, although the cloud was 
   queue.jobs = 1
   await run(5_000)
   expect(agent.provisioning).toBe(1)
+})
+
+test('an empty queue is polled every second, but only just after an apply', async () => {
+  const { clock, context, run } = startHead()
+  const nextPause = async () => {
+    const before = clock.monotonic()
+    await run(1)
+    return clock.monotonic() - before
+  }
+  context.isApplying = true
+  await run(1)
+  context.isApplying = false
+  expect(await nextPause()).toBe(1_000)
+  await run(2 * MINUTE)
+  expect(await nextPause()).toBe(5_000)
 })
 
 test('a spike causes one limited scale-up, and booting machines are neither duplicated nor terminated', async () => {
