@@ -37,7 +37,7 @@ launch plain-head --device eth0,ipv4.address=${HEAD_ADDRESS} <<'END'
 ${plainSlurmUserData('slurm-head', [...ON_EVERY_NODE, ...ON_THE_HEAD])}END
 launch plain-gateway <<'END'
 #cloud-config
-packages: [nftables, conntrack]
+packages: [socat]
 END
 launch plain-worker <<'END'
 ${plainSlurmUserData('slurm-worker', ON_EVERY_NODE)}END
