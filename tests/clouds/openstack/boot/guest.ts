@@ -11,7 +11,14 @@ import { cachedPackages } from '../../../real-work/servers.ts'
 export const MIRRORED = [...BATCH_PACKAGES, 'nfs-kernel-server', 'quota', 'nftables', 'conntrack']
 
 /** As in Debian's genericcloud image. */
-const STOCK = [`linux-image-cloud-${DEBIAN_ARCH}`, 'apparmor', 'netplan.io', 'systemd-resolved', 'libpam-systemd']
+const STOCK = [
+  `linux-image-cloud-${DEBIAN_ARCH}`,
+  'apparmor',
+  'netplan.io',
+  'systemd-resolved',
+  'libpam-systemd',
+  'socat',
+]
 /** Not in that image. Each machine would spend minutes of emulation on them, and `real-work` covers their installation. */
 const BUILD_TOOLS = BUILD_PACKAGES.apt
 
