@@ -29,9 +29,9 @@ export async function runTool(argv: Argv, hint?: string): Promise<string> {
   throw installError(`${argv[0]} failed: ${lastLines(text)}`, hint)
 }
 
-/** The end of a tool's output, as one line. */
+/** The end of a tool's output, as one line, without what its retries have repeated. */
 export function lastLines(text: string): string {
-  return text.split('\n').slice(-SHOWN_LINES).join(' | ').slice(-1500)
+  return [...new Set(text.split('\n').slice(-SHOWN_LINES))].join(' | ').slice(-1500)
 }
 
 /** An error of `gateway mount` or `gateway install`. */
