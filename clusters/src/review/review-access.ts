@@ -17,7 +17,7 @@ export function formatAccessReview({
   return [
     ...formatUserPlan(users),
     ...newUsers.flatMap(({ name, keys }) => keys.map((key) => `${name} logs in with the key ${formatKey(key)}.`)),
-    ...(exposed.length === 0 ? [] : [`Reachable from outside the cloud: ${exposed.join(', ')}.`]),
+    ...(exposed.length === 0 ? [] : [`Accepts logins from outside the cloud: ${exposed.join(', ')}.`]),
     ...clouds.flatMap(({ cloud }) =>
       cloud === undefined ? [] : `The owner of the cloud ${cloud} gets the contexts and secrets.`,
     ),
