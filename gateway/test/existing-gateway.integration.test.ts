@@ -9,6 +9,7 @@ import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { saveGatewayRecord } from '../src/access/gateway-records.ts'
+import { runOnGateway } from '../src/access/gateway-ssh.ts'
 import type { GatewayDeps } from '../src/deps.ts'
 import { ensureGateway } from '../src/ensure-gateway.ts'
 import type { GatewayJob } from '../src/gateway-job.ts'
@@ -65,6 +66,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
   return {
     cloud,
     deps,
+    ssh,
     addVolume: (tags = STATE) => cloud.volumes.create({ tags, sizeGiB: 2, flavor: 'small', image: 'debian' }, signal),
     remember: (id: string, more = {}) =>
       saveGatewayRecord(deps, {
@@ -136,4 +138,20 @@ test('an instance that never came up is replaced once the user adds the setting 
   await remember(await addVolume(), { launch })
   await expect(ensure()).rejects.toMatchObject({ hint: expect.stringContaining('--set config_drive=true') })
   await expect(ensure(false, { config_drive: 'true' })).rejects.toBe(DELETED)
+})
+
+test.each([
+  ['ssh: connect to host 192.0.2.1 port 22: Connection refused', 'input'],
+  ['channel 0: open failed: connect failed: Connection refused', 'input'],
+  ['Connection to 192.0.2.1 closed by remote host.', 'gateway-unreachable'],
+])('a command is repeated only if it cannot have run: %s', async (message, outcome) => {
+  const { deps, ssh } = createGateway()
+  writeFileSync(ssh, `#!/bin/sh\n[ -e "$0.ran" ] && exec /bin/cat\n: >"$0.ran"; echo '${message}' >&2; exit 255\n`)
+  const result = runOnGateway(deps, { id: ID, addresses: ADDRESSES, hostKeys: [] }, 'cat', () => [Buffer.from('input')])
+  expect(
+    await result.then(
+      ({ output }) => output,
+      ({ code }) => code,
+    ),
+  ).toBe(outcome)
 })

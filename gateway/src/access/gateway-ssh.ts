@@ -33,6 +33,12 @@ export interface RemoteResult {
 const SSH_FAILED = 255
 const CONTROL_SOCKET = 'control'
 const LOGIN_KEY = 'ssh-key'
+/** sshd closes its port for a moment when it is reloaded, which cloud-init, the setup and package updates all do. */
+const CONNECT_ATTEMPTS = 4
+const RECONNECT_DELAY_MS = 400
+/** How ssh reports that, directly or through a jump host. The command has not run. */
+const REFUSED =
+  /^(ssh: connect to host|channel \d+: open failed).*Connection refused|^kex_exchange_identification: read: Connection reset/m
 
 /** These override the user's ssh configuration, which is still read, because it may name a jump host. */
 const OPTIONS = [
@@ -99,7 +105,7 @@ export async function runOnGateway(
   deps: Computer,
   target: SshTarget,
   command: string,
-  input: string | Readable = '',
+  input: string | (() => Iterable<Uint8Array>) = '',
 ): Promise<RemoteResult> {
   const { timeoutFactor } = deps.clock
   const prefix = timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${timeoutFactor}; `
@@ -107,10 +113,17 @@ export async function runOnGateway(
   // If that login has ended, ssh makes one of its own.
   const sharing = socket === undefined ? [] : [`-oControlPath=${socket}`, '-oControlMaster=no']
   const args = [...sharing, ...(await gatewaySshArguments(deps, target)), prefix + command]
-  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
-  // A command that ends without reading its input breaks the pipe, and its exit code says why.
-  pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
-  return await resultOf(deps, target, child)
+  for (let attempt = 1; ; attempt++) {
+    const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+    // A command that ends without reading its input breaks the pipe, and its exit code says why.
+    pipeline(Readable.from(typeof input === 'string' ? [input] : input()), child.stdin).catch(() => undefined)
+    try {
+      return await resultOf(deps, target, child)
+    } catch (error) {
+      if (attempt === CONNECT_ATTEMPTS || !(error instanceof GatewayError && error.details['isRefused'])) throw error
+    }
+    await deps.clock.sleep(stretched(deps.clock, RECONNECT_DELAY_MS), deps.signal)
+  }
 }
 
 /** A login to a gateway that carries connections to its loopback. */
@@ -208,7 +221,7 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
   }
   const isDenied = /Permission denied \(/.test(errors)
   return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
-    details: { isDenied },
+    details: { isDenied, isRefused: REFUSED.test(errors) },
     hint: isDenied
       ? "The gateway does not accept this computer's key. It may have been revoked. On a new gateway, the image may not run cloud-init, or may forbid root to sign in."
       : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,

@@ -1,5 +1,4 @@
 import { createReadStream } from 'node:fs'
-import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { createGzip } from 'node:zlib'
 import {
@@ -134,7 +133,7 @@ function upload({ deps, record, step }: Run, what: string, content: Buffer, scri
       yield content.subarray(sent, sent + CHUNK_BYTES)
     }
   }
-  return runOnGateway(deps, record(), script, Readable.from(chunks()))
+  return runOnGateway(deps, record(), script, chunks)
 }
 
 /** Starts a script in a temporary folder. `gateway install` removes any that a killed script has left. */

@@ -98,15 +98,17 @@ export async function withRemoteHost<T>(deps: GatewayDeps, job: GatewayJob, work
     { ...job, spec: { ...job.spec, hasCoordinator: record.hasCoordinator } satisfies InfrastructureSpec },
     record,
   )
+  let hasLoggedIn = false
   try {
     const reached = await reachGateway(run, survey)
+    hasLoggedIn = true
     if (reached.status?.setup !== undefined) return await work(run.deps, createHost(run, reached))
     await checkSite(run, reached.site, BOOT_TIMEOUT_MS)
     // Not earlier, because the check may reboot the gateway.
     const shared = await shareLogin(run.deps, run.record())
     return await work(shared, createHost({ ...run, deps: shared }, reached))
   } catch (error) {
-    throw error instanceof GatewayError ? await explain(run, cloud, error) : error
+    throw error instanceof GatewayError ? await explain(run, cloud, error, hasLoggedIn) : error
   } finally {
     // Stops whatever ran in parallel with a step that failed.
     finished.abort()
@@ -374,9 +376,14 @@ async function install(
   return status
 }
 
-/** Adds the step and the end of the instance's console to an error. */
-async function explain(run: GatewayRun, cloud: Cloud, error: GatewayError): Promise<GatewayError> {
-  const id = run.record().launch?.id
+/** Adds the step to an error, and the end of the instance's console unless ssh works. */
+async function explain(
+  run: GatewayRun,
+  cloud: Cloud,
+  error: GatewayError,
+  hasLoggedIn: boolean,
+): Promise<GatewayError> {
+  const id = hasLoggedIn && error.code === 'gateway-failed' ? undefined : run.record().launch?.id
   const signal = AbortSignal.any([run.deps.signal, AbortSignal.timeout(stretched(run.deps.clock, CONSOLE_TIMEOUT_MS))])
   const text = id === undefined ? undefined : await cloud.console(id, signal).catch(() => undefined)
   const lines = createConsoleFilter()(text ?? '')
