@@ -137,6 +137,11 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by
       await outputOf(muster(`up --dry-run ${await hintOf('up --dry-run --cpus 4', /It fits with: (.*)/)}`))
     })
 
+    test('doctor says why the first plan would be refused', async () => {
+      rules = { standardCpus: 1 }
+      expect(await outputOf(muster('doctor'))).toMatch(/is refused: .*quota.*--desired-value 8/s)
+    })
+
     test('the first plan fits the free plan, and if that is hidden, the hint works', async () => {
       const refuse: AccountRules['refuse'] = (action, parameters) =>
         action === 'RunInstances' &&

@@ -13,6 +13,7 @@ export function addDoctor(parent: Command, host: CommandHost): void {
     .description('Find the first thing that is broken between this computer and a job')
     .argument('[cluster]', 'Cluster name (default: your only cluster)')
     .option('--cloud <name>', "The cloud to check (default: the cluster's)")
+    .option('--credentials <file>', "Read the cloud's credentials from this file only")
     .option('--report', 'Write plans, events, consoles and logs to one file, for a bug report')
     .option('-y, --yes', 'Run the test job without asking')
     .addHelpText('after', HELP)

@@ -2,7 +2,9 @@ import { probeGateway } from '@muster/gateway/access/gateway-commands.ts'
 import { readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { inventoryOf } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
@@ -11,7 +13,10 @@ import { entryOf, type UpState } from '../files/up-state.ts'
 import { openConnection } from '../jobs/cluster/connection.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { installHint, requirePosix } from '../platform/platform.ts'
+import { asStep } from '../steps.ts'
 import type { Check } from '../terminal/checks.ts'
+import { createPlanner } from '../up/plan.ts'
+import { propose, readyServer, type UpFlags } from '../up/propose.ts'
 import { coordinatorError } from '../up/reach-coordinator.ts'
 import { findAndListAccount, type ListedAccount } from '../up/targets.ts'
 import { version } from '../version.ts'
@@ -26,6 +31,8 @@ export interface Subject {
   readonly host: string | undefined
   /** The clouds that this computer has gateways in, or else the one that it is about to use. */
   readonly clouds: readonly (string | undefined)[]
+  /** The file with the cloud's credentials, if the user has named one. */
+  readonly credentials: string | undefined
   /** The accounts that have been opened, so that a password is requested only once. */
   readonly accounts: ListedAccount[]
 }
@@ -41,6 +48,15 @@ export interface Step {
 type Finding = Omit<Check, 'name'>
 
 const TIMEOUT_MS = { step: 120_000, job: 1_800_000 } as const
+const DRY_RUN: UpFlags = {
+  dryRun: true,
+  wait: true,
+  ssh: true,
+  sshKey: [],
+  secret: [],
+  acceptAgent: [],
+  acceptContext: [],
+}
 const REPAIR = 'Run "muster up" to repair it.'
 
 const ok = (message: string): Finding => ({ status: 'ok', message })
@@ -59,11 +75,7 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
     ...clouds.map((cloud) => step('cloud', (deps) => checkCloud(deps, subject, cloud))),
     ...gateways,
   ]
-  if (cluster === undefined)
-    return [
-      ...first,
-      step('cluster', async () => ({ status: 'info', message: 'None yet. Start one with "muster up".' })),
-    ]
+  if (cluster === undefined) return [...first, step('cluster', (deps) => checkFirstPlan(deps, subject))]
   return [
     ...first,
     step('coordinator', checkCoordinator),
@@ -93,14 +105,35 @@ async function checkComputer({ environment, clock, signal }: CliDeps): Promise<F
   return ok(found.join(', '))
 }
 
-async function checkCloud(deps: CliDeps, { state, accounts }: Subject, cloud: string | undefined): Promise<Finding> {
-  const listed = await findAndListAccount(deps, state, { cloud })
+async function checkCloud(
+  deps: CliDeps,
+  { state, credentials, accounts }: Subject,
+  cloud: string | undefined,
+): Promise<Finding> {
+  const listed = await findAndListAccount(deps, state, withoutUndefined({ cloud, credentials }))
   accounts.push(listed)
   const { account } = listed
   const { flavors, images } = await account.api.catalog(deps.signal)
   return ok(
     `${account.cloud} (${account.title}) accepts your credentials: ${formatCount(flavors.length, 'flavor')}, ${formatCount(images.length, 'image')}`,
   )
+}
+
+/** A refusal is only a warning, because the user may already know which options her site needs. */
+async function checkFirstPlan(outer: CliDeps, { accounts, credentials }: Subject): Promise<Finding> {
+  const deps = asStep(outer)
+  const flags = { ...DRY_RUN, ...withoutUndefined({ cloud: accounts[0]?.account.cloud, credentials }) }
+  const findProblem = async () => {
+    const proposal = await propose(deps, undefined, flags)
+    const { draft } = await (await createPlanner(deps, proposal, flags)).plan(readyServer(proposal))
+    return draft.plan.problems.find(({ severity }) => severity === 'error')
+  }
+  const problem = await findProblem().catch((error: unknown) =>
+    error instanceof CodedError ? error : Promise.reject(error),
+  )
+  if (problem === undefined) return { status: 'info', message: 'None yet. Start one with "muster up".' }
+  const message = `None yet, and "muster up" without options is refused: ${problem.message}`
+  return { status: 'warning', message, hint: problem.hint }
 }
 
 async function checkGateway(deps: CliDeps, { accounts }: Subject, id: string): Promise<Finding> {

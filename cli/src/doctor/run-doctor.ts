@@ -19,6 +19,7 @@ import { planSteps, type Step, type Subject } from './check-path.ts'
 /** The options of `muster doctor`. */
 export interface DoctorFlags {
   readonly cloud?: string
+  readonly credentials?: string
   readonly report?: boolean
   readonly yes?: boolean
 }
@@ -49,7 +50,11 @@ export async function runDoctor(deps: CliDeps, named: string | undefined, flags:
 }
 
 /** Uses only this computer's files, because anything else may be what is broken. */
-async function findSubject(deps: CliDeps, named: string | undefined, { cloud }: DoctorFlags): Promise<Subject> {
+async function findSubject(
+  deps: CliDeps,
+  named: string | undefined,
+  { cloud, credentials }: DoctorFlags,
+): Promise<Subject> {
   const state = await loadUpState(deps)
   const hosts = await listSshHosts(join(deps.environment.home, '.ssh', 'config'))
   const cluster = named ?? deps.environment.cluster ?? defaultCluster(state) ?? hosts[0]
@@ -59,7 +64,8 @@ async function findSubject(deps: CliDeps, named: string | undefined, { cloud }: 
   )
   const isFirstUse = cluster === undefined && own.length === 0
   const host = cluster === undefined ? undefined : await findSshHost(deps, cluster)
-  return { state, cluster, host, clouds: cloud !== undefined || isFirstUse ? [cloud] : own, accounts: [] }
+  const clouds = (cloud ?? credentials) !== undefined || isFirstUse ? [cloud] : own
+  return { state, cluster, host, clouds, credentials, accounts: [] }
 }
 
 async function runStep(deps: CliDeps, { name, timeoutMs, run }: Step): Promise<TimedCheck> {

@@ -28,7 +28,7 @@ import { saveDefinition } from './definition.ts'
 import { saveNewKey } from './deployer.ts'
 import { createPlanner, type Planner, type UpPlan } from './plan.ts'
 import { printRole } from './print-role.ts'
-import { type Proposal, propose, type UpFlags } from './propose.ts'
+import { type Proposal, propose, readyServer, type UpFlags } from './propose.ts'
 import { coordinatorError } from './reach-coordinator.ts'
 import { setUpGateways } from './set-up-gateways.ts'
 import { formatGateways, showPlan } from './show-plan.ts'
@@ -82,10 +82,6 @@ async function preview(deps: CliDeps, proposal: Proposal, flags: UpFlags): Promi
   }
   terminal.note('Nothing was changed (--dry-run).')
   return EXIT.done
-}
-
-function readyServer({ coordinator }: Proposal): string | undefined {
-  return coordinator.state === 'ready' ? coordinator.server : undefined
 }
 
 /** Whether a gateway's coordinator may know a cluster, but cannot be used. A plan without it would be a guess. */

@@ -129,6 +129,11 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   return { definition: { ...found, text }, cluster, coordinator, clouds, saved, ...(fit.flags !== '' && { fit }) }
 }
 
+/** The coordinator's URL, if it can be used. */
+export function readyServer({ coordinator }: Proposal): string | undefined {
+  return coordinator.state === 'ready' ? coordinator.server : undefined
+}
+
 /** A co-administrator uses the clouds that the owner has signed, and never sets up a gateway. */
 function ownersClouds({ text, source }: DefinitionText) {
   if (source !== undefined) {
