@@ -6,7 +6,7 @@ name=$1 sources=$2
 shift 2
 
 # Built programs (`npm run build:bin`) start in a third of the time.
-if [ -n "${MUSTER_PROGRAMS:-}" ]; then exec "$MUSTER_PROGRAMS/$name" "$@"; fi
+if [ -n "${MUSTER_PROGRAMS:-}" ] && [ -e "$MUSTER_PROGRAMS/$name" ]; then exec "$MUSTER_PROGRAMS/$name" "$@"; fi
 
 root=$(dirname -- "$(dirname -- "$0")")
 

@@ -52,7 +52,9 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
     formatTable(terminal, ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR'], rows),
     volumes.length === 0 ? '' : formatTable(terminal, ...plannedVolumeTable(volumes)),
     paragraph([
-      ...plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`),
+      ...plan.quotas
+        .filter(({ quota }) => Object.keys(quota).length > 0)
+        .map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`),
       ...volumeNotes(volumes, definition),
       ...formatAccessReview(draft),
       ...adviceLines(plan),

@@ -1,6 +1,7 @@
 import { homedir } from 'node:os'
 import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { defaultProvider } from '@aws-sdk/credential-provider-node'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
@@ -63,7 +64,10 @@ export async function openCredentials(
   return () =>
     provider().catch((error: unknown) => {
       if (error instanceof CloudError) throw error
-      const reason = sanitizeCloudMessage(error instanceof Error ? error.message : String(error))
+      // That command line may hold a secret.
+      const reason = sanitizeCloudMessage(
+        messageOf(error).replace(/^Command failed: .*/, 'its credential_process failed:'),
+      )
       const message = isInProfile ? `Cannot sign in with AWS profile ${profile}` : 'No credentials for EC2'
       throw new CloudError('auth', `${message}: ${reason}`, { hint: signInHint(profile, profiles) })
     })

@@ -47,7 +47,7 @@ const SPECIFIC_HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
 
 const TAGS = 'tags (--set tags=KEY=VALUE,KEY=VALUE)'
 /** How to get a role for the gateway. */
-export const ROLE_HINT = `If roles need a boundary, a path, a prefix or tags, add --set permissions_boundary=POLICY, iam_path=/PATH/, iam_prefix=TEXT or tags=KEY=VALUE. Or send the output of "muster up --print-role" to the administrator, and then add --set instance_profile=NAME.`
+export const ROLE_HINT = `If roles need a boundary, a path, a prefix or tags, add --set permissions_boundary=POLICY, --set iam_path=/PATH/, --set iam_prefix=TEXT or --set tags=KEY=VALUE. Or send the output of "muster up --print-role" to the administrator, and then add --set instance_profile=NAME.`
 
 /** What organizations commonly require, by the type of the resource in a denial. AWS does not reveal the actual rule. */
 const RULES: readonly (readonly [type: RegExp, requirement: string])[] = [
@@ -66,6 +66,8 @@ function denialHint(action: string, response: string): string {
   const text = response.slice(0, 2000)
   const denied = /not authorized to perform: (\w+:\w+)/.exec(text)?.[1] ?? action
   if (/^iam:(Create|Tag|Put|Add|Pass)/.test(denied)) return `${permissionHint([denied])} ${ROLE_HINT}`
+  if (/^ec2:Describe/.test(denied) && text.includes('service control policy'))
+    return `Your organization may allow only certain regions: set AWS_REGION to one of them. ${permissionHint([denied])}`
   const type = /SecurityGroup/.test(action) ? 'security-group' : /on resource: arn:[^\s/]*:([a-z-]+)\//.exec(text)?.[1]
   const rule = /:(Run|Create|Allocate|Authorize)/.test(action) ? RULES.find(([one]) => one.test(type ?? '')) : undefined
   return `${rule === undefined ? '' : `Your organization may require ${rule[1]}. `}${permissionHint([denied])}`

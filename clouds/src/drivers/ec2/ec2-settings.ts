@@ -65,7 +65,10 @@ export const EC2_FIELDS = {
   /** For `muster up`: the name or ARN of the gateway's instance profile, if an administrator has created it. */
   instance_profile: optionalText,
   /** For the role that `muster up` creates otherwise: a policy's name or ARN, the role's path, and the start of its name. */
-  permissions_boundary: optionalText,
+  permissions_boundary: {
+    decode: matching(/^[\w+=,.@:/-]+$/, "a policy's name or ARN"),
+    default: undefined,
+  } as Field<string | undefined>,
   iam_path: { decode: matching(/^\/([\w+=,.@-]+\/)*$/, 'a path such as /research/'), default: '/' } as Field<string>,
   iam_prefix: {
     decode: matching(/^[\w+=,.@-]{1,24}$/, 'up to 24 characters such as lab-'),

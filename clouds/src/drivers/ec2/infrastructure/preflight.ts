@@ -204,6 +204,6 @@ async function readQuota({ services, settings, signal }: Session, ServiceCode: s
       throw error
     })
   const limit = Number(/"Value"\s*:\s*([\d.eE+]+)/.exec(text)?.[1])
-  const hint = `To request more, run: aws service-quotas request-service-quota-increase --region ${settings.region} --service-code ${ServiceCode} --quota-code ${QuotaCode} --desired-value N`
+  const hint = `To request more, run: aws service-quotas request-service-quota-increase --region ${settings.region} --service-code ${ServiceCode} --quota-code ${QuotaCode} --desired-value ${Math.max(2 * limit, 8)}`
   return Number.isNaN(limit) ? undefined : { limit, hint }
 }
