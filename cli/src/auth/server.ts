@@ -59,7 +59,8 @@ export async function findServer(deps: CliDeps): Promise<string> {
 export function connect(deps: CliDeps, server: string, token?: Secret): ApiClient {
   let hasWarned = false
   const onSlow = () => {
-    if (!hasWarned) deps.terminal.note(`Still waiting for ${server} to respond. Press Ctrl-C to cancel.`)
+    if (!hasWarned)
+      deps.terminal.note(`Still waiting for the coordinator at ${new URL(server).host}. Press Ctrl-C to cancel.`)
     hasWarned = true
   }
   const { fetch, random } = deps
