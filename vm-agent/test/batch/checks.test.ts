@@ -178,3 +178,15 @@ test('an HTCondor worker counts only while the head can reach it, unless it uses
     unavailable: [{ reason: 'the head cannot reach condor_startd:9618 (10.0.0.1): timed out' }],
   })
 })
+
+test.each([
+  ['idle* 0/2/0/2 none', 1],
+  ['unknown* 0/2/0/2 none', 1],
+  ['idle 0/2/0/2 none', 0],
+])('a Slurm node that is listed as "%s" registers again %i times', async (node, count) => {
+  const deps = depsOf({ programs: ['slurmd', 'munged'], node })
+  const check = createSlurmCheck(deps)
+  await check(signal)
+  await check(signal)
+  expect(deps.commands.filter((command) => command.includes('kill -HUP 10'))).toHaveLength(count)
+})

@@ -29,6 +29,9 @@ const REGISTER_INTERVAL_MS = 600_000
 const UNREGISTERED_TIMEOUT_MS = 15_000
 /** Slurm drains a node for this reason when a head that was restored from a backup starts a job there again. */
 const DUPLICATE_JOB = 'Duplicate jobid'
+/** Minimum interval between registrations of a node that the head lists as not responding. */
+const RELOAD_INTERVAL_MS = 120_000
+const NOT_RESPONDING = /^unknown|\*$/
 const ACCEPTING = /^(idle|mixed|allocated|completing|planned|reserved)[+-]?$/
 
 /**
@@ -81,6 +84,20 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     await run(['sh', '-c', `kill -HUP ${known.pid}`], signal)
   }
 
+  let reloadedAt = Number.NEGATIVE_INFINITY
+
+  /**
+   * A head that has rebooted pings its nodes before the overlay network is up, and then not for a third of
+   * `SlurmdTimeout`. A registration counts as a response.
+   */
+  const reconcileResponse = async (pid: number, { state, reason }: SlurmNode, signal: AbortSignal) => {
+    if (!NOT_RESPONDING.test(state) || reason.startsWith(UNREACHABLE_FROM_HEAD)) return
+    if (clock.monotonic() - reloadedAt < RELOAD_INTERVAL_MS) return
+    reloadedAt = clock.monotonic()
+    log.info({}, 'reloading slurmd, because the head lists this node as not responding')
+    await run(['sh', '-c', `kill -HUP ${pid}`], signal)
+  }
+
   const checkMissing = async (daemon: string, signal: AbortSignal): Promise<WorkerCheck> => {
     const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
     return {
@@ -111,6 +128,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     if (node === undefined) return { state: 'pending', message: 'slurmd has not registered with the head' }
     contact =
       previous?.pid === slurmd.pid ? previous : { pid: slurmd.pid, since: clock.monotonic(), registeredAt: undefined }
+    await reconcileResponse(slurmd.pid, node, signal)
     await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
     if (node.reason.startsWith(DUPLICATE_JOB)) {
       log.info({}, 'resuming the Slurm node after the head sent it a job twice')
