@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CONTROL_GATEWAY, PORT } from '../clouds/lxd/networks.ts'
 import { startProgram } from '../program.ts'
@@ -43,10 +43,13 @@ export async function useJumpHost(stack: AsyncDisposableStack, site: Site, lapto
     echo '${CLUTTERED_CONFIG}' >.ssh/config`)
   const key = join(laptop.home, '.ssh/old/jump')
   const config = join(site.folder, 'jump_config')
+  // A copy, because tests hide her key, and sshd reads its own for each connection.
+  const hostKey = join(site.folder, 'jump_key')
+  copyFileSync(key, hostKey)
   const open = ports.map((port) => `${CONTROL_GATEWAY}:${port}`).join(' ')
   writeFileSync(
     config,
-    `HostKey ${key}\nAuthorizedKeysFile ${key}.pub\nStrictModes no\nPidFile none\nMaxSessions 0\nPermitOpen ${open}\n`,
+    `HostKey ${hostKey}\nAuthorizedKeysFile ${key}.pub\nStrictModes no\nPidFile none\nMaxSessions 0\nPermitOpen ${open}\n`,
   )
   mkdirSync('/run/sshd', { recursive: true })
   const sshd = startProgram('nsenter', [`--net=/run/netns/${site.host}`, '/usr/sbin/sshd', '-Def', config])
