@@ -71,6 +71,8 @@ test.runIf(process.getuid?.() === 0 && hasProgram('sshd'))(
 
     expect(await listContexts([hostKey.publicKey])).toMatchObject({ code: 0, stderr: '' })
     expect(await listContexts([])).toMatchObject({ code: 69, stderr: expect.stringContaining('host key') })
+    coordinator.close()
+    expect((await listContexts([hostKey.publicKey])).stderr).toContain('"muster up" restarts it')
 
     const jump = `Host jump\n  ProxyCommand /usr/sbin/sshd -i -f ${home}/sshd_config\n  BatchMode yes\n  UserKnownHostsFile /dev/null\n`
     const through = async (...settings: string[]) => {

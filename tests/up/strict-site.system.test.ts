@@ -104,6 +104,10 @@ describe.skipIf(lxdMissing() ?? imageMissing()).each(IMAGES)(
       for (const command of ['muster jobs', 'muster cloud list'])
         expect(await without('old/jump', command)).toMatch(/jump host.*Permission denied/s)
       expect(await without('id_ed25519', 'muster jobs')).toContain('The gateway of lab does not accept your key')
+      await laptop.run("sed -i '1i Host lab\\n  User bob\\nMatch all' .ssh/config")
+      const overridden = await failure('muster jobs').finally(() => laptop.run('sed -i 1,3d .ssh/config'))
+      expect(overridden).toContain("Move Muster's Include line")
+      await laptop.run('muster jobs')
     })
 
     test('a second cloud gets its ports, and they are in the plan', async () => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
-import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
+import { hasEarlierSettings, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 
 /** Why a login has failed. */
@@ -14,6 +14,8 @@ export interface HopFailure {
 
 /** How the gateway's forced command starts its messages. */
 const FROM_GATEWAY = 'muster-bastion: '
+const MOVE_INCLUDE =
+  "Move Muster's Include line to the top of ~/.ssh/config: the settings above it override the cluster's. "
 
 /** Options of ssh for a login that depends on nothing else, and shows the errors of every hop. */
 export const PROBE_OPTIONS = [
@@ -30,11 +32,14 @@ export const PROBE_OPTIONS = [
 
 /** Explains the errors of `ssh HOST`. Undefined if the connection to the head has just broken. @param home - the user's home folder */
 export async function explainHop(home: string, host: string, errors: string): Promise<HopFailure | undefined> {
-  const hasGateway = (await readIfPresent(sshFilesOf(join(home, '.ssh', 'config'), host).hosts)).includes(BASTION_USER)
+  const config = join(home, '.ssh', 'config')
+  const hasGateway = (await readIfPresent(sshFilesOf(config, host).hosts)).includes(BASTION_USER)
   const { hopsBefore, reason } = parseSshFailure(errors)
   const isDenied = /Permission denied \(|authentication failures|System is booting up/.test(errors)
   const isImpostor = errors.includes('Host key verification failed')
-  const failure = (message: string, hint: string) => ({ message, hint, isPassing: !isDenied && !isImpostor })
+  const isPassing = !isDenied && !isImpostor
+  const first = !isPassing && (await hasEarlierSettings(config)) ? MOVE_INCLUDE : ''
+  const failure = (message: string, hint: string) => ({ message, hint: first + hint, isPassing })
   if (reason.startsWith(FROM_GATEWAY))
     return failure(`The gateway of ${host} says: ${reason.slice(FROM_GATEWAY.length)}`, `See "muster status ${host}".`)
   if (hopsBefore === 0 || errors.includes('System is booting up')) {

@@ -68,7 +68,7 @@ case $target in
 esac
 [ -n "$account" ] || refuse 'This key only leads to the head of its cluster. See "muster cluster ssh-config --help".'
 while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
-[ -n "$address" ] || refuse "$target is not running. It may be starting, or being replaced."
+[ -n "$address" ] || refuse "$target is not running, or is not a head. It may be starting, or being replaced."
 
 slot=0
 # A full disk must not lock anybody out.

@@ -4,8 +4,10 @@ import { join } from 'node:path'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import type { Computer } from '../deps.ts'
+import { GatewayError } from '../gateway-error.ts'
 import { listGatewayRecords } from './gateway-records.ts'
 import { openTunnel, type SshTarget } from './gateway-ssh.ts'
 
@@ -42,7 +44,14 @@ export function openCoordinatorRoutes(
       const key = JSON.stringify({ ...gateway, server: undefined, version: undefined })
       const route = routes.get(key) ?? createFetch({ dial: dialThrough(deps, gateway) })
       routes.set(key, route)
-      return await route(url, init)
+      return await route(url, init).catch((cause: unknown) => {
+        // ssh closes a forwarded connection if nothing listens at its other end.
+        if (!['ECONNRESET', 'EPIPE'].includes(systemCode(cause) ?? '')) throw cause
+        throw new GatewayError('gateway-failed', 'its gateway has closed the connection', {
+          cause,
+          hint: 'Try again. If the coordinator has stopped, "muster up" restarts it.',
+        })
+      })
     },
     [Symbol.dispose]: () => closed.abort(),
   }

@@ -224,7 +224,7 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
     details: { isDenied, isRefused: REFUSED.test(errors) },
     hint: isDenied
       ? "The gateway does not accept this computer's key. It may have been revoked. On a new gateway, the image may not run cloud-init, or may forbid root to sign in."
-      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,
+      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config. If the gateway hangs, reboot it in the cloud's dashboard.`,
   })
 }
 

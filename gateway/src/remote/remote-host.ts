@@ -69,6 +69,7 @@ const BOOT_TIMEOUT_MS = 480_000
 const RECONNECT_TIMEOUT_MS = 60_000
 /** Some images start sshd before cloud-init has installed the host key, so a wrong key is retried for this long. */
 const WRONG_KEY_GRACE_MS = 30_000
+const WAITING_FOR_SSH = 'Waiting for the gateway to accept ssh'
 const CONSOLE_LINES = 15
 const CONSOLE_TIMEOUT_MS = 15_000
 
@@ -199,6 +200,9 @@ function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof prob
   const isFirstBoot = run.record().launch?.hostKey !== undefined
   const timeoutMs = isBooting ? BOOT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS
   let wrongKeyAtMs: number | undefined
+  const reportWait = () => {
+    if (!isBooting && run.lastStep() !== WAITING_FOR_SSH) run.step(WAITING_FOR_SSH)
+  }
   return waitFor(run.deps, 'ssh', Number.POSITIVE_INFINITY, async (waitedMs) => {
     try {
       return await probeGateway(run.deps, run.record())
@@ -210,6 +214,7 @@ function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof prob
           ? !isFirstBoot || waitedMs - (wrongKeyAtMs ?? 0) >= WRONG_KEY_GRACE_MS
           : isLoginDenied(error) && !isFirstBoot
       if (isFinal || waitedMs >= timeoutMs) throw error
+      reportWait()
       return undefined
     }
   })

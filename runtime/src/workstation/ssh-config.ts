@@ -50,7 +50,7 @@ export async function updateFile(path: string, text: string): Promise<void> {
  * @throws {OperationError} bad-file
  */
 export async function includeClusters(config: string): Promise<boolean> {
-  const line = `Include "${sshFilesOf(config, '*').entry.replaceAll(sep, '/')}"`
+  const line = includeLine(config)
   try {
     const text = await readIfPresent(config)
     if (text.split('\n').some((one) => one.trim() === line)) return false
@@ -65,6 +65,16 @@ export async function includeClusters(config: string): Promise<boolean> {
       hint: `Add this as its first line: ${line}`,
     })
   }
+}
+
+/** Whether the user's ssh configuration has settings above that line. They take precedence over Muster's. */
+export async function hasEarlierSettings(config: string): Promise<boolean> {
+  const lines = (await readIfPresent(config)).split('\n').map((line) => line.trim())
+  return lines.filter((line) => /^[^#]/.test(line)).indexOf(includeLine(config)) > 0
+}
+
+function includeLine(config: string): string {
+  return `Include "${sshFilesOf(config, '*').entry.replaceAll(sep, '/')}"`
 }
 
 /** Deletes the files of one cluster. */

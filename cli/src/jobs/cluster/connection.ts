@@ -207,9 +207,14 @@ function explainFailure(
       hint: `Check the name and your network. For a cluster of Muster's, run: muster cluster ssh-config ${host}`,
     })
   }
+  if (reason.includes('Unable to contact slurm controller')) {
+    return new CliError('job-failed', `ssh works, but Slurm does not respond on ${host}`, {
+      hint: `Try again in a minute. An administrator can restart it with: ssh ${host} sudo systemctl restart slurmctld`,
+    })
+  }
   if (failure.isPassing) {
     return new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
-      hint: `Check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+      hint: `The head may be rebooting. Otherwise check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
     })
   }
   return new CliError('job-failed', `${program} to ${host} failed: ${reason}`, {
