@@ -12,6 +12,8 @@ const DATABASE_SCRIPT = `${SCRIPT_FOLDER}/database`
 const SLURMDBD_CONFIG = '/etc/slurm/slurmdbd.conf'
 /** Only the account `slurm` can enter its folder, and MariaDB has no TCP port. So the database needs no password. */
 const SOCKET = `/run/${DATABASE_UNIT}/socket`
+/** With TLS, MariaDB 11.4 and later spend up to seconds of every start on a new RSA key. Their clients must opt out too. */
+const CONNECTION = `--socket=${SOCKET} --skip-ssl`
 /** Creating or upgrading the tables can take minutes on a slow volume. */
 const START_TIMEOUT_SECONDS = 900
 
@@ -125,12 +127,12 @@ case $1 in
     mv "$data.new" "$data" ;;
   run)
     PATH=$PATH:/usr/libexec
-    exec mariadbd --no-defaults --datadir="$data" --socket=${SOCKET} --pid-file=${SOCKET}.pid \\
+    exec mariadbd --no-defaults --datadir="$data" ${CONNECTION} --pid-file=${SOCKET}.pid \\
       --skip-networking --skip-grant-tables ${MARIADB_OPTIONS} ;;
   finish)
     # This does nothing unless an older MariaDB has written the files.
-    mariadb-upgrade --no-defaults --socket=${SOCKET} --silent || true
+    mariadb-upgrade --no-defaults ${CONNECTION} --silent || true
     # slurmdbd would create it too, but then fails once with the client library of Debian 13.
-    mariadb --no-defaults --socket=${SOCKET} --execute='CREATE DATABASE IF NOT EXISTS slurm_acct_db' ;;
+    mariadb --no-defaults ${CONNECTION} --execute='CREATE DATABASE IF NOT EXISTS slurm_acct_db' ;;
 esac`
 }
