@@ -124,13 +124,18 @@ export async function applyAs(
   return { ...execution, changed: changes.filter((change) => !change.startsWith('none')) }
 }
 
+/** A machine on which nothing is changed. */
+export async function previewMachine(deps: ApplyDeps, overrides: Partial<ApplySetting>) {
+  return createPreviewMachine(settingFor(deps, overrides), await loadPriorState(deps, { isPreview: true }))
+}
+
 /** Previews the changes that the resources would make. */
 export async function previewResources(
   deps: ApplyDeps,
   resources: readonly Resource[],
   overrides: Partial<ApplySetting> = {},
 ) {
-  const machine = createPreviewMachine(settingFor(deps, overrides), await loadPriorState(deps, { isPreview: true }))
+  const machine = await previewMachine(deps, overrides)
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
   await executePlan({ contextDigest: 'digest', resources }, machine, execution, { isStrict: false })
   return { ...execution, tree: machine.tree, actions: actionsOf(execution) }

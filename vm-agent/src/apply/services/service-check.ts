@@ -61,15 +61,23 @@ export async function watchUnit(machine: TargetMachine, unit: string): Promise<s
     if (state.active === 'failed' || state.active === 'inactive') return whyStopped(state)
     const waitedMs = clock.monotonic() - startedAt
     const seenForMs = state.activeSinceMs === first.activeSinceMs ? waitedMs : 0
-    if (isRunning(state) && Math.max(seenForMs, uptimeMs() - state.activeSinceMs) >= STABLE_MS) return undefined
+    const leftMs = msUntilStable(unit, state, seenForMs)
+    if (leftMs <= 0) return undefined
     const restarts = state.restarts - first.restarts
     if (waitedMs >= stretched(clock, TIMEOUT_MS) || restarts >= MAX_RESTARTS) {
       if (restarts <= 0 && !state.isRestarting)
         return `is still ${state.active} after ${stretched(clock, TIMEOUT_MS) / 1000} s`
       return `keeps restarting${state.failure === undefined ? '' : `: it ${state.failure}`}`
     }
-    await clock.sleep(POLL_MS, signal).catch(() => throwIfStopped(signal))
+    await clock.sleep(Math.min(POLL_MS, leftMs), signal).catch(() => throwIfStopped(signal))
   }
+}
+
+function msUntilStable(unit: string, state: UnitState, seenForMs: number): number {
+  if (!isRunning(state)) return Number.POSITIVE_INFINITY
+  // A timer has no program that could exit.
+  if (unit.endsWith('.timer')) return 0
+  return Math.ceil(STABLE_MS - Math.max(seenForMs, uptimeMs() - state.activeSinceMs))
 }
 
 function whyStopped({ active, failure, isOnDemand }: UnitState): string | undefined {
