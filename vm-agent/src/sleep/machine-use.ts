@@ -1,0 +1,116 @@
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { DrainDeps } from '../batch/batch-system.ts'
+
+/** Dependencies of `createUseCheck`. */
+export interface UseDeps extends Pick<DrainDeps, 'root' | 'run'> {
+  readonly clock: Clock
+  isApplying(): boolean
+}
+
+/** Finds what a shutdown would interrupt or miss. Undefined if the machine is idle. */
+export type CheckUse = (signal: AbortSignal) => Promise<MachineUse | undefined>
+
+interface Process {
+  readonly pid: string
+  readonly name: string
+  readonly isOfPerson: boolean
+  readonly isMaintenance: boolean
+}
+
+/** Age from which a process is work. The login of `muster status` is shorter. */
+const BRIEF_MS = 25_000
+/** What a login leaves behind. */
+const LEFTOVERS = /^(systemd|\(sd-pam\)|ssh-agent|gpg-agent|keyboxd|dirmngr|dbus-.*|catatonit|podman pause)$/
+const MAINTENANCE = /^(muster-backup|restic|apt|apt-get|apt\.systemd\.dai|unattended-upgr|dpkg|dnf.*|yum|rpm)$/
+/** Where cron and at keep users' jobs, on Debian and on Enterprise Linux. */
+const SPOOLS = ['cron/crontabs', 'cron/atjobs', 'cron', 'at']
+/** Slurm's reasons for jobs that start only after somebody has logged in. */
+const HELD = /held|DependencyNeverSatisfied|JobHoldMaxRequeue/i
+
+/** Creates the check. Work takes precedence over brief use, and that over what is scheduled. */
+export function createUseCheck(deps: UseDeps): CheckUse {
+  const { clock, root } = deps
+  let firstSeen = new Map<string, number>()
+  return async (signal) => {
+    // Processes come first, because one may submit a job and exit.
+    const processes = await readProcesses(root)
+    const now = clock.monotonic()
+    firstSeen = new Map(processes.filter((one) => one.isOfPerson).map(({ pid }) => [pid, firstSeen.get(pid) ?? now]))
+    const reason = 'somebody is logged in, or has left a process running'
+    if (firstSeen.values().some((at) => now - at >= stretched(clock, BRIEF_MS))) return { kind: 'work', reason }
+    const jobs = await findJobs(deps, processes, signal)
+    if (jobs !== undefined && jobs.kind !== 'scheduled') return jobs
+    if (firstSeen.size > 0) return { kind: 'brief', reason }
+    if (deps.isApplying()) return { kind: 'brief', reason: 'its context is being applied' }
+    if (processes.some((one) => one.isMaintenance)) return { kind: 'brief', reason: 'a backup or an update is running' }
+    return jobs ?? (await findSchedules(root))
+  }
+}
+
+async function readProcesses(root: string): Promise<readonly Process[]> {
+  const processes: Process[] = []
+  for (const pid of (await list(join(root, 'proc'))).filter((name) => /^\d+$/.test(name))) {
+    const [status = '', group = '', command = ''] = await Promise.all(
+      ['status', 'cgroup', 'cmdline'].map((file) => read(join(root, 'proc', pid, file))),
+    )
+    const name = /^Name:\t(.*)$/m.exec(status)?.[1]
+    if (name === undefined || /^State:\tZ/m.test(status)) continue
+    const uid = Number(/^Uid:\t(\d+)/m.exec(status)?.[1])
+    // The gap has Debian's slurm, systemd's dynamic users, and nobody.
+    const isUser = uid >= 1000 && (uid <= 60_000 || uid > 65_535)
+    // These also find root's logins, and what was started with sudo.
+    const isInSession = group.includes(':/user.slice/') || /^sshd[\w-]*: root(@|[\0 ]*$)/.test(command)
+    processes.push({
+      ...{ pid, name, isOfPerson: (isUser || isInSession) && !LEFTOVERS.test(name) },
+      isMaintenance: MAINTENANCE.test(name) && !command.includes('--wait-for-signal'),
+    })
+  }
+  return processes
+}
+
+async function findJobs(
+  { run }: UseDeps,
+  processes: readonly Process[],
+  signal: AbortSignal,
+): Promise<MachineUse | undefined> {
+  const isRunning = (daemon: string) => processes.some(({ name }) => name === daemon)
+  const unfinished = 'JobStatus < 3 || JobStatus > 5'
+  const lists = [
+    isRunning('slurmctld') ? await run(['squeue', '--noheader', '--all', '--format=%T %r'], signal) : '',
+    isRunning('condor_schedd')
+      ? await run(['condor_q', '-allusers', '-constraint', unfinished, '-autoformat', 'JobStatus'], signal)
+      : '',
+  ]
+  if (lists.includes(undefined)) return { kind: 'brief', reason: 'its queue does not respond' }
+  const jobs = lists
+    .flatMap((text) => text?.match(/\S.*/g) ?? [])
+    .filter((job) => job.startsWith('RUNNING') || !HELD.test(job))
+  if (jobs.length === 0) return undefined
+  return jobs.every((job) => job === 'PENDING BeginTime')
+    ? { kind: 'scheduled', reason: 'a job is waiting for its start time' }
+    : { kind: 'work', reason: 'jobs are pending or running' }
+}
+
+async function findSchedules(root: string): Promise<MachineUse | undefined> {
+  for (const folder of SPOOLS.map((spool) => join(root, 'var/spool', spool))) {
+    for (const name of (await list(folder)).filter((one) => !one.startsWith('.'))) {
+      if (/^[ \t]*(?!@reboot|\w+=)[^#\s]/m.test(await read(join(folder, name))))
+        return { kind: 'scheduled', reason: 'somebody has a crontab or an at job' }
+    }
+  }
+  const lingering = await list(join(root, 'var/lib/systemd/linger'))
+  return lingering.length === 0 ? undefined : { kind: 'scheduled', reason: 'a lingering user may have systemd timers' }
+}
+
+function list(folder: string): Promise<readonly string[]> {
+  return readdir(folder).catch(() => [])
+}
+
+/** A process may exit at any time. */
+function read(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch(() => '')
+}
