@@ -65,6 +65,10 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by
     expect(signal, stderr).toBe('SIGKILL')
   }
 
+  test('--spot plans spot workers', async () => {
+    expect(await outputOf(muster('up --dry-run --spot'))).toContain('on spot')
+  })
+
   test('the plan has every charge, and its maximum covers the fallback flavors', async () => {
     const plan = JSON.parse(await outputOf(muster('up --dry-run --max-workers 10 --json')))
     expect(counts.connections).toBeLessThan(counts.requests / 2)

@@ -56,6 +56,8 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--head-flavor <name>', 'Flavor of the head')
     .option('--gateway-flavor <name>', 'Flavor of the gateway')
     .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
+    .option('--spot', 'Use spot workers where the cloud has them; the jobs of a reclaimed worker are requeued')
+    .option('--no-spot', 'Launch only on-demand workers again')
     .option('--home-size <GiB>', 'Size of the volume for /home', parseGiB)
     .option(
       '--home <source>',

@@ -24,6 +24,7 @@ export interface SizeFlags {
   readonly flavor?: string
   readonly headFlavor?: string
   readonly maxWorkers?: number
+  readonly spot?: boolean
   readonly homeSize?: number
 }
 
@@ -76,7 +77,7 @@ export function chooseServiceEdits(
     return {
       flavor: { ...requested, ...(isFitted ? fitFlavor(changed, { cloud, catalog }, cpus !== undefined) : {}) },
       image,
-      max: isWorker ? maxWorkers : undefined,
+      ...(isWorker && { max: maxWorkers, isSpot: flags.spot }),
       volumes: homeSize !== undefined && home?.service === service ? { [home.volume.name]: homeSize } : undefined,
     }
   }

@@ -1,6 +1,6 @@
 import type { ClusterCloud, ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
-import { isCollection, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
+import { type Document, isCollection, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
 import { newCloud } from './definition-clouds.ts'
 
 /** Changes to a definition file. What is undefined stays as it is. */
@@ -19,6 +19,8 @@ export interface ServiceEdits {
   readonly flavor?: FlavorSpec | undefined
   readonly image?: ImageSpec | undefined
   readonly max?: number | undefined
+  /** True requests spot machines with on-demand fallback, unless the service has spot settings already. */
+  readonly isSpot?: boolean | undefined
   /** Sizes in GiB, by volume name. */
   readonly volumes?: Readonly<Record<string, number>> | undefined
 }
@@ -27,7 +29,6 @@ export interface ServiceEdits {
 export function editClusterFile(text: string, { name, clouds, home, secrets, services = {} }: DefinitionEdits): string {
   const document = parseDocument(text)
   const before = JSON.stringify(document)
-  const mapsIn = (node: unknown) => (isSeq(node) ? node.items.filter((item): item is YAMLMap => isMap(item)) : [])
   if (name !== undefined) document.setIn(['metadata', 'name'], name)
   if (home !== undefined) document.set('home', document.createNode(home, { flow: true }))
   if (secrets !== undefined) document.set('secrets', document.createNode(secrets, { flow: true }))
@@ -41,20 +42,31 @@ export function editClusterFile(text: string, { name, clouds, home, secrets, ser
   }
   for (const service of mapsIn(document.get('services'))) {
     const edits = Object.entries(services).find(([key]) => key === service.get('name'))?.[1] ?? {}
-    const { flavor = {}, image, max, volumes = {} } = edits
-    for (const [key, value] of Object.entries(flavor)) {
-      if (!service.has('flavor')) service.set('flavor', document.createNode({}, { flow: true }))
-      service.setIn(['flavor', key], document.createNode(value))
-    }
-    if (image !== undefined) service.set('image', document.createNode(image, { flow: true }))
-    if (max !== undefined) service.set('max', max)
-    for (const [volume, sizeGiB] of Object.entries(volumes)) {
-      mapsIn(service.get('volumes'))
-        .find((one) => one.get('name') === volume)
-        ?.set('sizeGiB', sizeGiB)
-    }
+    editService(document, service, edits)
   }
   return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 0 })
+}
+
+function editService(document: Document, service: YAMLMap, edits: ServiceEdits): void {
+  const { flavor = {}, image, max, isSpot, volumes = {} } = edits
+  for (const [key, value] of Object.entries(flavor)) {
+    if (!service.has('flavor')) service.set('flavor', document.createNode({}, { flow: true }))
+    service.setIn(['flavor', key], document.createNode(value))
+  }
+  if (image !== undefined) service.set('image', document.createNode(image, { flow: true }))
+  if (max !== undefined) service.set('max', max)
+  if (isSpot === false) service.delete('spot')
+  if (isSpot === true && !service.has('spot'))
+    service.set('spot', document.createNode({ share: 1, fallback: true }, { flow: true }))
+  for (const [volume, sizeGiB] of Object.entries(volumes)) {
+    mapsIn(service.get('volumes'))
+      .find((one) => one.get('name') === volume)
+      ?.set('sizeGiB', sizeGiB)
+  }
+}
+
+function mapsIn(node: unknown): readonly YAMLMap[] {
+  return isSeq(node) ? node.items.filter((item): item is YAMLMap => isMap(item)) : []
 }
 
 /** The keys and indexes that lead to a value in a definition file. */

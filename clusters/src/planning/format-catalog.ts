@@ -66,6 +66,7 @@ export function formatSpot({ count, flavor, spot }: PlannedMachines): string | u
   if (spot === undefined || flavor === undefined) return undefined
   if (!spot.isAvailable) return 'this cloud has no spot machines: all are on-demand'
   const price = flavor.spotPrice === undefined ? '' : `, ${formatPrice(flavor.spotPrice)} an hour each`
+  if (count === 0) return `on spot${price}`
   return `${spot.count} of ${count} on spot${price}`
 }
 
