@@ -133,8 +133,10 @@ const FIND_INTERVAL_MS = 15_000
 const AMBIGUOUS_CREATE_TIMEOUT_MS = 300_000
 /** Grace period in which "not found" is ignored, because a new ID may not have propagated in the cloud yet. */
 const ID_PROPAGATION_MS = 120_000
-/** How long a stateless machine may stay powered off before it is deleted. Someone may power it on again. */
-const STOPPED_TIMEOUT_MS = 600_000
+/** How long a new instance may stay powered off before it is deleted. Some clouds create it first, and start it later. */
+const UNSTARTED_TIMEOUT_MS = 600_000
+/** The same for a worker that has joined. It covers a restart, and is short because its jobs wait for the replacement. */
+const STOPPED_TIMEOUT_MS = 30_000
 /** Termination reasons for which the console output is saved, because it may explain them. */
 const UNEXPLAINED_REASONS: ReadonlySet<TerminationReason> = new Set(['not-joined', 'failed', 'silent'])
 const DELETE_RETRY_BASE_MS = 5_000
@@ -308,7 +310,8 @@ function checkInstanceState(record: InstanceRecord, instance: Instance, inputs: 
   const { stop, power, maintenance, stoppedSince = now } = step.record
   // A machine that is cordoned, or that Muster has stopped, may stay powered off indefinitely.
   const isAbandoned = stop === undefined && power === undefined && maintenance === undefined
-  return state === 'stopped' && isAbandoned && now - stoppedSince >= STOPPED_TIMEOUT_MS
+  const timeoutMs = record.phase === 'joined' ? STOPPED_TIMEOUT_MS : UNSTARTED_TIMEOUT_MS
+  return state === 'stopped' && isAbandoned && now - stoppedSince >= timeoutMs
     ? terminate(step.record, terminationOf('stopped'), inputs)
     : step
 }

@@ -215,13 +215,17 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
   return stored
 }
 
-/** Returns the addresses that belonged to deleted machines and have not been reused by a new one. */
+/** Returns the addresses of machines that are deleted or powered off, unless a running one has reused them. */
 function filterDeletedAddresses(
   addresses: readonly string[],
   { deployment, targets, records }: ScaleContext,
 ): string[] {
-  const addressesInUse = new Set(records.map((record) => clusterAddressOf(record, deployment.network)))
-  const deletedAddresses = new Set(targets.deletedMachineAddresses.of(deployment.cluster))
+  const addressOf = (record: InstanceRecord) => clusterAddressOf(record, deployment.network)
+  const { on = [], off = [] } = Object.groupBy(records, ({ stoppedSince }) =>
+    stoppedSince === undefined ? 'on' : 'off',
+  )
+  const addressesInUse = new Set(on.map(addressOf))
+  const deletedAddresses = new Set([...targets.deletedMachineAddresses.of(deployment.cluster), ...off.map(addressOf)])
   return addresses.filter((address) => deletedAddresses.has(address) && !addressesInUse.has(address))
 }
 

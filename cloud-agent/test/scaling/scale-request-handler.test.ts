@@ -107,6 +107,11 @@ describe('the head of a cluster', () => {
     expect(send('head', {}, { records: present }).gone).toBeUndefined()
   })
 
+  test('learns that a powered-off worker runs no jobs, without waiting for its deletion', () => {
+    const records = [sampleRecord({ phase: 'joined', address: '10.0.0.1', stoppedSince: 1 })]
+    expect(send('head', { unreachable: ['10.0.0.1'] }, { records }).gone).toEqual(['10.0.0.1'])
+  })
+
   test('does not see workers that it is scaling down as live', () => {
     const records = [1, 2, 3].map((slot) => sampleRecord({ slot: { slot }, phase: 'joined' }))
     expect(send('head', desired(1, 2), { records }).services).toMatchObject([{ live: 2, provisioning: 0, allowed: 3 }])

@@ -97,7 +97,7 @@ function assessDeletion(machine: MachineReport, { cloud, steps, now }: MachineIn
 
 /** Machines that are off, on their way up or down, or out of reach. */
 function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment | undefined {
-  const { cloud, service, steps } = inputs
+  const { cloud, steps } = inputs
   const slot = { ...machine, cloud: cloud.name }
   const remedies = machine.hasData === true ? [steps.restart(slot), steps.console(slot), steps.replace(slot)] : []
   const { condition } = machine
@@ -114,19 +114,27 @@ function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment 
       : assess('stopped', 'fault', `the cloud refuses to start it${detail}`, since, ...remedies)
   }
   const poweredOff = conditionOf(machine, 'powered-off')
-  if (poweredOff !== undefined) {
-    const { message, since } = poweredOff
-    if (service?.vacuum === true) return assess('stopped', 'progress', 'it has finished and powered off', since)
-    if (machine.maintenance !== undefined) {
-      return assess('stopped', 'fine', 'it was drained and powered off', since, steps.resume(slot))
-    }
-    const text = 'Power it on at the provider, or wait for Muster to replace it.'
-    return assess('stopped', 'fault', message, since, { text })
-  }
+  if (poweredOff !== undefined) return assessPoweredOff(machine, poweredOff, inputs)
   const unreachable = conditionOf(machine, 'unreachable')
   if (unreachable === undefined) return undefined
   const nextSteps = remedies.length > 0 ? remedies : [steps.console(slot)]
   return assess('unreachable', 'fault', unreachable.message, unreachable.since, ...nextSteps)
+}
+
+/** A machine that is off although Muster has not stopped it. */
+function assessPoweredOff(
+  machine: MachineReport,
+  { message, since }: Condition,
+  { service, steps }: MachineInputs,
+): Assessment {
+  if (service?.vacuum === true) return assess('stopped', 'progress', 'it has finished and powered off', since)
+  if (machine.maintenance !== undefined) {
+    return assess('stopped', 'fine', 'it was drained and powered off', since, steps.resume(machine))
+  }
+  if (service?.kind === 'scalable' && machine.phase === 'joined')
+    return assess('stopped', 'progress', 'it was powered off, so its jobs are requeued and it is deleted', since)
+  const text = 'Power it on at the provider, or wait for Muster to replace it.'
+  return assess('stopped', 'fault', message, since, { text })
 }
 
 function assessStop(
