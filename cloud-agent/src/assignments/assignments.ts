@@ -23,7 +23,13 @@ import type { VolumeController } from '../volumes/volume-controller.ts'
 import { machineSetup } from './machine-setup.ts'
 import { type MachineStatus, openMachineStatuses } from './machine-statuses.ts'
 import { publicAddressOf } from './public-address.ts'
-import { type ServiceAssignment, serviceAssignment, withSetup } from './service-assignment.ts'
+import {
+  drainTimeoutMs,
+  type ServiceAssignment,
+  serviceAssignment,
+  withRequeueTime,
+  withSetup,
+} from './service-assignment.ts'
 
 /** Serves each machine its assignment: context, secrets, and whether to drain. */
 export interface Assignments {
@@ -122,7 +128,9 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const deployment = deps.deploymentOf(cluster)
     if (record === undefined || deployment === undefined) return undefined
     const { working, draining } = cachedAssignmentOf(deployment, record)
-    return isWorking(record) ? working : draining
+    if (record.phase !== 'draining') return isWorking(record) ? working : draining
+    const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
+    return withRequeueTime(draining, record.since, drainTimeoutMs(service))
   }
 
   /** Returns the update to send to a machine, or undefined while the machine is up to date. */
@@ -184,7 +192,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
     if (!request.isDrained || record === undefined || deployment === undefined || isWorking(record)) return undefined
-    return request.received === cachedAssignmentOf(deployment, record).draining.digest ? record : undefined
+    return request.received === assignmentOf(cluster, peer)?.digest ? record : undefined
   }
 
   return {

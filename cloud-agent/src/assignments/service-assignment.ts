@@ -67,6 +67,22 @@ export function withSetup(service: ServiceAssignment, setup: MachineSetup): Serv
   return { working: extend(service.working), draining: extend(service.draining) }
 }
 
+/** Drain timeout for services without `drainSeconds`. Jobs that run longer are requeued elsewhere. */
+export const DEFAULT_DRAIN_SECONDS = 24 * 3600
+/** The last part of a drain timeout, in which jobs save their work. */
+const REQUEUE_BEFORE_MS = 60_000
+
+/** How long a machine may drain. @param service - undefined if its settings are no longer known */
+export function drainTimeoutMs(service: Pick<ClusterService, 'drainSeconds'> | undefined): number {
+  return (service?.drainSeconds ?? DEFAULT_DRAIN_SECONDS) * 1000
+}
+
+/** Announces the end of a drain to its machine. @param since - when the drain began, in epoch milliseconds */
+export function withRequeueTime(assignment: Assignment, since: number, timeoutMs: number): Assignment {
+  const requeueAt = since + timeoutMs - Math.min(REQUEUE_BEFORE_MS, timeoutMs / 4)
+  return { ...assignment, requeueAt, digest: digestText(assignment.digest + requeueAt) }
+}
+
 function withVariants(fields: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
   const withDigest = (isDraining: boolean): Assignment => {
     const content = { ...fields, isDraining }

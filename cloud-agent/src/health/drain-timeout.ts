@@ -1,11 +1,10 @@
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { drainTimeoutMs } from '../assignments/service-assignment.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 
 /** A draining machine that has not polled for this long is assumed to be dead and is deleted. */
 export const DRAIN_HEARTBEAT_TIMEOUT_MS = 10 * 60_000
-/** Drain timeout for services without `drainSeconds`. Jobs that run longer are requeued elsewhere. */
-export const DEFAULT_DRAIN_SECONDS = 24 * 3600
 
 /** Inputs of `whyDrainTimedOut`. Times are epoch milliseconds. */
 export interface DrainInputs {
@@ -24,7 +23,7 @@ export function whyDrainTimedOut(
   { service, lastSeenAt = 0, agentStartedAt, now }: DrainInputs,
 ): string | undefined {
   if (phase !== 'draining') return undefined
-  const timeoutMs = (service?.drainSeconds ?? DEFAULT_DRAIN_SECONDS) * 1000
+  const timeoutMs = drainTimeoutMs(service)
   if (now - since >= timeoutMs) {
     return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's "drainSeconds" to allow more time`
   }

@@ -26,6 +26,11 @@ const CONFIGURING_TIMEOUT_MS = REGISTRATION_TIMEOUT_MS - 60_000
 /** How long after it has joined a worker's progress is believed. The machine itself reports it. */
 const MAX_INSTALL_MS = 2 * 3_600_000
 
+const CONTEXT_FAILURES: ReadonlyMap<string | undefined, string> = new Map([
+  ['failed', 'its context could not be applied'],
+  ['partial', 'its context is only partly applied'],
+])
+
 /**
  * Combines a worker's own report with the head's. If there is a queue, it decides: a worker that runs jobs is working
  * even if it cannot reach another service. Without one, a worker needs all the services that it depends on.
@@ -46,6 +51,9 @@ export function workerHealth(
     return unreachable === undefined
       ? { state: 'no-home', message: noHome }
       : { state: 'cut-off', message: unreachable }
+  // Such a worker keeps out of its queue, so any other problem there is only a consequence.
+  const failure = CONTEXT_FAILURES.get(context?.state)
+  if (failure !== undefined && unreachable === undefined) return { state: 'unusable', message: failure }
   if (unusable !== undefined) return { state: 'unusable', message: unusable }
   if (verdict === undefined ? health?.isInQueue === true : verdict.isAccepting && health?.isInQueue !== false)
     return { state: 'working' }
@@ -55,8 +63,6 @@ export function workerHealth(
     return { state: 'configuring', message: 'its context has not been applied yet' }
   if (!hasReported(status) && service.dependsOn !== undefined)
     return { state: 'pending', message: 'it has not reported yet' }
-  if (context?.state === 'failed') return { state: 'unusable', message: 'its context could not be applied' }
-  if (context?.state === 'partial') return { state: 'unusable', message: 'its context is only partly applied' }
   if (pending !== undefined) return { state: 'pending', message: pending }
   return verdict === undefined ? { state: 'working' } : { state: 'pending', message: 'the queue does not list it' }
 }

@@ -143,7 +143,7 @@ test('a cordoned machine is notified to drain, and works again when it is resume
   expect(drained).toEqual([])
 })
 
-test('a machine that was drained for maintenance counts as drained immediately when it is scaled down', async () => {
+test('a machine that was drained for maintenance learns its deadline when it is scaled down, and stays drained', async () => {
   const joined = recordOf('worker', 'peer-2')
   setRecords({ ...joined, maintenance: 'draining' })
   const { digest: holding } = await fetchAssignment('peer-2')
@@ -151,9 +151,11 @@ test('a machine that was drained for maintenance counts as drained immediately w
   await clock.advance(1)
   setRecords({ ...joined, phase: 'draining' })
   await clock.advance(1)
+  const { digest, requeueAt } = JSON.parse(new TextDecoder().decode(await waiting))
+  expect(requeueAt).toBe(joined.since + 86_340_000)
+  void send('peer-2', { received: digest, isDrained: true })
+  await clock.advance(1)
   expect(drained).toEqual(['worker', 'worker'])
-  await clock.advance(50_000)
-  expect(await waiting).toHaveLength(0)
 })
 
 test('a machine counts as drained only when it confirms the drain assignment, not an older one', async () => {

@@ -234,7 +234,7 @@ test.each([
   expect([isInstalling(0), world.events[0]]).toEqual([false, 'cannot work: its context has not been applied yet'])
 })
 
-test('a partly applied worker blocks launches, unless its queue runs jobs on it', () => {
+test('a partly applied worker blocks launches, even while its queue still lists it', () => {
   const { report, run, world, whyBlocked } = start(true, true)
   world.status = { context: { name: 'w', version: 1, state: 'partial' } }
   report(0, undefined)
@@ -242,7 +242,7 @@ test('a partly applied worker blocks launches, unless its queue runs jobs on it'
   expect(whyBlocked()).toContain('its context is only partly applied')
   world.accepting = [0]
   run(10_000)
-  expect(whyBlocked()).toBeUndefined()
+  expect(whyBlocked()).toBeDefined()
 })
 
 test('a worker whose home is away is waited for, and blocks nothing', () => {

@@ -3,6 +3,7 @@ import { quoteShell } from '../bootstrap/shell-quote.ts'
 import { afterHome, afterState, stateFolderOf, stateNeeds, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
+import { afterSetup, planRequeue, type RequeueCommands } from './batch-worker.ts'
 import { planSelinuxLabel } from './selinux-label.ts'
 
 /*
@@ -23,6 +24,12 @@ ExecStartPre=/bin/sh ${PREPARE_SCRIPT}
 Restart=on-failure
 RestartSec=5
 `
+
+/** A starter that gets SIGTERM passes it on, and reports the job as evicted. Stopping the unit would kill the job. */
+const REQUEUE: RequeueCommands = {
+  requeue: 'timeout 10 condor_off -peaceful -daemon startd\npkill -TERM --exact condor_starter || true',
+  hasJobs: 'pgrep --exact condor_starter >/dev/null',
+}
 
 /** The head's spool folder on its volume. Undefined if it has none. */
 export function spoolOf(cluster: MachineSetup | undefined): string | undefined {
@@ -63,7 +70,7 @@ export function planCondorService(service: ServiceResource, role: Role, facts: I
     steps.length === 0
       ? []
       : [textFile(PREPARE_SCRIPT, `set -e\n${steps.join('\n')}\n`), textFile(DROP_IN, DROP_IN_TEXT)]
-  const planned = afterHome(service, cluster).flatMap((one) =>
+  const planned = afterHome(role === 'worker' ? afterSetup(service, cluster) : service, cluster).flatMap((one) =>
     one.kind === 'service' && role === 'head' ? afterState(one, cluster) : one,
   )
   const { origin } = service
@@ -74,6 +81,7 @@ export function planCondorService(service: ServiceResource, role: Role, facts: I
   return [
     ...files.map((file) => ({ ...file, origin })),
     ...label.map((one) => ({ ...one, needs: stateNeeds(cluster) })),
+    ...(role === 'worker' ? planRequeue(service, REQUEUE) : []),
     ...planned,
   ]
 }

@@ -52,8 +52,11 @@ interface Common {
    * @default none
    */
   readonly needs?: readonly string[]
-  /** `early` runs before repositories and packages, `late` after all unstaged resources. @default in between */
-  readonly stage?: 'early' | 'late'
+  /**
+   * `early` runs before repositories and packages, `late` after all unstaged resources. A `last` service starts after
+   * the scripts and checks, and only if nothing has failed. @default between `early` and `late`
+   */
+  readonly stage?: 'early' | 'late' | 'last'
 }
 
 /** Owner of a file by name; a missing name means `root`. */

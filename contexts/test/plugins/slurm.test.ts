@@ -39,6 +39,16 @@ describe('slurm', () => {
     expect(added(`${WORKER}build_tools=off\nuser_namespaces=off\n`, { users: [] })).toEqual([false, false])
   })
 
+  it("starts a cluster's worker after its checks, except those that need slurmd", () => {
+    const cluster = { cluster: 'lab', name: 'worker-a-0', service: 'worker', cloud: 'a' }
+    const checks = '[checks]\ndaemon = command: pgrep slurmd\ndata = command: ls /data\n'
+    expect(planText(WORKER + checks, { cluster }).resources.slice(-3)).toMatchObject([
+      { name: 'data' },
+      { unit: 'slurmd', stage: 'last' },
+      { name: 'daemon', needs: ['service:slurmd'] },
+    ])
+  })
+
   it('configures workers to report their resources to the head', () => {
     const planned = planText(`${WORKER}features=cern fast,cern\n`, { cpus: 4, memoryMiB: 1000 })
     expect(planned.file(CONFIG)).toContain('\nSlurmctldHost=head(slurm-head.muster)\n')

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
@@ -15,6 +16,7 @@ import { workOfApplies } from '../assignment/remaining-work.ts'
 import { createDrainRunner } from '../batch/drain-service.ts'
 import { createGpuCheck } from '../batch/gpu-check.ts'
 import { BATCH_SYSTEMS } from '../batch/registry.ts'
+import { createRequeueService } from '../batch/requeue-service.ts'
 import { createVolumeFlush } from '../batch/volume-flush.ts'
 import { readJoinFile } from '../cluster/join-file.ts'
 import { createMembership, type Membership } from '../cluster/membership.ts'
@@ -24,7 +26,7 @@ import { createReplanning, type Replanning } from '../cluster/replan-service.ts'
 import { createDemandService } from '../demand/demand-service.ts'
 import { createEc2Evictions } from '../eviction/ec2-evictions.ts'
 import type { EvictionSource } from '../eviction/eviction-source.ts'
-import { createEvictionWatch, type EvictionWatch, isEvicted } from '../eviction/eviction-watch.ts'
+import { createEvictionWatch, type EvictionWatch, isEvicted, requeueTimeOf } from '../eviction/eviction-watch.ts'
 import { createLeaseService } from '../lease/lease-service.ts'
 import { powerOff } from '../lease/power-off.ts'
 import { createWorkMeter, MACHINE_WORK, NO_WORK } from '../lease/work-meter.ts'
@@ -97,7 +99,8 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   gate.onChange(() => membership.recheck())
   const replanning = createReplanning({ clock, log, gate, applyDeps, onValues: membership.onValues })
   const evictions = openEvictions(deps, membership)
-  const isDraining = () => assignments.view()?.draining !== undefined || isEvicted(evictions)
+  const isBrokenWorker = () => assignments.record()?.hasFailed === true && mesh()?.membership()?.role === 'worker'
+  const isDraining = () => assignments.view()?.draining !== undefined || isEvicted(evictions) || isBrokenWorker()
   const drainChanged = createNotifier()
   evictions.onChange(drainChanged.notify)
   const isAssigned = () => assignments.view() !== undefined
@@ -106,6 +109,14 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const drainDeps = { ...batchDeps, isAssigned, isDraining, changed: drainChanged }
   const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
   const work = [workOfApplies(gate), ...jobs]
+  const requeue = createRequeueService({
+    ...drainDeps,
+    requeueAt: () => Math.min(requeueTimeOf(evictions), assignments.current()?.requeueAt ?? Number.POSITIVE_INFINITY),
+    scripts: () =>
+      Object.values(BATCH_SYSTEMS)
+        .flatMap(({ requeueScript }) => requeueScript ?? [])
+        .filter((script) => root === '/' && existsSync(script)),
+  })
   const setup = () => (root === '/' ? assignments.current()?.setup : undefined)
   const mountPoints = () => setup()?.volumes?.map(({ mount }) => mount) ?? []
   const flush = createVolumeFlush({ ...drainDeps, mountPoints, after: work })
@@ -159,7 +170,15 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(
     ({ service }) => service,
   )
-  return { membership, replanning, assignments, network, gate, applyDeps, services: [...services, demand, lease] }
+  return {
+    membership,
+    replanning,
+    assignments,
+    network,
+    gate,
+    applyDeps,
+    services: [...services, requeue, demand, lease],
+  }
 }
 
 /** Time after the start in which a missing WireGuard is no problem, because the assignment may be on its way. */

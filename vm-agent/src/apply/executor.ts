@@ -17,6 +17,8 @@ import { removeEmptyParents } from './inventory/release-path.ts'
 import { skipWhatIsMissing, stepEnding, withPatience } from './outcome.ts'
 import { excuseAbsentSoftware, skipWithoutPackages } from './packages/absent-software.ts'
 import { createSoftware, type Software } from './packages/software.ts'
+import { hasSystemd } from './services/live-service.ts'
+import { isRunning, readUnitState } from './services/unit-state.ts'
 import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 
 /** Maximum displayed length of a resource address. SSH key addresses exceed it. */
@@ -135,7 +137,7 @@ export async function executePlan(
       run: (target) => executeResource(withPatience(resource, execution), target, planRun),
     }),
   )
-  const checks = plan.resources.filter(({ kind }) => kind === 'check').length
+  const checks = plan.resources.filter(({ kind, stage }) => kind === 'check' || stage === 'last').length
   if (options.beforeChecks !== undefined) changes.splice(changes.length - checks, 0, options.beforeChecks)
   const { afterDaemons } = options
   if (afterDaemons !== undefined) {
@@ -236,7 +238,7 @@ async function executeResource(resource: Resource, machine: RecordingMachine, pl
 function expectsDaemons(resource: Resource): boolean {
   const { kind, stage } = resource
   if (stage === 'late') return kind === 'command' || kind === 'script' || kind === 'cloud-init' || kind === 'mount'
-  return kind === 'check' || (resource.kind === 'script' && resource.phase === 'after')
+  return kind === 'check' || stage === 'last' || (resource.kind === 'script' && resource.phase === 'after')
 }
 
 function hasFailed(result: Performed | undefined): boolean {
@@ -249,6 +251,12 @@ function findUnmetNeed({ needs = [] }: Resource, failed: ReadonlySet<string>): N
   return { reason: `not attempted, because ${shownAddress(unmet)} failed`, needsRoot: false }
 }
 
+/** A `last` service that is running already still follows its configuration. */
+async function staysStopped(resource: Resource, machine: RecordingMachine, { execution }: PlanRun): Promise<boolean> {
+  if (resource.kind !== 'service' || resource.stage !== 'last' || !hasFailed(execution)) return false
+  return (await hasSystemd(machine)) && !isRunning(await readUnitState(machine, resource.unit))
+}
+
 /** Returns the change that a resource needs. Packages are installed here, since they share one transaction. */
 async function inspectStep(resource: Resource, machine: RecordingMachine, planRun: PlanRun): Promise<Finding> {
   const { software, options, failed } = planRun
@@ -257,6 +265,8 @@ async function inspectStep(resource: Resource, machine: RecordingMachine, planRu
   if (kept !== undefined) return kept
   const unmet = findUnmetNeed(resource, failed)
   if (unmet !== undefined) return notDoneHere(unmet.reason, false)
+  if (await staysStopped(resource, machine, planRun))
+    return notDoneHere('not started, because the setup has failed', false)
   const withoutPackages = skipWithoutPackages(resource, planRun.skipped)
   if (withoutPackages !== undefined) return withoutPackages
   const inspect = () =>

@@ -42,6 +42,8 @@ export interface AssignmentRecord {
   readonly assignment: Assignment
   /** Null until the first apply of its context starts. */
   readonly outcome: ContextOutcome | null
+  /** Set from an apply that has failed in whole or part until one succeeds. A worker takes no jobs in that time. */
+  readonly hasFailed?: true
   /** Set while a move is requested. */
   readonly move?: PendingMove
 }

@@ -31,6 +31,7 @@ const Stored = Type.Object({
   cluster: Type.String(),
   assignment: Assignment,
   outcome: Type.Union([Outcome, Type.Null()]),
+  hasFailed: Type.Optional(Type.Literal(true)),
   move: Type.Optional(PendingMove),
 })
 

@@ -164,6 +164,9 @@ function phaseAfter({ outcome }: AssignmentSummary): ContextOutcome['phase'] {
 }
 
 function withOutcome(state: AssignmentState, outcome: ContextOutcome): AssignmentState {
-  const record: AssignmentRecord | undefined = state.record === undefined ? undefined : { ...state.record, outcome }
-  return { ...state, record }
+  if (state.record === undefined) return state
+  const { hasFailed: hadFailed, ...record } = state.record
+  const hasFailed =
+    outcome.phase === 'begun' || outcome.phase === 'waiting' ? hadFailed : outcome.phase !== 'configured'
+  return { ...state, record: { ...record, outcome, ...(hasFailed && { hasFailed }) } }
 }

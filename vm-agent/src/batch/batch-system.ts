@@ -31,6 +31,8 @@ export interface BatchSystem {
   isHead?(root: string): Promise<boolean>
   /** Name of a process that exists on a worker only while a job runs. It keeps a busy worker from powering off. */
   readonly jobProcess?: string
+  /** On a worker: the script that signals and requeues its jobs, if the context has installed it. */
+  readonly requeueScript?: string
 }
 
 /** Dependencies of `BatchSystem.openQueue`. */

@@ -27,12 +27,19 @@ export interface EvictionWatch {
 const POLL_INTERVAL_MS = 5_000
 /** How long before termination the machine leaves the cluster, so that other members need not wait for a timeout. */
 const LEAVE_BEFORE_MS = 20_000
+/** How long before termination the jobs are requeued, which leaves them time to save their work. */
+const REQUEUE_BEFORE_MS = 90_000
 /** Number of attempts to detect a spot machine. The metadata service may come up after the agent. */
 const FIRST_TRIES = 5
 
 /** Whether the machine has an eviction notice and must stop accepting work. */
 export function isEvicted({ notice }: Pick<EvictionWatch, 'notice'>): boolean {
   return notice() !== undefined && notice() !== null
+}
+
+/** When the jobs must be requeued, in epoch milliseconds. Infinite unless a notice names the machine's end. */
+export function requeueTimeOf({ notice }: Pick<EvictionWatch, 'notice'>): number {
+  return (notice()?.endsAt ?? Number.POSITIVE_INFINITY) - REQUEUE_BEFORE_MS
 }
 
 /** Polls for eviction notices if this is a spot machine. */

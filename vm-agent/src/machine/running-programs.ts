@@ -13,7 +13,14 @@ export async function runningProcesses(): Promise<readonly RunningProcess[]> {
   const ids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   // A process may exit at any time.
   const lines = await Promise.all(ids.map((id) => readFile(`/proc/${id}/stat`, 'utf8').catch(() => '')))
-  return lines.flatMap(decodeProcess)
+  const all = lines.flatMap(decodeProcess)
+  const areHolders = await Promise.all(all.map(isScopeHolder))
+  return all.filter((_, at) => !areHolders[at])
+}
+
+/** With cgroup v2, one slurmstepd only keeps the jobs' systemd scope alive. It would pass for a job. */
+async function isScopeHolder({ pid, name }: RunningProcess): Promise<boolean> {
+  return name === 'slurmstepd' && (await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')).includes('infinity')
 }
 
 /** Parses `/proc/PID/stat`. Returns an empty list for a zombie or malformed text. */

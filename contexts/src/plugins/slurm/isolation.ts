@@ -1,7 +1,7 @@
 import { DETECTED_CONFIG, NO_LIMITS_COMMENT } from './layout.ts'
 
 /** Has one file per running job, named `UID.JOB`. */
-const JOBS_FOLDER = '/run/muster-slurm-jobs'
+export const JOBS_FOLDER = '/run/muster-slurm-jobs'
 const GENERATED = '# Generated whenever slurmd starts. Remove this line to keep your own version.'
 
 /**

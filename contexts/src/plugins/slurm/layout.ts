@@ -20,6 +20,8 @@ export const PREPARE_SCRIPT = `${SCRIPT_FOLDER}/prepare`
 export const DEFAULTS_SCRIPT = `${SCRIPT_FOLDER}/set-default`
 /** Starts the line of `DETECTED_CONFIG` that says why the kernel enforces no limits on a worker. */
 export const NO_LIMITS_COMMENT = '# No limits: '
+/** Drain reason that marks a node as drained by its own agent. Nodes drained by anyone else are never resumed. */
+export const DRAIN_REASON = 'drained by Muster'
 /** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
 export const MAX_WORKERS = 10_000
 /** Ports of slurmctld, slurmd and slurmdbd. */

@@ -1,14 +1,16 @@
 import { layoutOf } from '../../distributions/distributions.ts'
 import { afterHome } from '../../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../../resources/facts.ts'
-import type { Resource } from '../../resources/resource.ts'
+import type { Resource, ServiceResource } from '../../resources/resource.ts'
 import { shellAssignment } from '../../resources/shell-assignment.ts'
+import { afterSetup, planRequeue, type RequeueCommands } from '../batch-worker.ts'
 import { accountingLines } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
 import { planGpus } from './gpus.ts'
-import { ALLOW_USER_NAMESPACES, CLEAN_UP, detectIsolation, RECORD_JOB } from './isolation.ts'
+import { ALLOW_USER_NAMESPACES, CLEAN_UP, detectIsolation, JOBS_FOLDER, RECORD_JOB } from './isolation.ts'
 import {
   DETECTED_CONFIG,
+  DRAIN_REASON,
   dropInOf,
   KEEP_RUNNING,
   ORIGIN,
@@ -75,6 +77,13 @@ export function planWorker(
       ...KEEP_RUNNING,
     ]),
   ]
+  const service: ServiceResource = {
+    kind: 'service',
+    unit: 'slurmd',
+    restartOn: [...files.map(({ path }) => path), MUNGE_KEY, options],
+    validate: VALIDATE_CONFIG,
+    origin: ORIGIN,
+  }
   return [
     ...(isAddress ? [headName(head)] : []),
     ...files,
@@ -87,17 +96,30 @@ export function planWorker(
       mode: 0o644,
       origin: ORIGIN,
     },
-    ...afterHome(
-      {
-        kind: 'service',
-        unit: 'slurmd',
-        restartOn: [...files.map(({ path }) => path), MUNGE_KEY, options],
-        validate: VALIDATE_CONFIG,
-        origin: ORIGIN,
-      },
-      cluster,
-    ),
+    ...planRequeue(service, REQUEUE),
+    ...afterHome(afterSetup(service, cluster), cluster),
   ]
+}
+
+const REQUEUE: RequeueCommands = {
+  requeue: `node=$(uname -n | cut -d. -f1)
+# The agent resumes the node after a reboot, unless somebody else had drained it.
+state=$(timeout 10 sinfo --noheader --Node --nodes="$node" --format=%T) || return
+case $state in
+  '') return ;;
+  drain*) ;;
+  *) timeout 10 scontrol update "NodeName=$node" State=DRAIN 'Reason=${DRAIN_REASON}' || return ;;
+esac
+list() { timeout 10 squeue --noheader --all --nodelist="$node" --states=CF,R,S,ST --Format=JobArrayID:30,BatchFlag,Requeue; }
+# Interactive jobs, and those with --no-requeue, must not end as completed either.
+list | while read -r job is_batch may_requeue; do
+  if [ "$is_batch" != 0 ] && [ "$may_requeue" != 0 ]; then timeout 10 scontrol requeue Incomplete "$job"
+  else timeout 10 scancel "$job"; fi
+done
+left=$(list) && [ -z "$left" ]`,
+  hasJobs: `[ -n "$(ls ${JOBS_FOLDER} 2>/dev/null)" ]`,
+  // With cgroup v2, jobs run in a scope, whose name depends on how Slurm was built.
+  units: ['munge.service', 'slurmstepd.scope', '%l_slurmstepd.scope'],
 }
 
 function prepareScript(ownLines: readonly string[]): string {

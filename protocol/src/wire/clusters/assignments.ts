@@ -142,6 +142,8 @@ export const Assignment = Type.Object({
    * drain.
    */
   isDraining: Type.Boolean(),
+  /** When to requeue the jobs that still run, in epoch milliseconds, because the drain is about to time out. */
+  requeueAt: Type.Optional(Type.Number()),
 })
 export type Assignment = Static<typeof Assignment>
 

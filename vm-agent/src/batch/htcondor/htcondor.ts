@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import type { BatchSystem } from '../batch-system.ts'
 import { createCondorCheck } from './check.ts'
 import { createCondorJobs } from './drain.ts'
@@ -27,4 +28,5 @@ export const htcondor: BatchSystem = {
       },
     }),
   jobProcess: 'condor_starter',
+  requeueScript: requeueScriptOf('condor'),
 }

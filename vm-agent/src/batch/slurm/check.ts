@@ -1,9 +1,10 @@
+import { DRAIN_REASON } from '@muster/contexts/plugins/slurm/layout.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
-import { DRAIN_REASON, formatNodeState, readNode, type SlurmNode } from './node.ts'
+import { formatNodeState, readNode, type SlurmNode } from './node.ts'
 
 /** Dependencies of `createSlurmCheck`. */
 export interface SlurmCheckDeps extends Omit<CheckDeps, 'root'> {

@@ -1,8 +1,9 @@
+import { DRAIN_REASON } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { RunningProcess } from '../../machine/running-programs.ts'
 import type { DrainDeps } from '../batch-system.ts'
 import { type BatchJobs, createBatchJobs, createStopwatch } from '../drain-service.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
-import { DRAIN_REASON, readNode, type SlurmNode } from './node.ts'
+import { readNode, type SlurmNode } from './node.ts'
 
 /** Dependencies of `createSlurmJobs`. */
 export interface SlurmJobsDeps

@@ -10,9 +10,6 @@ export interface SlurmNode {
   readonly reason: string
 }
 
-/** Drain reason that marks a node as drained by its own agent. Nodes drained by anyone else are never resumed. */
-export const DRAIN_REASON = 'drained by Muster'
-
 /** Gets one node from the head. @returns undefined if the head does not know it; null if the request fails */
 export async function readNode(
   run: DrainDeps['run'],

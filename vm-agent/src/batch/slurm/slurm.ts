@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { BatchSystem } from '../batch-system.ts'
 import { createSlurmCheck } from './check.ts'
@@ -33,6 +34,7 @@ export const slurm: BatchSystem = {
     return config.startsWith(`ClusterName=muster\nSlurmctldHost=${nodeName()}(`)
   },
   jobProcess: 'slurmstepd',
+  requeueScript: requeueScriptOf('slurmd'),
 }
 
 /** Returns the head's address if the `[slurm]` plugin has written this configuration for a worker. */

@@ -1,10 +1,10 @@
+import { DRAIN_REASON } from '@muster/contexts/plugins/slurm/layout.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSlurmJobs, nextSlurmStep } from '../../../src/batch/slurm/drain.ts'
-import { DRAIN_REASON } from '../../../src/batch/slurm/node.ts'
 import type { RunningProcess } from '../../../src/machine/running-programs.ts'
 
 test.each([
