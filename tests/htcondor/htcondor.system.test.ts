@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -392,5 +393,18 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     // HTCondor cannot hide a job's attributes from other users, which the guide warns about.
     const environments = ['condor_q', 'games', '-autoformat', 'Environment']
     expect(await head.output(['setpriv', '--reuid=man', ...environments])).toContain('COLOR=blue')
+  })
+
+  test('before its end, a worker signals its job, which is requeued although it exits with 0', async () => {
+    await removeJobs()
+    const script =
+      'trap "sleep 1; touch /srv/open/saved; exit 0" TERM; touch /srv/open/ready; while :; do sleep 0.1; done'
+    await near.output(['sh', '-c', `mkdir -m 777 /srv/open; echo '${script}' >/srv/job`])
+    await head.submit(`executable = /bin/sh\narguments = /srv/job\n${SMALL}requirements = Cloud == "north"\nqueue 1`)
+    await until('its start', () => near.output(['ls', '/srv/open/ready']), EVERY)
+    await near.output(['sh', '-c', readFileSync(join(folder, 'near', requeueScriptOf('condor')), 'utf8')])
+    expect(await near.output(['ls', '/srv/open'])).toContain('saved')
+    const isIdle = async () => (await head.output(['condor_q', '-allusers', '-af', 'JobStatus'])) === '1\n' || undefined
+    await until('the job to wait again', isIdle, EVERY)
   })
 })

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { DEFAULTS_SCRIPT, STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { ClusterDefinition, FlavorSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -290,6 +291,22 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     await until('its end', async () => (await jobs()) === '' || undefined)
     await big.program.stop('SIGKILL')
     await head.run('scontrol update NodeName=big State=DOWN Reason=gone; scontrol delete NodeName=big')
+  })
+
+  test('before its end, a worker requeues its own tasks of an array, which save their work, and cancels the rest', async () => {
+    const saved = join(folder, 'saved')
+    const wrap = `-D / -o /dev/null --wrap 'trap "sleep 1; echo >>${saved}; exit 0" TERM; touch ${saved}.$SLURM_JOB_ID; sleep 600'`
+    await head.run(`sbatch --no-requeue --nodelist=near ${wrap}; sbatch --array=1-9 ${wrap}`)
+    const running = async (node: string) => (await head.run(`squeue -h -t R -w ${node} -o %A`)).match(/\d+/g) ?? []
+    await until('full workers', async () => (await nodes()).every((line) => line.includes(' alloc')) || undefined)
+    const [here, there] = [await running('near'), await running('far')]
+    await until('their traps', () => here.every((id) => existsSync(`${saved}.${id}`)) || undefined)
+    expect(await near.output(['sh', join(folder, 'near', requeueScriptOf('slurmd'))])).toBeDefined()
+    expect(readFileSync(saved)).toHaveLength(here.length)
+    expect([await running('near'), await running('far')]).toEqual([[], there])
+    await until('the array alone', async () => (await head.run('squeue -hr -t R,PD | wc -l')) === '9\n' || undefined)
+    await head.run('scancel --user=root; scontrol update NodeName=near State=RESUME')
+    await until('an empty queue', async () => (await head.run('squeue -h')) === '' || undefined)
   })
 
   test("requeues a lost worker's job immediately and removes the worker", async () => {
