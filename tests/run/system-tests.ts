@@ -48,7 +48,7 @@ export const SUITES: readonly Suite[] = [
   {
     name: 'openstack-boot',
     command: ['tests/clouds/openstack/main.ts', '--boot'],
-    summary: 'the acceptance test on an OpenStack that boots emulated machines (about an hour)',
+    summary: 'the acceptance test, shelving and a lost worker on an OpenStack that boots emulated machines (two hours)',
   },
   {
     name: 'postgres',

@@ -9,7 +9,7 @@ import { startBeside } from './namespace.ts'
 import { openstackLayers } from './tree.ts'
 
 const HELP = `npm run test:system -- openstack [--open | FILTER…]
-npm run test:system -- openstack-boot [--open]
+npm run test:system -- openstack-boot [--open | acceptance | power]
 
 Starts a small OpenStack on this machine (keystone, glance, placement, neutron, nova
 with its fake hypervisor, and cinder with its fake backend) and tests the driver,
@@ -17,7 +17,8 @@ with its fake hypervisor, and cinder with its fake backend) and tests the driver
 (XDG_CACHE_HOME), which takes minutes; this machine itself is not changed. Needs root.
 
 openstack-boot has emulated QEMU guests, routers, security groups and real volumes, and
-runs the acceptance test. It takes about an hour on two cores, and 16 GiB of memory.
+runs the acceptance test, and a test that shelves a head and stops a worker. Each takes
+up to an hour on two cores, and 16 GiB of memory.
 
   FILTER  part of a test file name: driver, cluster, doctor, infrastructure, up
   --open  runs no tests: prints how to connect, and stays up until Ctrl-C
