@@ -1,0 +1,167 @@
+import { expect } from 'vitest'
+import { until } from '../../until.ts'
+import type { Laptop } from '../laptop.ts'
+import type { Site } from '../site.ts'
+
+/** The cluster of the `year` test, and everything that must stay true of it. */
+export interface Lab {
+  readonly site: Site
+  /** The owner's laptop. */
+  readonly ada: Laptop
+  /** A colleague's, which has only her key and an invitation. */
+  readonly emmy: Laptop
+  /** The uid of each account. */
+  readonly accounts: Map<string, string>
+  readonly packages: string[]
+  /** Each of Ada's jobs leaves a file of its name in her `results`. */
+  readonly batchJobs: string[]
+  /** The names of Emmy's jobs by ID, until she has fetched their results. */
+  readonly runs: Map<string, string>
+  version: string
+}
+
+/** An instance, as LXD reports it. */
+export interface Instance {
+  readonly name: string
+  readonly isRunning: boolean
+  readonly isGateway: boolean
+  readonly cpus: number
+}
+
+export const MAX_WORKERS = 2
+/** Covers the two minutes for which Slurm holds back a requeued job, and a new worker on a busy host. */
+export const PATIENCE = { timeoutMs: 6 * 60_000, everyMs: 2000 }
+
+/** Runs a script on the head, or on `WORKER.lab`. It fails rather than ask about a host key. */
+export function ssh(laptop: Laptop, script: string, host = 'lab'): Promise<string> {
+  return laptop.run(`ssh -o BatchMode=yes ${host} bash -e <<'SCRIPT'\n{\n${script}\n} </dev/null\nSCRIPT`)
+}
+
+/** A script that waits until a command succeeds. */
+export function waitFor(command: string, seconds = PATIENCE.timeoutMs / 1000): string {
+  return `timeout ${seconds} sh -c 'until ${command}; do sleep 1; done'`
+}
+
+/** Repeats a check until it passes. @throws its last failure */
+export async function eventually(check: () => Promise<unknown>): Promise<void> {
+  let failure: unknown
+  const attempt = () =>
+    check().then(
+      () => true,
+      (error: unknown) => {
+        failure = error
+        return undefined
+      },
+    )
+  await until('a check', attempt, PATIENCE).catch(() => Promise.reject(failure))
+}
+
+export function inCloud({ site }: Lab, command: string, ...args: readonly string[]): Promise<string> {
+  return site.lxc([command, '--project', 'cloud-a', ...args])
+}
+
+export async function listInstances({ site }: Lab): Promise<readonly Instance[]> {
+  const rows: { name: string; status: string; config: Record<string, string> }[] = JSON.parse(
+    await site.lxc(['query', '/1.0/instances?recursion=1&project=cloud-a']),
+  )
+  return rows.map(({ name, status, config }) => ({
+    name,
+    isRunning: status === 'Running',
+    isGateway: Object.values(config).some((value) => /^gw\w{10}own$/.test(value)),
+    cpus: Number(config['limits.cpu']),
+  }))
+}
+
+/** Finds `gateway`, or a running machine by its host name, without asking Muster. */
+export async function findInstance(lab: Lab, machine: string): Promise<Instance> {
+  for (const one of await listInstances(lab))
+    if ((one.isGateway ? 'gateway' : await hostNameOf(lab, one)) === machine) return one
+  throw new Error(`the cloud has no ${machine}`)
+}
+
+async function hostNameOf(lab: Lab, { name }: Instance): Promise<string> {
+  return (await inCloud(lab, 'exec', name, '--', 'uname', '-n').catch(() => `${name}, which is off`)).trim()
+}
+
+export async function readStatus({ ada }: Lab) {
+  return JSON.parse((await ada.start('muster status --json').ended).stdout)
+}
+
+/** Sends Emmy the current invitation. */
+export async function invite({ ada, emmy }: Lab): Promise<void> {
+  const { invitations } = JSON.parse(await ada.run('muster cluster user list lab --invitations --json'))
+  await emmy.run(`muster cluster ssh-config ${invitations.emmy} --yes`)
+}
+
+/**
+ * Submits a job as Ada. On SIGTERM it saves a checkpoint and exits with 0, but without its result.
+ * @param work - a shell command
+ */
+export async function submitBatchJob(lab: Lab, work: string): Promise<{ id: string; name: string }> {
+  const name = `job-${lab.batchJobs.length}`
+  const script = `trap "sleep 2; touch checkpoints/${name}; exit 0" TERM; uname -n >>starts/${name}; ${work}; touch results/${name}`
+  const id = await ssh(
+    lab.ada,
+    `mkdir -p checkpoints starts results; sbatch --parsable --job-name=${name} --output=/dev/null --wrap '${script}'`,
+  )
+  lab.batchJobs.push(name)
+  return { id, name }
+}
+
+/** Submits one job for each user. */
+export async function submitJobs(lab: Lab): Promise<void> {
+  const name = `run-${lab.batchJobs.length}`
+  const run = `mkdir -p project; cd project; muster run --detach -- sh -c 'sleep 8; id -un >${name}'`
+  const [id] = await Promise.all([lab.emmy.run(run), submitBatchJob(lab, 'sleep 8')])
+  lab.runs.set(id, name)
+}
+
+/** Waits for an empty queue, and fetches Emmy's results. */
+export async function finishJobs(lab: Lab): Promise<void> {
+  await ssh(lab.ada, waitFor('jobs=$(squeue -h) && [ -z "$jobs" ]'))
+  await checkJobs(lab)
+}
+
+/** Every job is either in the queue, or has its result. */
+async function checkJobs({ ada, emmy, batchJobs, runs }: Lab): Promise<void> {
+  const known = (await ssh(ada, 'squeue -h -o "%i %j"; ls results')).split(/\s+/)
+  expect(
+    batchJobs.filter((name) => !known.includes(name)),
+    'lost jobs',
+  ).toEqual([])
+  for (const [id, name] of runs) {
+    if (known.includes(id)) continue
+    expect(await emmy.run(`cd project; muster logs ${id} >&2; cat ${name}`)).toBe('emmy')
+    runs.delete(id)
+  }
+}
+
+/** `status` is green, and lists exactly the machines that the cloud runs. */
+async function checkStatus(lab: Lab): Promise<void> {
+  const { status } = await readStatus(lab)
+  expect(status.state, status.reason).toBe('ready')
+  const instances = await listInstances(lab)
+  const names = await Promise.all(instances.map((one) => (one.isGateway ? 'gateway' : hostNameOf(lab, one))))
+  expect(names.sort()).toEqual(['gateway', ...status.machines.map(({ name }: Instance) => name)].sort())
+}
+
+/** Checks all that must hold after an operation. Once `status` is green, nothing gets a second try. */
+export async function checkLab(lab: Lab): Promise<void> {
+  const { ada, emmy, site, accounts, packages } = lab
+  await eventually(() => checkStatus(lab))
+  const facts = [...accounts.keys()].map((name) => `echo $(id -u ${name}) $(sudo stat -c %u /home/${name}/notes)`)
+  expect(await ssh(ada, facts.join('\n'))).toBe(Array.from(accounts.values(), (uid) => `${uid} ${uid}`).join('\n'))
+  await ssh(
+    emmy,
+    `echo more >>/home/shared/paper; grep -q draft /home/shared/paper; dpkg -s bash ${packages.join(' ')} >/dev/null`,
+  )
+  expect(await ssh(ada, 'muster-agent --version')).toContain(lab.version)
+  await checkJobs(lab)
+  // The home, and the gateway's state.
+  expect((await site.inventory()).filter((line) => line.startsWith('volume '))).toHaveLength(2)
+}
+
+/** Gives a user a file, and remembers her uid. */
+export async function rememberAccount({ ada, accounts }: Lab, name: string): Promise<void> {
+  accounts.set(name, await ssh(ada, `sudo -u ${name} touch /home/${name}/notes; id -u ${name}`))
+}

@@ -1,0 +1,225 @@
+import type { Random } from '@muster/runtime/time/random.ts'
+import { expect } from 'vitest'
+import {
+  eventually,
+  findInstance,
+  finishJobs,
+  inCloud,
+  invite,
+  type Lab,
+  listInstances,
+  readStatus,
+  rememberAccount,
+  ssh,
+  submitBatchJob,
+  waitFor,
+} from './lab.ts'
+
+/** Small packages that the image lacks and the mirror has. */
+export const PACKAGES = ['bc', 'ed', 'tree', 'time']
+
+/** Does something to the cluster, and checks its direct effect. The cluster may be asleep if `WHILE_ASLEEP` lists it. */
+type Operation = (lab: Lab, isAsleep: boolean) => Promise<unknown>
+
+function up({ ada }: Lab, options = ''): Promise<string> {
+  return ada.run(`muster up --yes ${options} 2>&1`)
+}
+
+/** Starts a job that runs until it is released. @returns once it runs */
+async function occupyWorker(lab: Lab) {
+  const { id, name } = await submitBatchJob(lab, 'until [ -e go-$SLURM_JOB_NAME ]; do sleep 1; done')
+  const worker = await ssh(lab.ada, `${waitFor(`[ -s starts/${name} ]`)}; cat starts/${name}`)
+  return { id, name, worker, release: () => ssh(lab.ada, `touch go-${name}`) }
+}
+
+/** Runs an operation under a job, which must neither end nor start again. */
+function underJob(operation: Operation): Operation {
+  return async (lab, isAsleep) => {
+    if (isAsleep) return operation(lab, true)
+    const { id, name, worker, release } = await occupyWorker(lab)
+    // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
+    const isSaved = `grep -qa saved-${name} /srv/home/state/slurm/slurmctld/job_state`
+    await ssh(lab.ada, `scontrol update JobId=${id} Comment=saved-${name}; sudo ${waitFor(isSaved)}`)
+    await operation(lab, false)
+    await eventually(release)
+    return expect(await ssh(lab.ada, `${waitFor(`[ -e results/${name} ]`)}; cat starts/${name}`)).toBe(worker)
+  }
+}
+
+/** Ends a worker under a job. Without `--force`, the machine shuts down in order, and the job saves a checkpoint. */
+function loseWorker(command: string, ...options: readonly string[]): Operation {
+  return async (lab) => {
+    const { id, name, worker, release } = await occupyWorker(lab)
+    await inCloud(lab, command, ...options, (await findInstance(lab, worker)).name)
+    const isRequeued = `scontrol show job ${id} | grep -q Restarts=1`
+    await ssh(lab.ada, options.includes('--force') ? waitFor(isRequeued, 180) : `${isRequeued}; ls checkpoints/${name}`)
+    await release()
+  }
+}
+
+async function lose(lab: Lab, command: 'stop' | 'delete', machine: string): Promise<string> {
+  const { name } = await findInstance(lab, machine)
+  await inCloud(lab, command, '--force', name)
+  return name
+}
+
+async function resizeWorkers(lab: Lab): Promise<void> {
+  const cpus = /cpus: 2\b/.test(await lab.ada.run('grep "name: worker" lab.yaml')) ? 4 : 2
+  await up(lab, `--cpus ${cpus}`)
+  const { worker, release } = await occupyWorker(lab)
+  expect((await findInstance(lab, worker)).cpus).toBe(cpus)
+  await release()
+}
+
+async function resizeHead(lab: Lab): Promise<void> {
+  const [flavor, cpus] = (await lab.ada.run('cat lab.yaml')).includes('cloud-a: large') ? ['medium', 2] : ['large', 4]
+  await up(lab, `--head-flavor ${flavor}`)
+  expect((await findInstance(lab, 'head-0')).cpus).toBe(cpus)
+}
+
+async function growHome(lab: Lab): Promise<void> {
+  const size = Number(/sizeGiB: (\d+)/.exec(await lab.ada.run('cat lab.yaml'))?.[1]) + 1
+  await up(lab, `--home-size ${size}`)
+  const volumes = await lab.site.lxc(['query', '/1.0/storage-pools/default/volumes/custom?recursion=1&project=cloud-a'])
+  expect(volumes).toContain(`"${size}GiB"`)
+}
+
+function setPackages({ ada }: Lab, packages: readonly string[]): Promise<string> {
+  return ada.run(`sed -i /^packages:/d lab.yaml; echo 'packages: [${packages.join(', ')}]' >>lab.yaml`)
+}
+
+async function addPackage(lab: Lab): Promise<void> {
+  lab.packages.push(...PACKAGES.slice(lab.packages.length).slice(0, 1))
+  await setPackages(lab, lab.packages)
+  await up(lab)
+  await ssh(lab.ada, `srun dpkg -s ${lab.packages.join(' ')}`)
+}
+
+/** No job starts until the name is corrected. */
+async function misspellPackage(lab: Lab): Promise<void> {
+  await setPackages(lab, [...lab.packages, 'no-such-package'])
+  await expect(up(lab)).rejects.toThrow('no-such-package')
+  await ssh(lab.ada, waitFor('! sinfo -hN -o %t | grep -qxE "(idle|mix|alloc)-?"', 60))
+  const { name } = await submitBatchJob(lab, 'true')
+  await expect(ssh(lab.ada, waitFor(`[ -e starts/${name} ]`, 15))).rejects.toThrow('124')
+  await setPackages(lab, lab.packages)
+  await up(lab)
+}
+
+async function addUser(lab: Lab): Promise<void> {
+  const name = `student${lab.accounts.size}`
+  await lab.ada.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
+    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes
+    muster cluster ssh-config lab --user ${name} --host ${name}`)
+  expect(await ssh(lab.ada, 'id -un', name)).toBe(name)
+  await rememberAccount(lab, name)
+}
+
+function nextVersion({ version }: Lab): string {
+  return version.replace(/\d+$/, (patch) => `${Number(patch) + 1}`)
+}
+
+async function upgrade(lab: Lab): Promise<void> {
+  lab.version = nextVersion(lab)
+  await lab.ada.install({ version: lab.version })
+  await up(lab)
+  expect(await ssh(lab.ada, 'srun muster-agent --version')).toContain(lab.version)
+}
+
+/** A version whose VM agent does not start is rolled back, and the next one is installed. */
+async function upgradeToBroken(lab: Lab): Promise<void> {
+  await lab.ada.install({ version: nextVersion(lab), broken: 'vm-agent' })
+  await expect(up(lab)).rejects.toThrow(/rolled back/)
+  expect(await ssh(lab.ada, 'systemctl is-active muster-agent; muster-agent --version')).toContain(lab.version)
+  lab.version = nextVersion(lab)
+  await upgrade(lab)
+}
+
+async function downAndUp(lab: Lab, isAsleep: boolean): Promise<void> {
+  if (!isAsleep) await finishJobs(lab)
+  await lab.ada.run('muster down --yes')
+  expect(await listInstances(lab)).toEqual([])
+  await up(lab)
+  await invite(lab)
+}
+
+/** The next operation finds the cluster asleep. */
+async function sleep(lab: Lab): Promise<void> {
+  await up(lab, '--sleep-after 30s')
+  await finishJobs(lab)
+  await eventually(async () => expect((await readStatus(lab)).status.state).toBe('asleep'))
+  await eventually(async () => expect((await listInstances(lab)).filter(({ isRunning }) => isRunning)).toHaveLength(1))
+  for (const laptop of [lab.ada, lab.emmy]) expect(await laptop.run('muster status 2>&1')).toContain('asleep')
+  await lab.ada.run('sed -i /^sleepAfter:/d lab.yaml')
+  expect((await listInstances(lab)).filter(({ isGateway }) => !isGateway)).toMatchObject([{ isRunning: false }])
+}
+
+async function logInTenTimes({ ada, emmy }: Lab, isAsleep: boolean): Promise<void> {
+  const commands = ['rsync lab:notes copy', ...Array.from({ length: 4 }, () => 'ssh lab "sinfo && cat notes"')]
+  const outputs = await Promise.all([ada, emmy].flatMap((laptop) => commands.map((one) => laptop.run(`${one} 2>&1`))))
+  expect(/waking/i.test(outputs.join())).toBe(isAsleep)
+}
+
+export const OPERATIONS = {
+  'resize-workers': resizeWorkers,
+  'resize-head': underJob(resizeHead),
+  'grow-home': growHome,
+  'add-package': addPackage,
+  'misspell-package': misspellPackage,
+  'add-user': addUser,
+  upgrade: underJob(upgrade),
+  'upgrade-to-broken': underJob(upgradeToBroken),
+  'shut-down-worker': loseWorker('stop'),
+  'reboot-worker': loseWorker('restart'),
+  'power-off-worker': loseWorker('stop', '--force'),
+  'destroy-worker': loseWorker('delete', '--force'),
+  'power-off-head': underJob(async (lab) => {
+    const name = await lose(lab, 'stop', 'head-0')
+    await eventually(async () => expect((await findInstance(lab, 'head-0')).name).toBe(name))
+  }),
+  'destroy-head': underJob((lab) => lose(lab, 'delete', 'head-0')),
+  'power-off-gateway': underJob((lab) => lose(lab, 'stop', 'gateway').then(() => up(lab))),
+  'destroy-gateway': underJob(async (lab) => {
+    await lose(lab, 'delete', 'gateway')
+    await up(lab)
+    await invite(lab)
+  }),
+  'down-and-up': downAndUp,
+  sleep,
+  'log-in': logInTenTimes,
+  run: async ({ emmy }) => expect(await emmy.run('cd project; muster run -- id -un')).toBe('emmy'),
+} satisfies Record<string, Operation>
+
+export type OperationName = keyof typeof OPERATIONS
+
+/** The changes that may follow `sleep`. */
+const WHILE_ASLEEP: readonly OperationName[] = [
+  'run',
+  'resize-head',
+  'grow-home',
+  'add-package',
+  'add-user',
+  'upgrade',
+  'power-off-gateway',
+  'destroy-gateway',
+  'down-and-up',
+]
+
+/** Chooses a sequence. Every operation has its turn before any is repeated, and the cluster sleeps three times in each round. */
+export function chooseOperations(random: Random, length: number): readonly OperationName[] {
+  const draw = <T>(items: T[]) => items.splice(random.integer(items.length), 1)
+  const awake = (Object.keys(OPERATIONS) as OperationName[]).filter(
+    (name) => !['sleep', 'log-in', 'run'].includes(name),
+  )
+  const chosen: OperationName[] = []
+  let round: (readonly OperationName[])[] = []
+  while (chosen.length < length) {
+    if (round.length === 0) {
+      const changes = [...WHILE_ASLEEP]
+      const wakers = ['log-in' as const, ...draw(changes), ...draw(changes)]
+      round = [...awake.map((name) => [name]), ...wakers.map((name) => ['sleep' as const, name])]
+    }
+    chosen.push(...draw(round).flat())
+  }
+  return chosen
+}
