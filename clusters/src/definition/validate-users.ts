@@ -2,7 +2,7 @@ import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { readSshPublicKey } from '@muster/contexts/sections/ssh-public-key.ts'
 import { decodeBase64 } from '@muster/contexts/userdata/encoding/base64.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { type ClusterUser, USERS_GROUP } from '@muster/protocol/wire/clusters/users.ts'
+import { type ClusterUser, SHARED_FOLDER, USERS_GROUP } from '@muster/protocol/wire/clusters/users.ts'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 
@@ -21,6 +21,7 @@ const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   shutdown slurm squid src ssh ssh_keys sshd ssl-cert sssd staff statd sudo sync sys syslog tape tcpdump tss tty unbound
   usbmux users utempter utmp uucp uuidd video voice wheel www-data`.split(/\s+/),
   ...Object.values(DISTRIBUTIONS).map(({ loginUser }) => loginUser),
+  SHARED_FOLDER,
 ])
 const SYSTEM_PREFIX = /^(?:_|systemd-|condor-slot|muster(?:$|-))/
 

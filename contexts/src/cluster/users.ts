@@ -1,8 +1,8 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
-import { type FormerUser, USERS_GROUP, type UserAccount } from '@muster/protocol/wire/clusters/users.ts'
+import { type FormerUser, SHARED_FOLDER, USERS_GROUP, type UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import { CONDOR_CONFIG } from '../plugins/condor-cluster.ts'
 import { DEFAULTS_SCRIPT } from '../plugins/slurm/layout.ts'
-import { homeNeeds, CLUSTER_ORIGIN as origin, textFile } from '../resources/cluster-setup.ts'
+import { HOME, homeNeeds, CLUSTER_ORIGIN as origin, textFile } from '../resources/cluster-setup.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 
 /** Has one file of authorized keys for each user. */
@@ -53,6 +53,18 @@ if grep -qs '^DAEMON_LIST.*SCHEDD' ${CONDOR_CONFIG} || pgrep --exact --uid 0 con
 fi
 exit $code`
 
+/** `user::rwx,group::rwx,other::---` as the kernel stores it, for images that have cloud-init's Python but no setfacl. */
+const GROUP_ACL = '02000000 01000700ffffffff 04000700ffffffff 20000000ffffffff'
+
+/**
+ * Creates the group's folder, unless it exists or a site's share does not let root write. Its default ACL takes the place
+ * of each user's umask, also over NFS 4.2. It is not sticky, so that the group can tidy up after a former user.
+ */
+const CREATE_SHARED_FOLDER = `[ ! -e "$1" ] && new=$(mktemp -d ${HOME}/.new-XXXXXX) || exit 0
+setfacl -d -m u::rwx,g::rwx,o::- "$new" 2>/dev/null ||
+  python3 -c 'import os, sys; os.setxattr(sys.argv[1], "system.posix_acl_default", bytes.fromhex("${GROUP_ACL}"))' "$new"
+chgrp ${USERS_GROUP.gid} "$new" && chmod 2770 "$new" && mv -T "$new" "$1" || rmdir "$new"`
+
 /**
  * Plans the accounts, keys and sudo rules of a cluster's users. A user who is no longer planned loses them as with any
  * context: the account is locked, and the home is kept.
@@ -65,8 +77,24 @@ export function planUsers(setup: MachineSetup): readonly Resource[] {
     ...(users.some(({ admin }) => admin) ? [sudo] : []),
     ...(users.length === 0 ? [] : [group]),
     ...users.flatMap((user) => planUser(user, createsHomes === true, [...homeNeeds(setup), addressOf(group)])),
+    ...(createsHomes === true && setup.home !== undefined ? [planSharedFolder(setup)] : []),
     ...planFormerUsers(formerUsers),
   ]
+}
+
+function planSharedFolder(setup: MachineSetup): Resource {
+  return {
+    kind: 'command',
+    name: 'shared-folder',
+    argv: ['/bin/sh', '-c', CREATE_SHARED_FOLDER, 'sh', `${HOME}/${SHARED_FOLDER}`],
+    // The agent must not look for the folder itself: that would block it while a share's server is away.
+    completion: { oncePer: 'context' },
+    rerunOn: [KEYS_FOLDER],
+    timeoutSeconds: 60,
+    onFailure: 'continue',
+    needs: homeNeeds(setup),
+    origin,
+  }
 }
 
 function planUser(

@@ -4,6 +4,7 @@ import { afterHome, afterState, stateFolderOf, stateNeeds, textFile } from '../r
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
 import { afterSetup, planRequeue, type RequeueCommands } from './batch-worker.ts'
+import { planLoginLimits } from './login-limits.ts'
 import { planSelinuxLabel } from './selinux-label.ts'
 
 /*
@@ -83,6 +84,7 @@ export function planCondorService(service: ServiceResource, role: Role, facts: I
     ...label.map((one) => ({ ...one, needs: stateNeeds(cluster) })),
     ...(role === 'worker' ? planRequeue(service, REQUEUE) : []),
     ...planned,
+    ...(role === 'head' ? planLoginLimits(facts) : []),
   ]
 }
 

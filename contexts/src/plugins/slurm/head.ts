@@ -1,9 +1,11 @@
 import { afterState, stateFolderOf } from '../../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../../resources/facts.ts'
 import type { Resource } from '../../resources/resource.ts'
+import { planLoginLimits } from '../login-limits.ts'
 import { withSoftware } from '../software.ts'
 import { accountingLines, hasOwnDatabase, planAccounting } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
+import { FAIR_SHARE_LINES, planFairShare } from './fair-share.ts'
 import { planSecretCleanup } from './job-secrets.ts'
 import { JOB_SUBMIT_SCRIPT, jobSubmitScript } from './job-submit.ts'
 import {
@@ -40,7 +42,13 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
   const onVolume = stateFolderOf(facts.cluster)
   const folder = onVolume === undefined ? LOCAL_FOLDER : `${onVolume}/slurm`
   const state = `${folder}/slurmctld`
-  const roleLines = [`StateSaveLocation=${state}`, ...accountingLines('localhost'), 'JobSubmitPlugins=lua']
+  const sharers = hasOwnDatabase(ownLines) ? facts.cluster?.users : undefined
+  const roleLines = [
+    `StateSaveLocation=${state}`,
+    ...accountingLines('localhost'),
+    ...(sharers === undefined ? [] : FAIR_SHARE_LINES),
+    'JobSubmitPlugins=lua',
+  ]
   // The script does not know the workers or the defaults of the owner's partitions.
   const setsMemory = !ownLines.some((line) => /DefMemPer|^PartitionName=(main\s|.*Default=YES)/i.test(line))
   const dropIn = [
@@ -80,6 +88,8 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
       },
       facts.cluster,
     ),
+    ...(sharers === undefined ? [] : planFairShare(sharers)),
+    ...planLoginLimits(facts),
   ]
 }
 

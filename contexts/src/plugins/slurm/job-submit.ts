@@ -26,6 +26,8 @@ local function is_several(count, unset)
   return count ~= nil and count > 1 and count < (unset or slurm.NO_VAL)
 end
 
+${CHECK_MEMORY}
+
 ${CHECK_SIZE}
 
 ${KEEP_IN_ONE_CLOUD}
@@ -33,7 +35,7 @@ ${KEEP_IN_ONE_CLOUD}
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
-  if not check_size(job) then return slurm.ERROR end
+  if not check_memory() or not check_size(job) then return slurm.ERROR end
   keep_in_one_cloud(job)
   set_memory(job)
   return slurm.SUCCESS
@@ -43,6 +45,17 @@ function slurm_job_modify(request, job, partitions, uid)
   return slurm.SUCCESS
 end`
 }
+
+/** The queue is in the head's memory, where the limits on users do not apply. A loop of `sbatch` must not fill it. */
+const CHECK_MEMORY = `local function check_memory()
+  local file = io.open("/proc/meminfo")
+  if file == nil then return true end
+  local kib = tonumber(file:read("*a"):match("MemAvailable:%s*(%d+)"))
+  file:close()
+  if kib == nil or kib > 64 * 1024 then return true end
+  slurm.log_user("The head has no memory for more jobs. Wait for some to end, and submit many jobs as one array.")
+  return false
+end`
 
 /**
  * Refuses a task that is too large for every worker, and warns of a job that needs more workers than can be launched.

@@ -7,6 +7,8 @@ export const MAX_FORMER_USERS = 5000
 
 /** The group of all users of a cluster. It has the same id on every machine, so they can share files through it. */
 export const USERS_GROUP = { name: 'muster-users', gid: 60_000 } as const
+/** The folder in /home that belongs to that group. No user can have this name. */
+export const SHARED_FOLDER = 'shared'
 
 /** A person with an account on every machine of a cluster. */
 export const ClusterUser = Type.Object({

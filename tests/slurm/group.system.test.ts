@@ -1,0 +1,54 @@
+import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { imageMissing } from '../image/test-image.ts'
+import { nspawnMaker } from '../machines/nspawn-machine.ts'
+import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
+import { untilTrue } from '../stock-images/test-packages.ts'
+import { slurmPackages } from './packages.ts'
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
+
+const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=off\n'
+const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north', createsHomes: true }
+const isMissing = (imageMissing() ?? nspawnMaker.missing()) !== undefined
+
+describe.skipIf(isMissing).concurrent.each(['bookworm', 'trixie'] as const)('a group on %s', (release) => {
+  let head: StockMachine
+  const as = (user: string, script: string) => head.must(`runuser -l ${user} -c '${script}'`)
+  const apply = async (...names: readonly string[]) => {
+    const users = names.map((name) => ({ name, uid: defaultUid(name), admin: false, keys: [] }))
+    const result = await head.applySetup(CONTEXT, { ...SETUP, home: { type: 'mounted' }, users })
+    expect(result).toEqual({ outcome: 'applied', reasons: [] })
+  }
+
+  beforeAll(async () => {
+    head = await startStockMachine({ release, packages: slurmPackages(release) })
+    await head.must(`mount --bind /home /home; echo '127.0.1.1 head-0' >>/etc/hosts`)
+  })
+  afterAll(() => head?.remove())
+
+  test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
+    await apply('ada')
+    // A node that is forever powering up takes jobs without a slurmd.
+    await head.must(`printf '%s\\n' SuspendProgram=/bin/true ResumeProgram=/bin/true SuspendTime=900 ResumeTimeout=900 \\
+      'NodeName=node CPUs=1 RealMemory=1000 State=CLOUD' >>/etc/slurm/slurm.conf
+      systemctl restart slurmctld`)
+    await as('ada', 'sbatch --array=1-100 --wrap true; umask 077; cd ../shared; mkdir data; echo ada >data/log')
+    await head.must(`useradd --create-home --groups muster-users emmy; sed -i "s/^users='/&emmy /" /etc/slurm/muster/register-users
+      systemctl start muster-slurm-users`)
+    await as('emmy', 'sbatch --account=elsewhere --wrap true; echo emmy >>../shared/data/log')
+    await untilTrue(head, 'squeue --noheader --states=PENDING --sort=-p,i --format=%u | head -n 1 | grep -x emmy')
+
+    await head.must('systemctl stop slurmctld slurmdbd; systemctl mask --runtime slurmdbd; systemctl start slurmctld')
+    expect(await as('emmy', 'sbatch --wrap true')).toContain('Submitted')
+    await head.must('systemctl unmask --runtime slurmdbd')
+    await apply('ada', 'lise')
+    await untilTrue(head, 'sshare --all | grep -w lise')
+
+    const sizes = await head.must(`findmnt --bytes --noheadings --output=SIZE /dev/shm
+      systemctl show --value --property=MemoryMax user-${defaultUid('ada')}.slice user.slice`)
+    const [files, each = 0, all = 0] = sizes.split(/\s+/).map(Number)
+    expect(files).toBeLessThan(each / 4)
+    expect(each).toBeLessThan(all)
+  })
+})
