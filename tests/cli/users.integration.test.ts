@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -157,6 +158,71 @@ describe('muster cluster ssh-config', () => {
     await muster('cluster', 'ssh-config', 'login', '--remove')
     expect(await settingsOf('login')).toContain('hostname login')
   }, 120_000)
+})
+
+describe('invitations', () => {
+  let invitation = ''
+  let laptop = ''
+  const asEmmy = (...args: readonly string[]) =>
+    cli.run(args, { env: { HOME: laptop, XDG_CONFIG_HOME: laptop, MUSTER_SERVER: '', PATH: '/usr/bin:/bin' } })
+  const accept = (text: string, ...flags: readonly string[]) => asEmmy('cluster', 'ssh-config', text, ...flags)
+  const settingsOf = async (host: string) =>
+    (await promisify(execFile)('ssh', ['-F', join(laptop, '.ssh/config'), '-G', host])).stdout.split('\n')
+
+  test('a class is added in one revision, even if two names yield one uid, or else not at all', async () => {
+    await deploy('class')
+    const byUid = Map.groupBy(
+      Array.from({ length: 1000 }, (_, at) => `s${at}`),
+      defaultUid,
+    )
+    const names = ['emmy', ...([...byUid.values()].find(({ length }) => length === 2) ?? [])]
+    const list = names.map((name) => `${name},${sshKeyOf(name)}\n`).join('')
+    const add = (text: string, ...flags: readonly string[]) =>
+      muster('cluster', 'user', 'add', 'class', '--from', cli.file('class.csv', text), ...flags)
+    expect((await add(`${list}lise,\nroot,${sshKeyOf('root')}`)).stderr).toMatch(/csv:4: .*\n.*csv:5: /)
+    expect(await add(`${list}alice,${sshKeyOf('mallory')}`, '--replace-keys')).toMatchObject({ code: 64 })
+    const { revision, invitations } = JSON.parse((await add(list, '--json')).stdout)
+    expect([revision, Object.keys(invitations).length]).toEqual([2, 3])
+    invitation = invitations.emmy
+    expect((await muster('cluster', 'user', 'list', 'class', '--invitations')).stdout).toContain(invitation)
+  })
+
+  test('one sets up ssh without an account, and takes over no other name', async () => {
+    laptop = join(cli.folder, 'emmy')
+    mkdirSync(join(laptop, '.ssh'), { recursive: true })
+    const files = {
+      'id_ed25519.pub': sshKeyOf('other'),
+      'course.pub': sshKeyOf('emmy'),
+      known_hosts: `visited ${sshKeyOf('visited')}\n`,
+      more: 'Host lx*\n  User noether\n',
+      config: `Include ${laptop}/.ssh/more\nHost *\n  ForwardAgent yes\n  ControlPath /tmp/%C\n`,
+    }
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(laptop, '.ssh', name), text)
+    for (const name of ['lxplus', 'visited', 'com', 'localhost'])
+      expect(await accept(invitation.replace('=class', `=${name}`)), name).toMatchObject({ code: 64 })
+    expect(await muster('cluster', 'ssh-config', invitation)).toMatchObject({ code: 64 })
+    for (const _time of [1, 2]) expect(await accept(invitation)).toMatchObject({ code: 0 })
+    expect(await settingsOf('class')).toEqual(
+      expect.arrayContaining([
+        'hostname 192.0.2.1',
+        'user emmy',
+        'forwardagent no',
+        `identityfile ${laptop}/.ssh/course`,
+      ]),
+    )
+    expect(await settingsOf('worker-north-1.class')).toContain('user emmy')
+    expect(await settingsOf('worker-1.example.class')).not.toContain('user emmy')
+  })
+
+  test('an outdated one leads to a request for the next, which replaces it only with a yes', async () => {
+    await accept(invitation.replace('192.0.2.1,port=22', '127.0.0.1,port=1'))
+    for (const command of ['status', 'jobs'])
+      expect(await asEmmy(command)).toMatchObject({ code: 69, stderr: expect.stringContaining('new invitation') })
+    await muster('down', 'class', '--yes')
+    await muster('up', join(cli.folder, 'class.yaml'), '--yes', '--no-ssh')
+    const next = JSON.parse((await muster('cluster', 'user', 'add', 'class', 'emmy', '--json')).stdout).invitations.emmy
+    expect([(await accept(next)).code, (await accept(next, '--yes')).code]).toEqual([64, 0])
+  })
 })
 
 describe('muster status', () => {

@@ -40,8 +40,8 @@ function waitFor(command: string): string {
 
 async function addUser(name: string): Promise<void> {
   await laptop.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
-    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes
-    muster cluster ssh-config lab --user ${name} --host ${name}`)
+    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes >added
+    muster cluster ssh-config $(grep ^muster-invitation: added) --host ${name}`)
 }
 
 /** The key that ssh remembers without Muster's settings. It is kept on the volume. */
@@ -134,6 +134,18 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     for (const host of ['emmy', `${NEAR}.emmy`]) expect(await ssh(host, search), host).toBe('slurm\nssh')
   })
 
+  test('the group has a folder, fair shares, and limits on the memory of the head', async () => {
+    await ssh('lab', 'umask 077; mkdir /home/shared/notes; echo ada >/home/shared/notes/all')
+    const append = `cd project; muster run --cluster emmy -- sh -c 'id -un >>/home/shared/notes/all; cat /home/shared/notes/all'`
+    expect(await laptop.run(append)).toBe('ada\nemmy')
+    expect(await laptop.run('muster status emmy')).toContain('emmy is up')
+    expect(await ssh('emmy', 'sshare --all --noheader --parsable2 --format=User,RawShares')).toMatch(/ada\|1\nemmy\|1/)
+    expect(await ssh('emmy', 'scontrol show config')).toMatch(/PriorityWeightFairShare *= 100000/i)
+    const limits = await ssh('lab', `systemctl show --value --property=MemoryMax user-${first.uid}.slice user.slice`)
+    const [each, all = 0] = limits.split(/\s+/).map(Number)
+    expect(each).toBeLessThan(all)
+  })
+
   test('status shows the way in, the gateway and the jobs, and removing their user cancels them', async () => {
     await addUser('grace')
     await ssh(
@@ -191,6 +203,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     const progress = await laptop.run('npm_config_registry=http://127.0.0.1:1 muster up --add-cloud cloud-b --yes 2>&1')
     expect(progress).toMatch(/could not download.*Uploading muster-cloud-agent with Node.js/s)
     expect(await ssh('lab', 'sudo stat -c "%U %u" /srv/home/home/emmy/log')).toBe(`emmy ${first.uid}`)
+    expect(await ssh('lab', 'sudo cat /srv/home/home/shared/notes/all')).toBe('ada\nemmy')
     const history = `sudo sacct --jobs=${first.job} --allocations --noheader --parsable2 --format=User,State`
     expect(await ssh('lab', history)).toBe('emmy|COMPLETED')
     expect(await hostKey()).toBe(first.hostKey)

@@ -13,7 +13,10 @@ import { findServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
+import { acceptInvitation } from '../ssh/accept-invitation.ts'
 import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../ssh/format-config.ts'
+import { INVITATION_PREFIX, isInvited, keyId, parseInvitation } from '../ssh/invitation.ts'
+import { findLocalKeys } from '../ssh/public-keys.ts'
 import { openCluster } from './cluster-control.ts'
 import { findSshTarget } from './ssh-target.ts'
 
@@ -26,6 +29,7 @@ export interface SshFlags {
   readonly print?: boolean
   readonly remove?: boolean
   readonly refresh?: boolean
+  readonly yes?: boolean
 }
 
 /** How long a connection waits for the coordinator before it uses the last known address. */
@@ -34,7 +38,8 @@ const REFRESH_TIMEOUT_MS = 5000
 /** Installs, refreshes, prints or removes the ssh settings of a cluster. @throws {CliError} */
 export async function configureSsh(deps: CliDeps, reference: string, flags: SshFlags): Promise<ExitCode> {
   const { terminal } = deps
-  const host = flags.host ?? reference.replace(/^.*\//, '')
+  const invitation = reference.startsWith(INVITATION_PREFIX) ? parseInvitation(reference) : undefined
+  const host = flags.host ?? invitation?.cluster ?? reference.replace(/^.*\//, '')
   if (!/^[a-z0-9][a-z0-9_-]*$/.test(host)) throw new CliError('usage', 'This is not the name of a cluster')
   const config = resolve(flags.sshConfig ?? join(deps.environment.home, '.ssh', 'config'))
   if (flags.remove === true) {
@@ -43,10 +48,16 @@ export async function configureSsh(deps: CliDeps, reference: string, flags: SshF
     terminal.printJson({ host, isRemoved: true })
   } else if (flags.print === true) {
     print(deps, {
-      ...(await findTarget(deps, reference, flags)),
+      ...(invitation ?? (await findTarget(deps, reference, flags))),
       host,
       identity: flags.identity,
     })
+  } else if (invitation !== undefined) {
+    requirePosix(deps.environment, 'muster cluster ssh-config without --print')
+    const own = (await findLocalKeys(deps)).find(({ key }) => invitation.keyIds.includes(keyId(key)))
+    const identity = flags.identity === undefined ? own?.identity : resolve(flags.identity)
+    requireQuotable(config, identity ?? '')
+    await acceptInvitation(deps, { ...invitation, host, identity }, { ...flags, config })
   } else if (flags.refresh === true) await refreshHosts(deps, reference, { ...flags, host, config })
   else await install(deps, reference, { ...flags, host, config })
   return EXIT.done
@@ -99,6 +110,8 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
   requirePosix(environment, 'muster cluster ssh-config')
   const { host, config } = settings
   const { user, head, hostKeys } = await writeHosts(deps, reference, settings)
+  if (await isInvited(environment.home, host))
+    terminal.warn(`this replaces the "ssh ${host}" of an invitation. To keep both, accept that again with --host NAME.`)
   const options = {
     '--server': await findServer(deps),
     '--host': host,

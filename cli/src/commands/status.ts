@@ -10,12 +10,13 @@ import { openCluster } from '../clusters/cluster-control.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadUpState, type UpState } from '../files/up-state.ts'
+import { isInvited } from '../ssh/invitation.ts'
 import { createMainScreen } from '../status/main-screen.ts'
 import { readNetworkScreen } from '../status/network-screen.ts'
 import { findSshHost } from '../status/queued-jobs.ts'
-import { printScreen, watchScreen } from '../status/screen.ts'
+import { printScreen, type Screen, watchScreen } from '../status/screen.ts'
 import { readServicesScreen } from '../status/services-screen.ts'
-import { readWithoutCoordinator } from '../status/without-coordinator.ts'
+import { readInvitedScreen, readWithoutCoordinator } from '../status/without-coordinator.ts'
 import { defaultCluster } from '../up/definition.ts'
 
 interface StatusFlags {
@@ -26,7 +27,7 @@ interface StatusFlags {
 
 const HELP = `
 Jobs are listed over ssh, if "ssh CLUSTER" is set up on this computer. Without the coordinator, the command shows what
-ssh and your clouds report, and exits with an error.`
+ssh and your clouds report, and exits with an error. If you were invited to the cluster, it shows only the jobs.`
 
 /** `muster status` */
 export function addStatus(parent: Command, host: CommandHost): void {
@@ -47,6 +48,12 @@ async function status(deps: CliDeps, named: string | undefined, flags: StatusFla
   const [state, coordinator] = [await loadUpState(deps), await probeCoordinator(deps)]
   const name =
     named ?? deps.environment.cluster ?? defaultCluster(state) ?? (await findOnlyCluster(deps, coordinator, state))
+  const isOwn = Object.hasOwn(state.clusters, name)
+  if (!isOwn && (await isInvited(deps.environment.home, name))) {
+    if (flags.network !== true && flags.services !== true)
+      return await show(deps, flags, () => readInvitedScreen(deps, name))
+    throw new CliError('not-allowed', `Only the administrators of ${name} can see that`, { hint: 'Omit the option.' })
+  }
   if (coordinator.state !== 'ready') {
     const host = await findSshHost(deps, name, coordinator.state === 'failed' ? coordinator.server : undefined)
     const screen = await readWithoutCoordinator(deps, state, { name, host })
@@ -63,21 +70,26 @@ async function status(deps: CliDeps, named: string | undefined, flags: StatusFla
     if (flags.network === true) return readNetworkScreen(deps, control)
     return flags.services === true ? readServicesScreen(deps, control) : readMain()
   }
+  return await show(deps, flags, read)
+}
+
+async function show(deps: CliDeps, flags: StatusFlags, read: () => Promise<Screen>): Promise<ExitCode> {
   if (flags.watch === true) await watchScreen(deps, read)
   else printScreen(deps, await read())
   return EXIT.done
 }
 
-/** The only cluster at the coordinator or, without one, in the ssh settings. @throws {CliError} usage, not-found */
+/** The only cluster at the coordinator or else in the ssh settings. @throws {CliError} usage, not-found */
 async function findOnlyCluster(
   { environment, signal }: CliDeps,
   coordinator: Coordinator,
   state: UpState,
 ): Promise<string> {
-  const names =
+  const listed =
     coordinator.state === 'ready'
       ? (await allItems((page) => coordinator.api.clusters.list(page), { signal })).map(referenceOf)
-      : await listSshHosts(join(environment.home, '.ssh', 'config'))
+      : []
+  const names = listed.length > 0 ? listed : await listSshHosts(join(environment.home, '.ssh', 'config'))
   if (names.length > 1)
     throw new CliError('usage', `You have several clusters: ${names.join(', ')}`, { hint: 'Name one of them.' })
   if (names[0] !== undefined) return names[0]

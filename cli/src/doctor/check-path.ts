@@ -29,6 +29,8 @@ export interface Subject {
   readonly cluster: string | undefined
   /** The cluster's name for ssh, if that is set up. */
   readonly host: string | undefined
+  /** Whether the user has only ssh to it. */
+  readonly isInvited?: boolean
   /** The clouds that this computer has gateways in, or else the one that it is about to use. */
   readonly clouds: readonly (string | undefined)[]
   /** The file with the cloud's credentials, if the user has named one. */
@@ -78,8 +80,9 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
   if (cluster === undefined) return [...first, step('cluster', (deps) => checkFirstPlan(deps, subject))]
   return [
     ...first,
-    step('coordinator', checkCoordinator),
-    step('cluster', (deps) => checkCluster(deps, cluster)),
+    ...(subject.isInvited === true
+      ? []
+      : [step('coordinator', checkCoordinator), step('cluster', (deps) => checkCluster(deps, cluster))]),
     step('login', (deps) => checkLogin(deps, subject)),
     { name: 'job', timeoutMs: TIMEOUT_MS.job, run: (deps) => checkJob(deps, host, yes) },
   ]

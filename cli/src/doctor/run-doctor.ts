@@ -10,6 +10,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { writeNewFile } from '../files/new-file.ts'
 import { entryOf, loadUpState } from '../files/up-state.ts'
+import { isInvited } from '../ssh/invitation.ts'
 import { findSshHost } from '../status/queued-jobs.ts'
 import { type Check, formatCheck } from '../terminal/checks.ts'
 import { defaultCluster } from '../up/definition.ts'
@@ -58,6 +59,8 @@ async function findSubject(
   const state = await loadUpState(deps)
   const hosts = await listSshHosts(join(deps.environment.home, '.ssh', 'config'))
   const cluster = named ?? deps.environment.cluster ?? defaultCluster(state) ?? hosts[0]
+  if (cluster !== undefined && cloud === undefined && (await isInvited(deps.environment.home, cluster)))
+    return { state, cluster, host: cluster, isInvited: true, clouds: [], credentials, accounts: [] }
   const used = entryOf(state.clusters, cluster ?? '')?.clouds
   const own = Object.entries(state.clouds).flatMap(([name, { isUp, hasCoordinator }]) =>
     isUp && (hasCoordinator || used?.includes(name) !== false) ? name : [],

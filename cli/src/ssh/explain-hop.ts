@@ -3,6 +3,7 @@ import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { hasEarlierSettings, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
+import { isInvited } from './invitation.ts'
 
 /** Why a login has failed. */
 export interface HopFailure {
@@ -16,6 +17,9 @@ export interface HopFailure {
 const FROM_GATEWAY = 'muster-bastion: '
 const MOVE_INCLUDE =
   "Move Muster's Include line to the top of ~/.ssh/config: the settings above it override the cluster's. "
+/** An invited user can neither see nor repair the cluster. */
+export const INVITED_HINT =
+  'Check your network, and that your key is unlocked (ssh-add). Then ask the cluster\'s owner: after "muster down" and "muster up", you need a new invitation.'
 
 /** Options of ssh for a login that depends on nothing else, and shows the errors of every hop. */
 export const PROBE_OPTIONS = [
@@ -39,11 +43,16 @@ export async function explainHop(home: string, host: string, errors: string): Pr
   const isImpostor = errors.includes('Host key verification failed')
   const isPassing = !isDenied && !isImpostor
   const first = !isPassing && (await hasEarlierSettings(config)) ? MOVE_INCLUDE : ''
-  const failure = (message: string, hint: string) => ({ message, hint: first + hint, isPassing })
+  const invited = await isInvited(home, host)
+  const failure = (message: string, hint: string) => ({
+    message,
+    hint: first + (invited ? INVITED_HINT : hint),
+    isPassing,
+  })
   if (reason.startsWith(FROM_GATEWAY))
     return failure(`The gateway of ${host} says: ${reason.slice(FROM_GATEWAY.length)}`, `See "muster status ${host}".`)
   if (hopsBefore === 0 || errors.includes('System is booting up')) {
-    if (!isDenied && !isImpostor) return undefined
+    if (isPassing) return invited && !hasGateway ? failure(`Cannot reach ${host}: ${reason}`, '') : undefined
     return failure(
       `The head of ${host} ${isImpostor ? "does not show the cluster's host key" : 'refuses your login'}`,
       `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,

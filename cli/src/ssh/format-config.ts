@@ -49,6 +49,8 @@ export interface SshTarget {
   readonly head: Pick<LoginMachine, 'service' | 'address' | 'port' | 'bastion'>
   /** The public host key of each service. */
   readonly hostKeys: ReadonlyMap<string, string>
+  /** Whether all this comes from an invitation, which anybody can write. */
+  readonly isInvited?: boolean
 }
 
 /** Where ssh finds its files. */
@@ -67,7 +69,8 @@ export function formatHosts(target: SshTarget, paths: SshPaths, clock: Stretchab
   // ssh uses the first value that matches, and `worker-*` also matches the machines of `worker-large`.
   const services = [...hostKeys.keys()].toSorted((left, right) => right.length - left.length)
   const block = (patterns: string, ...lines: readonly string[]) => [
-    `Host ${patterns}`,
+    // A machine's name has no dots, and a longer name is a real host's.
+    `Host ${patterns}${patterns === host ? '' : ` !*.*.${host}`}`,
     ...lines.map((line) => `  ${line}`),
   ]
   const lines = [
@@ -86,6 +89,7 @@ export function formatHosts(target: SshTarget, paths: SshPaths, clock: Stretchab
       `User ${user}`,
       ...keySettings(target, paths),
       ...LOGIN_SETTINGS,
+      ...(target.isInvited === true ? ['ForwardAgent no', 'ForwardX11 no'] : []),
       'CanonicalizeHostname no',
       'ServerAliveInterval 30',
       // A worker that was deleted still has a name and an address, which nobody responds at.

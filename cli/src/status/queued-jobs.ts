@@ -9,6 +9,7 @@ import type { CliDeps } from '../deps.ts'
 import { openConnection } from '../jobs/cluster/connection.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
+import { isInvited } from '../ssh/invitation.ts'
 import { formatTable } from '../terminal/table.ts'
 
 /** A job in the words of its batch system. `where` is its machines, or the reason why it waits. */
@@ -21,6 +22,7 @@ export interface QueuedJobs {
   readonly more: number
   /** Why the queue could not be read. */
   readonly problem?: string
+  readonly hint?: string | undefined
 }
 
 /** Allows for ssh's lookup of the head's address, which waits for a coordinator that is down. */
@@ -38,6 +40,7 @@ export async function findSshHost(
   const config = join(environment.home, '.ssh', 'config')
   const matches: string[] = []
   for (const host of await listSshHosts(config)) {
+    if (await isInvited(environment.home, host)) continue
     const { reference = host, server: own } = parseRefreshing(await readIfPresent(sshFilesOf(config, host).entry))
     const isElsewhere =
       server !== undefined && own !== undefined && coordinatorIdentity(own) !== coordinatorIdentity(server)
@@ -64,7 +67,7 @@ export async function readQueuedJobs(deps: CliDeps, host: string): Promise<Queue
   } catch (error) {
     deps.signal.throwIfAborted()
     if (limit.signal.aborted) return { jobs: [], more: 0, problem: `"ssh ${host}" does not respond` }
-    if (error instanceof CodedError) return { jobs: [], more: 0, problem: error.message }
+    if (error instanceof CodedError) return { jobs: [], more: 0, problem: error.message, hint: error.hint }
     throw error
   } finally {
     limit.cancel()

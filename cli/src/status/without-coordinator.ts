@@ -3,14 +3,31 @@ import { type Inventory, inventoryOf } from '@muster/gateway/inventory.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, type UpState } from '../files/up-state.ts'
+import { INVITED_HINT } from '../ssh/explain-hop.ts'
 import { formatTable } from '../terminal/table.ts'
 import { findAndListAccount } from '../up/targets.ts'
 import { formatQueuedJobs, readQueuedJobs } from './queued-jobs.ts'
 import type { Screen } from './screen.ts'
 
 const CLOUD_TIMEOUT_MS = 60_000
+
+/** What an invited user can see of a cluster. @throws {CliError} cluster-unreachable */
+export async function readInvitedScreen(deps: CliDeps, host: string): Promise<Screen> {
+  const queue = await readQueuedJobs(deps, host)
+  if (queue.problem !== undefined)
+    throw new CliError('cluster-unreachable', queue.problem, { hint: queue.hint ?? INVITED_HINT })
+  return {
+    parts: [
+      `${host} is up. Log in with "ssh ${host}".`,
+      formatQueuedJobs(deps, queue) || 'No jobs are running or waiting.',
+    ],
+    json: { cluster: { name: host }, queue },
+    fingerprint: queue.jobs.map(({ id, state }) => [id, state]),
+  }
+}
 
 /** What ssh and the clouds' own APIs know about a cluster. Undefined if this computer can use neither. */
 export async function readWithoutCoordinator(

@@ -29,7 +29,8 @@ function linesOf(terminal: Terminal, error: unknown): readonly string[] {
     const others = error.errors.filter(({ detail }) => !error.message.includes(detail))
     for (const item of others) lines.push(`  ${printable(item.pointer || '/')}: ${printable(item.detail)}`)
   }
-  const consoleLines = error.details['console']
+  const { console: consoleLines, mistakes } = error.details
+  if (Array.isArray(mistakes)) lines.push(...mistakes.map((line) => `  ${printable(String(line))}`))
   if (Array.isArray(consoleLines) && consoleLines.length > 0)
     lines.push('  The end of its console:', ...consoleLines.map((line) => `    ${printable(String(line))}`))
   const hint = hintOf(error)

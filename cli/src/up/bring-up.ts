@@ -236,6 +236,10 @@ async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: Sig
   terminal.print(
     `\n${name} is up.\n${commands.map(([command = '', what]) => `  ${command.padEnd(width)}   # ${what}`).join('\n')}`,
   )
+  if (draft.running === undefined && (users.roster?.users.length ?? 0) > 1)
+    terminal.note(
+      `The other users need new invitations. To print them, run: muster cluster user list ${name} --invitations`,
+    )
   terminal.printJson({ ...result, user, isLoginVerified })
   return EXIT.done
 }

@@ -17,8 +17,8 @@ export interface ClusterUsers {
   /** Undefined while the cluster is down. */
   readonly control: ClusterControl | undefined
   readonly roster: Roster
-  /** Signs the change if the cluster is running, and updates this user's entry in its file. */
-  change(name: string, change: (roster: Roster | undefined) => Roster): Promise<ChangedUsers>
+  /** Signs the change if the cluster is running, and updates these users' entries in its file. */
+  change(names: string[], change: (roster: Roster | undefined) => Roster): Promise<ChangedUsers>
 }
 
 const NOBODY: Roster = { users: [], former: [] }
@@ -45,7 +45,7 @@ export async function openClusterUsers(deps: CliDeps, reference: string): Promis
   return {
     control,
     roster,
-    async change(name, change) {
+    async change(names, change) {
       const changed = (await control?.changeUsers(change)) ?? { roster: change(roster), revision: 0 }
       // A broken file must not keep anybody's access from being revoked.
       if (file === undefined || decodeClusterFile(text).cluster?.name !== reference) {
@@ -54,13 +54,13 @@ export async function openClusterUsers(deps: CliDeps, reference: string): Promis
         )
         return changed
       }
-      const edited = writeUsers(await readIfPresent(file), changed.roster, [name])
+      const edited = writeUsers(await readIfPresent(file), changed.roster, names)
       await saveDefinition({ file, text: edited })
       terminal.note(`Updated ${relative(environment.workingFolder, file)}.`)
       if (saved === undefined || deployed === undefined) return changed
       const users = [
-        ...deployed.users.filter((one) => one.name !== name),
-        ...changed.roster.users.filter((one) => one.name === name),
+        ...deployed.users.filter((one) => !names.includes(one.name)),
+        ...changed.roster.users.filter((one) => names.includes(one.name)),
       ]
       await updateSavedCluster(deps, reference, () => ({ ...saved, deployed: { ...deployed, users } }))
       return changed

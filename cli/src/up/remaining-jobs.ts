@@ -8,6 +8,7 @@ import { type Connection, openConnection } from '../jobs/cluster/connection.ts'
 import { endOf } from '../jobs/cluster/job-status.ts'
 import { listRuns } from '../jobs/cluster/runs.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
+import { isInvited } from '../ssh/invitation.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -39,6 +40,7 @@ async function onHead<T>(
   work: (connection: Connection, signal: AbortSignal) => Promise<T>,
 ): Promise<T | undefined> {
   if (!(await listSshHosts(join(deps.environment.home, '.ssh', 'config'))).includes(cluster)) return undefined
+  if (await isInvited(deps.environment.home, cluster)) return undefined
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {
     await using connection = await openConnection(deps, cluster)

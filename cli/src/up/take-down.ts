@@ -17,6 +17,7 @@ import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts
 import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadUpState, refuseOldState, type SavedCloud, updateUpState, withUpLock } from '../files/up-state.ts'
+import { isInvited } from '../ssh/invitation.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
 import { confirmDown } from './confirm-down.ts'
@@ -220,7 +221,9 @@ async function removeCloud(deps: CliDeps, coordinator: Coordinator, name: string
 
 async function forgetClusters(deps: CliDeps, clusters: readonly KnownCluster[]): Promise<void> {
   const names = clusters.filter(({ isFromUp }) => isFromUp).map(({ name }) => name)
-  for (const name of names) await removeSshFiles(sshFilesOf(join(deps.environment.home, '.ssh', 'config'), name))
+  const { home } = deps.environment
+  for (const name of names)
+    if (!(await isInvited(home, name))) await removeSshFiles(sshFilesOf(join(home, '.ssh', 'config'), name))
   await updateUpState(deps, (state) => ({
     ...state,
     clusters: Object.fromEntries(Object.entries(state.clusters).filter(([name]) => !names.includes(name))),

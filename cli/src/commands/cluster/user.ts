@@ -1,19 +1,25 @@
 import { formatKey } from '@muster/clusters/definition/format-users.ts'
+import { freeUid } from '@muster/clusters/definition/validate-users.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
 import { type MachineRollout, rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
-import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
+import type { Roster, UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CliError } from '../../cli-error.ts'
+import { MAX_LIST_BYTES, type Person, parseClassList } from '../../clusters/class-list.ts'
 import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { findSshTarget } from '../../clusters/ssh-target.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { readBytes } from '../../files/text-file.ts'
 import { collect } from '../../option-parsers.ts'
+import { formatInvitation } from '../../ssh/invitation.ts'
 import { readKeyArguments } from '../../ssh/public-keys.ts'
 import { formatTable } from '../../terminal/table.ts'
 import type { ClusterUsers } from '../../up/cluster-users.ts'
@@ -24,6 +30,7 @@ interface NamedUsers extends ClusterUsers {
 
 interface AddFlags {
   readonly key: readonly string[]
+  readonly from?: string
   readonly replaceKeys?: boolean
   readonly admin?: boolean
   readonly uid?: number
@@ -46,8 +53,11 @@ const MAX_LISTED = 10
 const ADD_HELP = `
 Examples:
   muster cluster user add lab emmy --key emmy.pub                  # An account on every machine, and a home
+  muster cluster user add lab --from class.csv                     # Lines of NAME,KEY, or a spreadsheet with a header
   muster cluster user add lab emmy --admin                         # Let her run sudo
   muster cluster user add lab emmy --key new.pub --replace-keys    # She has lost her laptop
+
+It prints an invitation for each person, which has no secret. She passes it to "muster cluster ssh-config".
 
 Nothing restarts. The command succeeds once every running machine has reported the change. The user is also written to the
 definition file, and returns after "muster down" and "muster up". While the cluster is down, only that file changes.`
@@ -66,11 +76,21 @@ export function addClusterUser(parent: Command, host: CommandHost): void {
       const { openClusterUsers } = await import('../../up/cluster-users.ts')
       return await work(deps, { ...(await openClusterUsers(deps, reference)), cluster: reference })
     })
-  const list = clusterCommand('list').description("List a cluster's users")
-  list.action((reference: string) => run(list, reference, listUsers))
+  const list = clusterCommand('list')
+    .description("List a cluster's users")
+    .option('--invitations', 'Print their invitations instead')
+  list.action((reference: string, flags: { readonly invitations?: boolean }) =>
+    run(list, reference, flags.invitations === true ? listInvitations : listUsers),
+  )
   const add = clusterCommand('add')
-    .description('Add a user, or change the keys or the role of one')
-    .argument('<name>', 'User name')
+    .description('Add and invite a user or a class, or change the keys or the role of a user')
+    .argument('[name]', 'User name')
+    .addOption(
+      new Option('--from <file>', 'A CSV file of user names and public keys ("-" for standard input)').conflicts([
+        'key',
+        'uid',
+      ]),
+    )
     .option(
       '--key <file-or-key>',
       'A public ssh key, or a file of them ("-" for standard input; repeatable)',
@@ -85,8 +105,8 @@ export function addClusterUser(parent: Command, host: CommandHost): void {
     .option('--no-wait', 'Do not wait for the machines')
     .option('-y, --yes', 'Give a new key access to an existing account without asking')
     .addHelpText('after', ADD_HELP)
-  add.action((reference: string, name: string, flags: AddFlags) =>
-    run(add, reference, (deps, source) => addUser(deps, source, name, flags)),
+  add.action((reference: string, name: string | undefined, flags: AddFlags) =>
+    run(add, reference, (deps, source) => addUsers(deps, source, name, flags)),
   )
   const remove = clusterCommand('remove')
     .description("End a user's access, and keep the files")
@@ -125,25 +145,84 @@ async function listUsers({ terminal }: CliDeps, source: NamedUsers): Promise<Exi
   return EXIT.done
 }
 
-async function addUser(deps: CliDeps, source: NamedUsers, name: string, flags: AddFlags): Promise<ExitCode> {
-  const { admin, uid, replaceKeys: replacesKeys, force: changesUid } = flags
-  const keys = [...(await readKeyArguments(deps, flags.key))]
+async function listInvitations(deps: CliDeps, source: NamedUsers): Promise<ExitCode> {
+  const invitations = await createInvitations(deps, source, source.roster.users)
+  printInvitations(deps, source, invitations)
+  deps.terminal.printJson({ cluster: source.cluster, invitations })
+  return EXIT.done
+}
+
+/** @returns the invitations by user name @throws {CliError} not-ready; as `findSshTarget` */
+async function createInvitations(deps: CliDeps, { cluster, control }: NamedUsers, users: readonly UserAccount[]) {
+  if (control === undefined) throw new CliError('not-ready', `${cluster} is not running`, { hint: 'Run "muster up".' })
+  const target = await findSshTarget(deps, control, cluster, users[0]?.name)
+  return Object.fromEntries(users.map((user) => [user.name, formatInvitation(target, user)]))
+}
+
+function printInvitations({ terminal }: CliDeps, { cluster }: NamedUsers, invitations: Record<string, string>): void {
+  for (const [name, invitation] of Object.entries(invitations)) terminal.print(`\nFor ${name}:\n${invitation}`)
+  terminal.note(`
+An invitation has no secret. To accept it, run: muster cluster ssh-config INVITATION
+For somebody without Muster, send the output of: muster cluster ssh-config ${cluster} --user NAME --print`)
+}
+
+async function readPeople(
+  deps: CliDeps,
+  name: string | undefined,
+  { from, key }: AddFlags,
+): Promise<readonly Person[]> {
+  if (name !== undefined && from === undefined) return [{ name, keys: [...(await readKeyArguments(deps, key))] }]
+  if (name === undefined && from !== undefined)
+    return parseClassList(await readBytes(deps.terminal, from, MAX_LIST_BYTES), from)
+  throw new CliError('usage', 'Name either one user or a list', { hint: 'Use NAME --key FILE, or --from FILE.' })
+}
+
+function withPerson(roster: Roster, { name, keys }: Person, flags: AddFlags): Roster {
+  const { admin, replaceKeys: replacesKeys, force: changesUid } = flags
+  const everybody = [...roster.users, ...roster.former]
+  // In a class of 100, two names yield the same uid about one time in twelve.
+  const needsUid = flags.from !== undefined && !everybody.some((one) => one.name === name)
+  const uid = needsUid ? freeUid(name, new Set(everybody.map((one) => one.uid))) : flags.uid
+  const after = withUser(roster, { name, keys, ...withoutUndefined({ admin, uid }) }, { replacesKeys, changesUid })
+  if (keys.length > 0 || roster.users.some((one) => one.name === name)) return after
+  throw new CliError('usage', `${name} needs a public ssh key to log in`, {
+    hint: 'Add --key FILE. For a list of people, use --from FILE.',
+  })
+}
+
+async function addUsers(
+  deps: CliDeps,
+  source: NamedUsers,
+  name: string | undefined,
+  flags: AddFlags,
+): Promise<ExitCode> {
+  const { terminal } = deps
   const { cluster } = source
-  const prompt = flags.yes === true || replacesKeys === true ? undefined : keyAccessPrompt(source.roster, name, keys)
-  if (prompt !== undefined && !(await deps.terminal.confirm(prompt, deps.signal)))
-    throw new CliError('declined', 'Nothing was changed')
-  const change = (before: Roster | undefined) => {
-    const after = withUser(before, { name, keys, ...withoutUndefined({ admin, uid }) }, { replacesKeys, changesUid })
-    if (keys.length > 0 || before?.users.some((one) => one.name === name)) return after
-    throw new CliError('usage', `${name} needs a public ssh key to log in`, { hint: 'Add --key FILE.' })
-  }
-  const { roster, revision } = await source.change(name, change)
-  const user = roster.users.find((one) => one.name === name)
-  const outcome = `${name} (uid ${user?.uid}) is ${user?.admin ? 'an admin' : 'a user'} of ${cluster}`
-  await report(deps, source, { revision, outcome, isWaiting: flags.wait, json: { user } })
-  deps.terminal.note(
-    `For the ssh settings to pass on, run: muster cluster ssh-config ${cluster} --user ${name} --print`,
+  const people = await readPeople(deps, name, flags)
+  const names = people.map((one) => one.name)
+  const prompts = people.flatMap((one) => keyAccessPrompt(source.roster, one.name, one.keys) ?? [])
+  // Students fill in a list themselves, and one could give the name of an admin.
+  const isConfirmed = flags.yes === true || (flags.replaceKeys === true && name !== undefined)
+  for (const prompt of isConfirmed ? [] : prompts)
+    if (!(await terminal.confirm(prompt, deps.signal))) throw new CliError('declined', 'Nothing was changed')
+  const { roster, revision } = await source.change(names, (before = { users: [], former: [] }) =>
+    people.reduce((result, person) => withPerson(result, person, flags), before),
   )
+  const users = roster.users.filter((one) => names.includes(one.name))
+  const [user] = users
+  const outcome =
+    users.length > 1
+      ? `${users.length} people are users of ${cluster}`
+      : `${user?.name} (uid ${user?.uid}) is ${user?.admin ? 'an admin' : 'a user'} of ${cluster}`
+  const invitations = await createInvitations(deps, source, users).catch((error: unknown) => {
+    if (!(error instanceof CodedError)) throw error
+    terminal.note(
+      `No invitation yet: ${printable(error.message)}. Later, run: muster cluster user list ${cluster} --invitations`,
+    )
+    return undefined
+  })
+  await report(deps, source, { revision, outcome, isWaiting: flags.wait, json: { users, invitations } })
+  if (invitations !== undefined) printInvitations(deps, source, invitations)
   return EXIT.done
 }
 
@@ -160,7 +239,7 @@ async function removeUser(deps: CliDeps, source: NamedUsers, name: string, flags
   if (change(before) !== before && flags.yes !== true && !(await terminal.confirm(prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
-  const { revision } = await source.change(name, change)
+  const { revision } = await source.change([name], change)
   if (admins.includes(name)) {
     terminal.warn(
       `${name} was root on the machines. If you no longer trust them, replace the machines and run "muster up --new-secrets".`,

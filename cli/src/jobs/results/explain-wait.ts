@@ -10,11 +10,13 @@ import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CliDeps } from '../../deps.ts'
 import { parseRefreshing } from '../../ssh/format-config.ts'
+import { isInvited } from '../../ssh/invitation.ts'
 
 const TIMEOUT_MS = 10_000
 
 /** Returns what the coordinator knows about new workers, which Slurm does not. Empty if it cannot be reached. */
 export async function explainWait(deps: CliDeps, host: string): Promise<readonly string[]> {
+  if (await isInvited(deps.environment.home, host)) return []
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {
     const { entry } = sshFilesOf(join(deps.environment.home, '.ssh', 'config'), host)

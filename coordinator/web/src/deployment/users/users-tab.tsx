@@ -93,8 +93,8 @@ function Users({ cluster, deployment }: UsersProps) {
         Each user has an account on every machine.{' '}
         {login !== undefined && (
           <>
-            They log in with <Code>{formatLogin(login, 'NAME')}</Code>. To have ssh know the address and the host keys,
-            run <Code>muster cluster ssh-config {referenceOf(cluster)}</Code>.
+            They log in with <Code>{formatLogin(login, 'NAME')}</Code>. For invitations that set up ssh and Muster on
+            their laptops, run <Code>muster cluster user list {referenceOf(cluster)} --invitations</Code>.
           </>
         )}
       </Text>
