@@ -14,7 +14,7 @@ import type { ServiceSpec } from '../src/lifecycle/diff-desired-state.ts'
 import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../src/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../src/lifecycle/liveness.ts'
-import { mayJoin, type RecordEffect, type RecordEvent } from '../src/lifecycle/next-record.ts'
+import { mayJoin, type RecordEffect, type RecordEvent, type RecordUpdate } from '../src/lifecycle/next-record.ts'
 import type { MachineControls } from '../src/lifecycle/retention.ts'
 import { evictionEvent } from '../src/lifecycle/spot-eviction.ts'
 import { type DisabledSafeguard, distortEvent } from './disabled-safeguard.ts'
@@ -112,6 +112,11 @@ export class World {
   /** Reports to the agent whether another agent uses its key. */
   noticeDuplicateAgent(isPresent = true): void {
     this.#dispatch({ type: 'duplicate-agent', isPresent })
+  }
+
+  /** Dispatches an event of another controller. */
+  update(update: RecordUpdate): void {
+    this.#dispatch({ type: 'record', update })
   }
 
   /** Signs the owner's instructions for individual machines. Omitted ones stay as they are. */

@@ -41,7 +41,7 @@ test('cost reports missing prices and budget usage, regardless of the days shown
   expect(await muster('up', file, '--yes')).toMatchObject({ code: 0 })
   const { stdout } = await muster('cluster', 'cost', 'farm')
   expect(stdout).toMatch(/^worker +3 h +0 h +no price known$/m)
-  expect(stdout).toContain('Stopped machines are counted in full')
+  expect(stdout).toContain('that Muster has stopped are not counted')
   expect(stdout).toContain('\nBudget: 3 machine hours of 2 machine hours a month used; worker launches resume at')
   const later = await muster('cluster', 'cost', 'farm', '--since', '2999-01-01', '--json')
   expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { machineHours: 2, used: 3 } })

@@ -33,7 +33,7 @@ ${writeLines(RELAY_SCRIPT_TEXT, RELAY_SCRIPT)}
 echo 'restrict,command="/bin/sh ${RELAY_SCRIPT} ada@lab"' "$(cat key.pub)" >${BASTION_FOLDER}/keys
 echo head-0.lab 127.0.0.1 >${BASTION_FOLDER}/routes
 ip link set lo up
-socat TCP4-LISTEN:22,fork PIPE &
+socat TCP4-LISTEN:22,fork,backlog=20 PIPE &
 until socat /dev/null TCP4:127.0.0.1:22; do :; done
 hop() {
   ssh -F /dev/null -i key -oStrictHostKeyChecking=no -oUserKnownHostsFile=known -oKexAlgorithms=curve25519-sha256 \\
@@ -60,4 +60,32 @@ test.runIf(canRun)('idle logins are limited, and an older connection to a head s
   expect(stdout, stderr).toMatch(/^before\nafter\n\d+\n$/)
   // The connection to the head counts too, and the last login to be ended may still be exiting.
   expect(Number(stdout.split('\n')[2])).toBeLessThanOrEqual(MAX_IDLE_LOGINS + 2)
+})
+
+test.runIf(canRun)('ten logins wait for a sleeping head at its new address, and nothing else wakes it', () => {
+  const [gate, used, routes] = ['gate.lab', 'used.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
+  const script = `${GATEWAY}
+    install -m 666 /dev/null ${used}; touch -d @1 ${used}
+    echo asleep lab is asleep. >${gate}
+    echo head-0.lab 192.0.2.1 >${routes}
+    hop head-0.other || true
+    (export MUSTER_NO_WAKE=1; hop -oSendEnv=MUSTER_NO_WAKE head-0.lab 2>&1) || stat -c %Y ${used}
+    mkfifo notices; exec 5<>notices
+    for login in $(seq 10); do echo hello | hop head-0.lab 2>notices >>echoed & logins="$logins $!"; done
+    head -n 10 <&5 | uniq
+    find ${used} -mmin -5
+    echo head-0.lab 127.0.0.1 >${routes}; rm ${gate}
+    wait $logins; grep -c hello echoed
+    echo refused No capacity. >${gate}
+    hop head-0.lab 2>&1`
+  const { stdout, stderr } = spawnSync('unshare', [...ISOLATED, 'sh', '-ec', script], {
+    encoding: 'utf8',
+    timeout: 120_000,
+    killSignal: 'SIGKILL',
+  })
+  expect(stdout.trim().split('\n'), stderr).toEqual([
+    ...['muster-bastion: lab is asleep.', '1'],
+    ...['lab was asleep and is waking up. This can take a few minutes.', used, '10'],
+    'muster-bastion: No capacity.',
+  ])
 })

@@ -16,6 +16,7 @@ const STYLES: Readonly<Record<State, Style>> = {
   failed: 'red',
   unreachable: 'red',
   stopped: 'bold',
+  asleep: 'green',
   draining: 'bold',
   deleting: 'bold',
 }

@@ -115,7 +115,8 @@ export async function waitUntilReady(
   const { terminal } = deps
   const { state, status, clouds } = await watchDeployment(deps, source)
   if (state !== 'running') throw new CliError('not-found', `${name} was deleted during the deployment`)
-  const isReady = status.state === 'ready'
+  // A change that needs the machines wakes them.
+  const isReady = status.state === 'ready' || status.state === 'asleep'
   terminal.print(`${countsTable(terminal, status)}\n\n${statusText(deps, name, status)}`)
   terminal.printJson({ ...result, isReady, status })
   if (isReady) return EXIT.done

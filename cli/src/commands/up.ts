@@ -58,6 +58,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
     .option('--spot', 'Use spot workers where the cloud has them; the jobs of a reclaimed worker are requeued')
     .option('--no-spot', 'Launch only on-demand workers again')
+    .option('--sleep-after <time>', 'Idle time until the head stops, such as 30m, or "never" (default: 2h)')
     .option('--home-size <GiB>', 'Size of the volume for /home', parseGiB)
     .option(
       '--home <source>',

@@ -4,6 +4,7 @@ import { inventoryOf } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
@@ -83,7 +84,11 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
     ...(subject.isInvited === true
       ? []
       : [step('coordinator', checkCoordinator), step('cluster', (deps) => checkCluster(deps, cluster))]),
-    step('login', (deps) => checkLogin(deps, subject)),
+    {
+      name: 'login',
+      timeoutMs: TIMEOUT_MS.step + WAKE_TIMEOUT_SECONDS * 1000,
+      run: (deps) => checkLogin(deps, subject),
+    },
     { name: 'job', timeoutMs: TIMEOUT_MS.job, run: (deps) => checkJob(deps, host, yes) },
   ]
 }
@@ -163,6 +168,7 @@ async function checkCoordinator(deps: CliDeps): Promise<Finding> {
 async function checkCluster(deps: CliDeps, name: string): Promise<Finding> {
   const { status } = await (await openCluster(deps, name)).deployment()
   if (status.state === 'ready') return ok(`${name} is ready`)
+  if (status.state === 'asleep') return ok(`${name} is asleep, and the next check wakes it`)
   const [next] = status.nextSteps
   const hint = [next?.text, next?.command].filter(Boolean).join(' Run: ') || `See "muster status ${name} --watch".`
   // A cluster that is only growing or shrinking may well run a job.

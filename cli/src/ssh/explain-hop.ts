@@ -34,10 +34,14 @@ export const PROBE_OPTIONS = [
   '-oLogLevel=INFO',
 ]
 
+/** Whether `ssh HOST` goes through a gateway. @param home - the user's home folder */
+export async function hasGateway(home: string, host: string): Promise<boolean> {
+  return (await readIfPresent(sshFilesOf(join(home, '.ssh', 'config'), host).hosts)).includes(BASTION_USER)
+}
+
 /** Explains the errors of `ssh HOST`. Undefined if the connection to the head has just broken. @param home - the user's home folder */
 export async function explainHop(home: string, host: string, errors: string): Promise<HopFailure | undefined> {
   const config = join(home, '.ssh', 'config')
-  const hasGateway = (await readIfPresent(sshFilesOf(config, host).hosts)).includes(BASTION_USER)
   const { hopsBefore, reason } = parseSshFailure(errors)
   const isDenied = /Permission denied \(|authentication failures|System is booting up/.test(errors)
   const isImpostor = errors.includes('Host key verification failed')
@@ -58,7 +62,7 @@ export async function explainHop(home: string, host: string, errors: string): Pr
       `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,
     )
   }
-  if (hopsBefore > 1 || !hasGateway) {
+  if (hopsBefore > 1 || !(await hasGateway(home, host))) {
     return failure(
       `The jump host or proxy in front of ${host} has failed: ${reason}`,
       'Check ProxyJump or ProxyCommand in ~/.ssh/config, and that you can log in to that host.',

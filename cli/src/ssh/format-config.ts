@@ -1,7 +1,12 @@
 import type { LoginMachine } from '@muster/clusters/status/logins.ts'
 import { hostKeyAlias } from '@muster/contexts/cluster/host-key.ts'
 import { type Stretchable, stretched } from '@muster/protocol/time/timeout-factor.ts'
-import { BASTION_USER, type BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
+import {
+  BASTION_USER,
+  type BastionRoute,
+  NO_WAKE_VARIABLE,
+  WAKE_TIMEOUT_SECONDS,
+} from '@muster/protocol/wire/clusters/bastion.ts'
 import type { SshFiles } from '@muster/runtime/workstation/ssh-config.ts'
 import { quote } from '@muster/runtime/workstation/ssh-config.ts'
 
@@ -34,6 +39,9 @@ const BASTION_SETTINGS = [
   // Everything is encrypted twice, and this is several times faster than the default.
   'Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr',
   'LogLevel INFO',
+  // Nothing else is sent while a login waits for its cluster to wake.
+  'ServerAliveInterval 30',
+  `SendEnv ${NO_WAKE_VARIABLE}`,
 ]
 
 /** What an ssh client needs to know about a cluster. */
@@ -78,7 +86,12 @@ export function formatHosts(target: SshTarget, paths: SshPaths, clock: Stretchab
       host,
       ...(head.bastion === undefined
         ? [`HostName ${head.address}`, `Port ${head.port ?? 22}`]
-        : [`HostName ${host}`, `ProxyCommand ssh${options} ${bastionArguments(target, head.bastion, paths)}`]),
+        : [
+            `HostName ${host}`,
+            `ProxyCommand ssh${options} ${bastionArguments(target, head.bastion, paths)}`,
+            // The gateway has its own, shorter timeout for a head that is awake.
+            `ConnectTimeout ${WAKE_TIMEOUT_SECONDS + stretched(clock, 120)}`,
+          ]),
       `HostKeyAlias ${hostKeyAlias(cluster, head.service)}`,
     ),
     ...services.flatMap((service) =>

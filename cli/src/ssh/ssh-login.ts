@@ -1,12 +1,14 @@
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import { WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { explainHop, PROBE_OPTIONS } from './explain-hop.ts'
 import { findLocalKeys } from './public-keys.ts'
+import { findWakeNotice } from './wake.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
 const EMULATED_LOGIN_TIMEOUT_MS = 1_200_000
@@ -49,10 +51,19 @@ export async function verifyLogin(
   { isKeyForeign, isEmulated }: { readonly isKeyForeign: boolean; readonly isEmulated?: boolean },
 ) {
   const { clock, signal } = deps
-  const deadline = clock.monotonic() + stretched(clock, isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
+  let deadline = clock.monotonic() + stretched(clock, isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
+  const wakeDeadline = clock.monotonic() + WAKE_TIMEOUT_SECONDS * 1000
+  let isWaking = false
   for (;;) {
     const { isSuccess, output, text } = await run(deps, ['ssh', ...PROBE_OPTIONS, host, command])
     if (isSuccess) return true
+    const notice = findWakeNotice(text)
+    if (notice !== undefined && !isWaking) {
+      deps.terminal.note(notice)
+      isWaking = true
+    }
+    // The wait for a cluster that wakes up does not count.
+    if (notice !== undefined && clock.monotonic() < wakeDeadline) deadline += stretched(clock, ATTEMPT_TIMEOUT_MS)
     if (text.includes('Permission denied') && (isKeyForeign || (await isKeyLocked(deps)))) return false
     if (clock.monotonic() >= deadline) {
       const hop = await explainHop(deps.environment.home, host, text)

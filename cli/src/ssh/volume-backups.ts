@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BACKUP_PROGRAM } from '@muster/contexts/resources/cluster-setup.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { WAKE_NOTICE, WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
@@ -35,7 +36,7 @@ export type SshDeps = Pick<CliDeps, 'clock' | 'signal'> & {
 /** The output of `restic snapshots --json`. */
 const Snapshots = Type.Array(Type.Object({ id: Type.String({ pattern: '^[0-9a-f]{64}$' }), time: Type.String() }))
 
-const LIST_TIMEOUT_MS = 300_000
+const LIST_TIMEOUT_MS = 300_000 + WAKE_TIMEOUT_SECONDS * 1000
 const RESTORE_TIMEOUT_MS = 7 * 86_400_000
 const MAX_OUTPUT_BYTES = 64 * 2 ** 20
 /** The exit code of ssh's own errors. */
@@ -43,7 +44,10 @@ const SSH_FAILED = 255
 
 /** Lists a volume's backups, oldest first. @throws {CliError} restore-failed */
 export async function listSnapshots(deps: SshDeps, volume: BackedUpVolume): Promise<readonly Snapshot[]> {
-  const lines = await runOnMachine(deps, volume, { action: 'list', timeoutMs: LIST_TIMEOUT_MS })
+  const onLine = (line: string) => {
+    if (line.endsWith(WAKE_NOTICE)) deps.terminal.note(printable(line))
+  }
+  const lines = await runOnMachine(deps, volume, { action: 'list', onLine, timeoutMs: LIST_TIMEOUT_MS })
   const listed = lines.map(parseJson).find((one) => Value.Check(Snapshots, one))
   if (!Value.Check(Snapshots, listed) || listed.some(({ time }) => Number.isNaN(Date.parse(time))))
     throw new CliError('restore-failed', 'The machine did not send a list of backups')

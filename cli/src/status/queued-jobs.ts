@@ -10,6 +10,7 @@ import { openConnection } from '../jobs/cluster/connection.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
 import { isInvited } from '../ssh/invitation.ts'
+import { withoutWaking } from '../ssh/wake.ts'
 import { formatTable } from '../terminal/table.ts'
 
 /** A job in the words of its batch system. `where` is its machines, or the reason why it waits. */
@@ -54,7 +55,7 @@ export async function readQueuedJobs(deps: CliDeps, host: string): Promise<Queue
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {
     await using connection = await openConnection(
-      { ...deps, terminal: { ...deps.terminal, isInteractive: false } },
+      { ...withoutWaking(deps), terminal: { ...deps.terminal, isInteractive: false } },
       host,
     )
     const reports = await connection.run(headScript(['list_queue', JOBS_PER_STATE]), limit.signal)

@@ -7,6 +7,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, type UpState } from '../files/up-state.ts'
 import { INVITED_HINT } from '../ssh/explain-hop.ts'
+import { findSleepState } from '../ssh/wake.ts'
 import { formatTable } from '../terminal/table.ts'
 import { findAndListAccount } from '../up/targets.ts'
 import { formatQueuedJobs, readQueuedJobs } from './queued-jobs.ts'
@@ -17,6 +18,13 @@ const CLOUD_TIMEOUT_MS = 60_000
 /** What an invited user can see of a cluster. @throws {CliError} cluster-unreachable */
 export async function readInvitedScreen(deps: CliDeps, host: string): Promise<Screen> {
   const queue = await readQueuedJobs(deps, host)
+  const state = findSleepState(queue.problem ?? '')
+  if (state !== undefined) {
+    const parts = [
+      state === 'asleep' ? `${host} is asleep. "ssh ${host}" or "muster run" wakes it.` : `${host} is waking up.`,
+    ]
+    return { parts, json: { cluster: { name: host }, status: { state } }, fingerprint: parts }
+  }
   if (queue.problem !== undefined)
     throw new CliError('cluster-unreachable', queue.problem, { hint: queue.hint ?? INVITED_HINT })
   return {

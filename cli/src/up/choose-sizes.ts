@@ -26,6 +26,7 @@ export interface SizeFlags {
   readonly maxWorkers?: number
   readonly spot?: boolean
   readonly homeSize?: number
+  readonly sleepAfter?: string
 }
 
 /** Chooses the flavor and image of a gateway. @param flags - `image` is a distribution, or an image's name or ID */

@@ -107,7 +107,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
     flags.secret.length === 0
       ? undefined
       : [...new Set([...(draft.secrets ?? []), ...flags.secret.map((one) => parseSecretFlag(one).name)])]
-  const requested = editClusterFile(withClouds, { services, home: flags.home, secrets })
+  const requested = editClusterFile(withClouds, { services, home: flags.home, sleepAfter: flags.sleepAfter, secrets })
   const survey = surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey
   // The local cloud has defaults of its own.
   const sizes = survey?.gateway === undefined ? {} : fitQuota(name, parseDefinition(requested), survey)

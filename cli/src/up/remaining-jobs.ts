@@ -9,6 +9,7 @@ import { endOf } from '../jobs/cluster/job-status.ts'
 import { listRuns } from '../jobs/cluster/runs.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { isInvited } from '../ssh/invitation.ts'
+import { withoutWaking } from '../ssh/wake.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -43,7 +44,7 @@ async function onHead<T>(
   if (await isInvited(deps.environment.home, cluster)) return undefined
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {
-    await using connection = await openConnection(deps, cluster)
+    await using connection = await openConnection(withoutWaking(deps), cluster)
     return await work(connection, limit.signal)
   } catch (error) {
     deps.signal.throwIfAborted()

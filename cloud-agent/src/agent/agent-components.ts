@@ -59,6 +59,7 @@ import { moveResponseFor } from '../scaling/move-response.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { openScalingTargets, type ScalingTargets } from '../scaling/scaling-targets.ts'
 import { createSingletonFence, type SingletonFence } from '../singletons/singleton-fence.ts'
+import { createSleepController, type SleepController } from '../sleep/sleep-controller.ts'
 import { awaitedVolume } from '../volumes/machine-volumes.ts'
 import { createVolumeController, type VolumeController } from '../volumes/volume-controller.ts'
 import { openClusterNodes } from './mesh-handlers.ts'
@@ -93,6 +94,8 @@ export interface AgentComponents {
   /** Undefined unless `forward_address` is set. */
   readonly bastion: BastionController | undefined
   readonly forwarding: ForwardingController | undefined
+  /** Undefined without a bastion, because no login could wake a cluster. */
+  readonly sleep: SleepController | undefined
   readonly assignments: Assignments
   readonly scaling: ScalingTargets
   readonly clusterNodes: ClusterNodes
@@ -190,6 +193,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       if (isDeployed) scaling.retryNow(cluster)
       else scaling.forget(cluster)
       components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'terminated', cluster })
+      components.sleep?.onDeployment(cluster)
       changeNotifier.notify()
     },
   })
@@ -252,7 +256,8 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const sendToPeer = createPeerClient(clock, clusterNodes)
   const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })
   const singletonFence = createSingletonFence({ ...deps, ...core, sendToPeer })
-  const others = { ...core, sendToPeer, budgets, singletonFence }
+  const sleep = core.bastion && createSleepController({ ...deps, ...core, bastion: core.bastion })
+  const others = { ...core, sleep, sendToPeer, budgets, singletonFence }
   const components: AgentComponents = { ...others, handlePeerRequest: openPeerHandler(deps, others) }
   return components
 }

@@ -62,7 +62,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     clusterNodes.service,
     reconciler.service,
     components.volumes.service,
-    ...[components.forwarding, components.bastion].flatMap((one) => one?.service ?? []),
+    ...[components.forwarding, components.bastion, components.sleep].flatMap((one) => one?.service ?? []),
     catalogPoller.service,
     remoteReadinessPoller.service,
     remoteDependents.service,

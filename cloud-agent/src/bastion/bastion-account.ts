@@ -1,4 +1,9 @@
-import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
+import {
+  BASTION_USER,
+  NO_WAKE_VARIABLE,
+  WAKE_NOTICE,
+  WAKE_TIMEOUT_SECONDS,
+} from '@muster/protocol/wire/clusters/bastion.ts'
 
 /** Holds the agent's tables. It is in /etc, because SELinux lets sshd read little else. */
 export const BASTION_FOLDER = '/etc/muster-bastion'
@@ -12,6 +17,8 @@ export const BASTION_LOCKS = '/var/lib/muster-ssh'
 const MAX_CONNECTIONS = 40
 /** Maximum number of logins without a command. Every login is one for a moment, and a whole class may come at once. */
 export const MAX_IDLE_LOGINS = 30
+/** How long a login waits for an agent that shows no sign of life. The gateway may just have booted. */
+const AGENT_TIMEOUT_SECONDS = 60
 const CONNECT_TIMEOUT_SECONDS = 10
 
 /** The account's settings, for the end of an sshd configuration. They override whatever an image or a site has set. */
@@ -24,7 +31,7 @@ export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
   # sshd would not read a file that belongs to the agent's user.
   AuthorizedKeysCommand /bin/sh ${KEYS_SCRIPT}
   AuthorizedKeysCommandUser ${BASTION_USER}
-  AcceptEnv LANG
+  AcceptEnv LANG ${NO_WAKE_VARIABLE}
   DisableForwarding yes
   PermitTunnel no
   PermitTTY no
@@ -54,7 +61,7 @@ exit 0
 /** The text of `RELAY_SCRIPT`. Its arguments are the key's accounts, as `USER@CLUSTER`. */
 export const RELAY_SCRIPT_TEXT = `#!/bin/sh
 export LC_ALL=C
-target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= address=
+target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= address= advice=
 log() { logger -p "authpriv.$1" -t muster-bastion "\${account:-$accounts} from \${SSH_CLIENT%% *}: $2" 2>/dev/null; }
 refuse() {
   log warning "refused \\"$(printf %.100s "$target" | tr -c '[:print:]' '?')\\": $1"
@@ -67,8 +74,6 @@ case $target in
   ?*.?*) for one; do [ "\${one#*@}" != "\${target#*.}" ] || account=$one; done ;;
 esac
 [ -n "$account" ] || refuse 'This key only leads to the head of its cluster. See "muster cluster ssh-config --help".'
-while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
-[ -n "$address" ] || refuse "$target is not running, or is not a head. It may be starting, or being replaced."
 
 slot=0
 # A full disk must not lock anybody out.
@@ -76,8 +81,31 @@ while { command exec 3>>"${BASTION_LOCKS}/$account.$slot"; } 2>/dev/null && ! fl
   slot=$((slot + 1))
   [ $slot -lt ${MAX_CONNECTIONS} ] || refuse 'You have ${MAX_CONNECTIONS} connections already. Close some, or share one with ControlMaster.'
 done
+
+cluster=\${target#*.} passive=\${${NO_WAKE_VARIABLE}:-} waited=0
+gate=${BASTION_FOLDER}/gate.$cluster
+report_use() { [ -n "$passive" ] || touch -c "${BASTION_FOLDER}/used.$cluster" 2>/dev/null; }
+# In this order, either the agent sees the login, or the login sees the gate.
+while report_use; { read -r state message <"$gate"; } 2>/dev/null; do
+  [ -z "$passive" ] || refuse "$message"
+  if [ -z "$(find "$gate" -mmin +1 2>/dev/null)" ]; then
+    [ "$state" != refused ] || refuse "$message"
+  elif [ $waited -ge ${AGENT_TIMEOUT_SECONDS} ]; then
+    # Somebody may have started the head in another way.
+    advice=' The cloud agent is down, and cannot wake it: its owner can repair that with "muster up".'
+    break
+  fi
+  [ $waited -lt ${WAKE_TIMEOUT_SECONDS} ] || refuse "$cluster is still waking up. Your files are safe. Try again later."
+  [ $waited != 0 ] || { echo "$cluster ${WAKE_NOTICE}" >&2; log info "waking $cluster"; }
+  waited=$((waited + 1))
+  sleep 1
+done
+
+while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
+[ -n "$address" ] || refuse "$target is not running, or is not a head. It may be starting, or being replaced.$advice"
 log info "connecting to $target"
 exec 4>&1
 problem=$(socat -b 262144 - "TCP4:$address:22,nodelay,keepalive,connect-timeout=${CONNECT_TIMEOUT_SECONDS}" 2>&1 >&4)
-case $problem in *' E connect'*) refuse "$target does not respond (\${problem##*: })." ;; esac
+report_use
+case $problem in *' E connect'*) refuse "$target does not respond (\${problem##*: }).$advice" ;; esac
 `

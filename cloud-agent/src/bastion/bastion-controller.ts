@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
+import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
@@ -8,11 +9,19 @@ import {
   type FollowerDeps,
   followPublicMachines,
   hasPublicAccess,
-  type MachineSources,
   readOwnAddresses,
 } from '../forwarding/public-machines.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
-import { type BastionCluster, formatKeys, formatRoutes, parseRoutes, planRoutes, type Route } from './bastion-tables.ts'
+import {
+  type BastionCluster,
+  formatKeys,
+  formatRoutes,
+  labelOf,
+  parseRoutes,
+  planRoutes,
+  type Route,
+} from './bastion-tables.ts'
+import { createLoginGate, type LoginGate } from './login-gate.ts'
 
 /** Keeps the bastion's tables in line with the deployments and the cloud. */
 export interface BastionController {
@@ -21,6 +30,8 @@ export interface BastionController {
   routeOf(record: InstanceRecord): BastionRoute | undefined
   /** Why a joined machine with public access has no route, as a lower-case clause. Undefined for all others. */
   whyNoRoute(record: InstanceRecord): string | undefined
+  /** Creates the gate at which a cluster's logins wait while it sleeps. */
+  gateOf(cluster: BastionCluster): LoginGate
 }
 
 /** Dependencies of `createBastionController`. */
@@ -40,13 +51,16 @@ export function createBastionController(deps: BastionDeps): BastionController {
   const [keysFile, routesFile] = [join(folder, 'keys'), join(folder, 'routes')]
   let routes: readonly Route[] | undefined
   let authorized: readonly BastionCluster[] | undefined
+  const mutex = createMutex()
+  const reconcile = () => mutex(writeTables)
 
-  async function reconcile(sources: MachineSources): Promise<void> {
+  async function writeTables(): Promise<void> {
     const clusters = [...deployments.all().values()]
     if (clusters.length !== authorized?.length || clusters.some((one, at) => one !== authorized?.[at]))
       await replacePublicFile(keysFile, formatKeys(clusters, owner))
     authorized = clusters
     const previous = routes ?? parseRoutes(await readIfPresent(routesFile))
+    const sources = { records: [...deps.records().values()], instanceOf: deps.instanceCache.instance }
     const next = planRoutes(previous, { ...sources, deploymentOf, owner, ownAddresses: readOwnAddresses() })
     if (routes !== undefined && formatRoutes(next) === formatRoutes(routes)) return
     await replacePublicFile(routesFile, formatRoutes(next))
@@ -62,6 +76,7 @@ export function createBastionController(deps: BastionDeps): BastionController {
   return {
     service: followPublicMachines('bastion', { ...deps, deploymentOf }, reconcile),
     routeOf,
+    gateOf: (cluster) => createLoginGate(deps.clock, folder, labelOf(cluster, owner), reconcile),
     whyNoRoute: (record) =>
       record.phase === 'joined' && hasPublicAccess(record, { deploymentOf }) && routeOf(record) === undefined
         ? 'the gateway does not have its address yet, so nobody can log in'

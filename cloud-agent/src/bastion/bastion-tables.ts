@@ -24,7 +24,7 @@ export interface RouteInputs extends MachineSources {
 }
 
 /** A guest's cluster goes by its ID, or it could take the name of another one. No name has an ID's underscore. */
-function labelOf({ cluster, name, owner }: BastionCluster, cloudOwner: string): string {
+export function labelOf({ cluster, name, owner }: BastionCluster, cloudOwner: string): string {
   return owner === cloudOwner ? name : cluster.toLowerCase()
 }
 

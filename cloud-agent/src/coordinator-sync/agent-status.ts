@@ -251,8 +251,8 @@ export function buildClusterReport(
   }
   if (!deployment.isTerminating)
     conditions.push(...scaling.workers.cloudConditions(cluster).slice(0, MAX_CONDITIONS - conditions.length))
-  const network = summarizeNetwork(deployment, records, ({ name }) =>
-    state.unreachableSince.has(name) ? undefined : assignments.statusOf(name)?.health?.network,
+  const network = summarizeNetwork(deployment, records, ({ name, stop }) =>
+    state.unreachableSince.has(name) || stop !== undefined ? undefined : assignments.statusOf(name)?.health?.network,
   )
   const report = {
     ...(conditions.length === 0 ? {} : { conditions }),

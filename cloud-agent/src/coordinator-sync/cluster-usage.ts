@@ -5,6 +5,7 @@ import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive, mayExist, priceOf } from '../lifecycle/instance-record.ts'
+import { isAsleep } from '../lifecycle/power.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import type { StoredTargets } from '../scaling/scaling-targets.ts'
 
@@ -32,11 +33,14 @@ export function clusterUsage(
     latestTargets === undefined || now - latestTargets.at > MAX_REPORT_AGE_MS
       ? undefined
       : demandOf(definition.services, latestTargets)
-  const prices = records.filter(mayExist).flatMap((record) => priceOf(record) ?? [])
+  const prices = records.filter(mayExist).flatMap((record) => {
+    const price = priceOf(record)
+    return price !== undefined && isAsleep(record) ? { ...price, amount: 0 } : (price ?? [])
+  })
   return {
     ...(demand === undefined ? {} : { demand }),
     desired: isTerminating ? 0 : definition.services.reduce((sum, { name }) => sum + desiredOf(name), 0),
-    running: records.filter((record) => isActive(record) && record.phase === 'joined').length,
+    running: records.filter((record) => isActive(record) && record.phase === 'joined' && !isAsleep(record)).length,
     draining: records.filter(({ phase }) => phase === 'draining').length,
     hourly: sumCosts([{ seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: prices }]).money,
   }

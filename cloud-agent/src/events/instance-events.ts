@@ -103,6 +103,7 @@ const STOP_REASONS: Readonly<Record<StopReason, string>> = {
   owner: 'its owner requested it',
   'cloud-owner': "the cloud's owner requested it",
   allowance: "it is beyond what the cloud's owner allows you",
+  asleep: 'the cluster is idle',
   expired: 'the cluster has expired',
   unused: 'this overflow cloud is not in use',
   removed: 'it is no longer deployed, and the deletion of its data was not confirmed',

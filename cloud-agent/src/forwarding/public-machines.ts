@@ -90,7 +90,7 @@ export function followPublicMachines(
   /** The cached instance often predates its address, and the next listing may be a minute away. */
   async function pollAddresses(sources: MachineSources, signal: AbortSignal): Promise<void> {
     const unknown = [...publicMachines(sources).values()].flatMap(({ record, address }) =>
-      address === undefined ? (record.instance ?? []) : [],
+      address === undefined && record.stop === undefined ? (record.instance ?? []) : [],
     )
     if (unknown.length === 0 || clock.monotonic() - polledAt < LOOKUP_INTERVAL_MS) return
     polledAt = clock.monotonic()

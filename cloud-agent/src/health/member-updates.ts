@@ -78,3 +78,30 @@ function keyOf({ service, cloud, slot, generation }: Slot): string {
 function hasDeparted({ status }: Pick<MemberView, 'status'>): boolean {
   return status === 'gone' || status === 'left'
 }
+
+/** Minimum time between two requests for the instance of an unreachable machine. */
+const POLL_INTERVAL_MS = 5000
+
+/**
+ * Creates a filter for membership updates. It limits the requests for each instance, and repeats them for an unreachable
+ * singleton: a head leaves the mesh before its cloud reports it as off, and the next listing may be a minute away.
+ */
+export function createPollPacer() {
+  const polledAt = new Map<string, number>()
+  return (
+    { updates, unreachable, suspected }: MemberUpdates,
+    records: ReadonlyMap<string, InstanceRecord>,
+    now: number,
+  ): readonly RecordUpdate[] => {
+    for (const [name, at] of polledAt) if (now - at >= POLL_INTERVAL_MS) polledAt.delete(name)
+    const repeated = [...unreachable, ...suspected]
+      .filter((name) => records.get(name)?.isSingleton === true && records.get(name)?.stoppedSince === undefined)
+      .map((record): RecordUpdate => ({ record, event: { type: 'unlisted' } }))
+    return [...updates, ...repeated].filter(({ record, event }) => {
+      if (event.type !== 'unlisted') return true
+      if (polledAt.has(record)) return false
+      polledAt.set(record, now)
+      return true
+    })
+  }
+}

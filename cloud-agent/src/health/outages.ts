@@ -28,7 +28,7 @@ export function outageOf(
   record: InstanceRecord,
   { unreachableSince, mesh, contextOf, probeOf }: OutageInputs,
 ): string | undefined {
-  if (record.stop !== undefined) return undefined
+  if (record.stop !== undefined || record.power?.isWaking) return undefined
   if (unreachableSince.has(record.name)) return 'it is unreachable'
   // While the context is being applied, the service may not have started yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined

@@ -26,9 +26,8 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
     const { record: next, effects: recordEffects } = nextRecord(before, event, inputs)
     const record = withBillingResumed(before, next, inputs.now)
     backoffs = updateBackoffs(backoffs, before, record, inputs)
-    if (isBilled(before) && !isBilled(record))
+    if (isBilled(before) && !isBilled(record)) {
       spending = addCost(spending, inputs.limits.userOf(before.cluster).account, before, inputs.now)
-    if (before.instance !== undefined && record.instance === undefined) {
       costs = addMachineCosts(costs, before, inputs.now)
     }
     for (const effect of recordEffects) effects.push({ type: 'record', record: name, effect })

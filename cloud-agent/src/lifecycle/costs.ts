@@ -5,6 +5,7 @@ import { type DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/proto
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { AgentState } from './agent-state.ts'
 import { type InstanceRecord, priceOf } from './instance-record.ts'
+import { isBilled } from './monthly-spending.ts'
 
 /** Accumulated costs of deleted machines, by cluster and day. The oldest days are dropped. */
 export type CostsByCluster = ReadonlyMap<string, readonly DayCosts[]>
@@ -18,7 +19,7 @@ export function reportedUntil(now: number): number {
   return now - (now % REPORT_INTERVAL_MS)
 }
 
-/** Adds the lifetime costs of a machine whose instance was just deleted. */
+/** Adds the costs of a machine that was just deleted or stopped, since its last start. */
 export function addMachineCosts(costs: CostsByCluster, record: InstanceRecord, now: number): CostsByCluster {
   return withDays(costs, record.cluster, costsOfMachines([record], now), now)
 }
@@ -83,9 +84,9 @@ function costsOfMachines(records: readonly InstanceRecord[], now: number): reado
   const groups = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
   return Array.from(groups.values(), (group) => {
     const msByDay = new Map<number, number>()
-    for (const { instance, requestedAt } of group) {
-      if (instance === undefined || requestedAt === undefined) continue
-      for (let from = Math.max(requestedAt, first); from < now; from = nextDay(from)) {
+    for (const { requestedAt, billedSince = requestedAt } of group.filter(isBilled)) {
+      if (billedSince === undefined) continue
+      for (let from = Math.max(billedSince, first); from < now; from = nextDay(from)) {
         const day = nextDay(from) - DAY_MS
         msByDay.set(day, (msByDay.get(day) ?? 0) + Math.min(now, nextDay(from)) - from)
       }

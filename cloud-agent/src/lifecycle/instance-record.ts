@@ -81,6 +81,8 @@ export interface PowerOperation {
   readonly tries: number
   /** Earliest time of the next call. */
   readonly retryAt: number
+  /** Set for the start of a machine that slept. It is not replaced, however long the cloud takes. */
+  readonly isWaking?: boolean
   /** The cloud's message from the last failed call. */
   readonly error?: string
 }

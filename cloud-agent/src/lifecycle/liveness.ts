@@ -68,7 +68,8 @@ export function applyUnreachableReport(state: AgentState, report: UnreachableRep
     (own.length === 0 || own.filter(countsTowardAlarm).length > own.length * ALARM_FRACTION)
   const alarm = alarmAfter(state, isPartitioned, own.length === 0, now)
   // Restart the timers after an alarm, because the alarm clears before the last machines have reconnected.
-  const timerStartOf = (name: string) => (wasPartitioned ? now : (state.unreachableSince.get(name) ?? 0))
+  const timerStartOf = (name: string) =>
+    wasPartitioned || state.records.get(name)?.power?.isWaking ? now : (state.unreachableSince.get(name) ?? 0)
   const unreachableSince = new Map(
     Array.from(report.unreachableSince, ([name, since]) => [name, Math.max(since, timerStartOf(name))]),
   )
@@ -100,7 +101,7 @@ export function isLost(
 
 /** Cordoned machines are exempt, because their owner may power them off. */
 function shouldBeReachable(record: InstanceRecord): boolean {
-  return isWorking(record) && record.stop === undefined && !isAwaitingContact(record)
+  return isWorking(record) && record.stop === undefined && !record.power?.isWaking && !isAwaitingContact(record)
 }
 
 function alarmAfter(

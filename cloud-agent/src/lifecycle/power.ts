@@ -27,24 +27,49 @@ const MAX_POLL_MS = 60_000
 const MAX_REBOOT_TRIES = 3
 /** How long after a start or reboot an unreachable machine is assumed to be booting. */
 const REJOIN_TIMEOUT_MS = 300_000
+/** Somebody may be waiting to log in. */
+const WAKE_RETRY_MAX_MS = 60_000
+/** Failed attempts after which a start no longer counts as a passing problem. */
+const START_TRIES = 2
+/** Attempts at deallocating, before a plain stop. Nova accepts a shelve even if it then cannot store the snapshot. */
+const DEALLOCATE_TRIES = 2
+
+/** Whether a machine is off, or powering off, because its cluster is idle. */
+export function isAsleep({ stop, phase }: InstanceRecord): boolean {
+  return stop?.reason === 'asleep' && phase === 'joined'
+}
+
+/** Whether the stop in progress is to give up the machine's host. */
+export function shouldDeallocate(record: InstanceRecord): boolean {
+  return isAsleep(record) && (record.power?.tries ?? 0) <= DEALLOCATE_TRIES
+}
+
+/** Why a start keeps failing. Nova accepts an unshelve for which it has no host, and then reports nothing. */
+export function whyStartFails({ power, stoppedSince }: InstanceRecord): string | undefined {
+  if (power?.action !== 'start' || power.tries < START_TRIES || stoppedSince === undefined) return undefined
+  const isIgnored = power.tries > START_TRIES
+  return power.error ?? (isIgnored ? 'the machine stays off, probably because the cloud has no capacity' : undefined)
+}
 
 /** Keeps a machine powered off. The cluster's owner cannot override a stop by the cloud's owner or her limits. */
 export function powerOff(record: InstanceRecord, reason: StopReason, now: number): PowerStep {
   if (record.stop?.reason === reason || record.stop?.reason === 'cloud-owner') return { record, effects: [] }
+  if (record.stop !== undefined && reason === 'asleep') return { record, effects: [] }
   if (record.stop?.reason === 'allowance' && reason !== 'cloud-owner') return { record, effects: [] }
   return begin({ ...record, stop: { reason, since: now } }, 'stop', now)
 }
 
 /** Starts a machine again, if it was stopped for this reason. */
 export function powerOn(record: InstanceRecord, reason: StopReason, now: number): PowerStep {
-  return record.stop?.reason === reason ? begin({ ...record, stop: undefined }, 'start', now) : { record, effects: [] }
+  if (record.stop?.reason !== reason) return { record, effects: [] }
+  return begin({ ...record, stop: undefined }, 'start', now, reason === 'asleep')
 }
 
-/** Reboots a machine once per request. A machine that Muster keeps stopped stays off. */
+/** Reboots a machine once per request. A machine that Muster keeps stopped stays off, unless it only sleeps. */
 export function reboot(record: InstanceRecord, requestedAt: number, now: number): PowerStep {
   if (requestedAt <= (record.restartRequestedAt ?? 0)) return { record, effects: [] }
   const accepted = { ...record, restartRequestedAt: requestedAt }
-  return record.stop === undefined ? begin(accepted, 'reboot', now) : { record: accepted, effects: [] }
+  return record.stop === undefined ? begin(accepted, 'reboot', now) : powerOn(accepted, 'asleep', now)
 }
 
 /** Compares the state that the cloud reports with the desired one, and calls the cloud if a call is due. */
@@ -54,7 +79,7 @@ export function reconcilePower(record: InstanceRecord, state: InstanceState, now
   const power = record.power?.action === action ? record.power : newOperation(action, now)
   const isPossible = action === 'start' ? state === 'stopped' : state !== 'stopping' && state !== 'ending'
   if (!isPossible || now < power.retryAt) return { record: withOperation(record, power, now), effects: [] }
-  const retryAt = now + backoffMs(power.tries, RETRY_BASE_MS, RETRY_MAX_MS)
+  const retryAt = now + backoffMs(power.tries, RETRY_BASE_MS, power.isWaking ? WAKE_RETRY_MAX_MS : RETRY_MAX_MS)
   return { record: withOperation(record, { ...power, tries: power.tries + 1, retryAt }, now), effects: [action] }
 }
 
@@ -91,7 +116,8 @@ export function conditionOf(
 ): RecordCondition | undefined {
   const { phase, failure, stop, power, stoppedSince, restartedAt } = record
   if (phase !== 'joined') return undefined
-  const error = power?.error === undefined ? {} : { message: power.error }
+  const message = power?.error ?? whyStartFails(record)
+  const error = message === undefined ? {} : { message }
   if (failure !== undefined && power?.action !== 'reboot') {
     return { type: 'error', since: failure.since, ...(failure.message === '' ? {} : { message: failure.message }) }
   }
@@ -112,13 +138,16 @@ function desiredAction(record: InstanceRecord, state: InstanceState): PowerActio
   if (power?.action === 'reboot' && power.tries < MAX_REBOOT_TRIES) return 'reboot'
   if (power?.action === 'start') return state === 'running' || state === 'failed' ? undefined : 'start'
   // The owner of a drained machine may have powered it off on purpose.
-  return state === 'stopped' && hasData(record) && maintenance === undefined ? 'start' : undefined
+  return state === 'stopped' && (hasData(record) || record.isSingleton) && maintenance === undefined
+    ? 'start'
+    : undefined
 }
 
-function begin(record: InstanceRecord, action: PowerAction, now: number): PowerStep {
+function begin(record: InstanceRecord, action: PowerAction, now: number, isWaking = false): PowerStep {
   // A machine that is still booting has its own timer. It is stopped when it is first seen after joining.
   if (record.phase !== 'joined') return { record, effects: [] }
-  return { record: withOperation(record, newOperation(action, now), now), effects: ['get'] }
+  const power = { ...newOperation(action, now), ...(isWaking && { isWaking }) }
+  return { record: withOperation(record, power, now), effects: ['get'] }
 }
 
 function newOperation(action: PowerAction, now: number): PowerOperation {

@@ -92,5 +92,5 @@ export function retainUpdates(desired: DesiredInstances, record: InstanceRecord)
 function stopEvents({ stop }: InstanceRecord, reason: StopReason | undefined): readonly RecordEvent[] {
   if (stop?.reason === reason || stop?.reason === 'cloud-owner' || stop?.reason === 'allowance') return []
   if (reason !== undefined) return [{ type: 'power-off', reason }]
-  return stop === undefined ? [] : [{ type: 'power-on', reason: stop.reason }]
+  return stop === undefined || stop.reason === 'asleep' ? [] : [{ type: 'power-on', reason: stop.reason }]
 }

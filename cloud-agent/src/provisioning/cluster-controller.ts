@@ -13,7 +13,7 @@ import { drainSettingOf } from '../deployments/removed-services.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { createDependencyWatch } from '../health/dependency-watch.ts'
 import { whyDrainTimedOut } from '../health/drain-timeout.ts'
-import { memberUpdates } from '../health/member-updates.ts'
+import { createPollPacer, memberUpdates } from '../health/member-updates.ts'
 import { createOutageWatch, outageOf } from '../health/outages.ts'
 import { type ClusterReadiness, clusterReadiness } from '../health/readiness.ts'
 import { createUnhealthyWatch } from '../health/unhealthy-machines.ts'
@@ -59,6 +59,7 @@ const DEBOUNCE_MS = 100
 export function createClusterController(deps: ClusterControllerDeps): Service {
   const { clock, changeNotifier, reconciler } = deps
   const watchUnreachable = createUnreachableWatch()
+  const pacePolls = createPollPacer()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
   const watchUnhealthy = createUnhealthyWatch(deps.journal, clock)
@@ -75,7 +76,8 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       const isWorker = (service: string) =>
         definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
       const membership = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], unreachableSince, isWorker)
-      for (const update of membership.updates) reconciler.dispatch({ type: 'record', update })
+      for (const update of pacePolls(membership, records, clock.monotonic()))
+        reconciler.dispatch({ type: 'record', update })
       return [membership]
     })
     const [unreachable, suspected] = [

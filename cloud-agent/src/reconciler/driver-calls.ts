@@ -6,6 +6,7 @@ import type { Journal } from '../journal/journal.ts'
 import { chooseInstance } from '../lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { RecordEffect, RecordEvent } from '../lifecycle/next-record.ts'
+import { shouldDeallocate } from '../lifecycle/power.ts'
 
 /** The parameters for launching one instance. */
 export interface LaunchSpec extends Pick<CreateRequest, 'diskGiB' | 'zone' | 'sharedVolumes'> {
@@ -86,7 +87,7 @@ async function perform(
     case 'reboot':
       // The operation may have finished or been replaced while this effect was queued.
       if (record.power?.action !== effect) return undefined
-      await cloud[effect](record.instance ?? '', signal)
+      await cloud[effect](record.instance ?? '', signal, shouldDeallocate(record))
       return { type: 'power-result', action: effect }
     case 'release':
       await cloud.release(tags, record.reservation, signal)

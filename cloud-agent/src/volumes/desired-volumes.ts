@@ -58,9 +58,10 @@ export function desiredVolumesOf(
   const { owner, login, groups, definition, revision, isPaused } = deployment
   const home = findHomeVolume(definition)?.volume
   const existing = records.filter(mayExist)
-  const toUser = ({ instance, phase, stoppedSince }: InstanceRecord): VolumeUser => ({
+  const toUser = ({ instance, phase, stoppedSince, power }: InstanceRecord): VolumeUser => ({
     instance,
-    isRunning: phase === 'joined' && stoppedSince === undefined,
+    // Nova disconnects a volume as it shelves the server, and connects it again by itself.
+    isRunning: phase === 'joined' && stoppedSince === undefined && power === undefined,
     observed: instance === undefined ? undefined : observedInstance(instance),
   })
   return definition.services.flatMap(({ name: service, kind, volumes = [] }) => {

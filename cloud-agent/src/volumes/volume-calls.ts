@@ -176,6 +176,8 @@ function callsToUse(record: VolumeRecord, desired: DesiredVolume): readonly Volu
     isRunning && instance !== undefined && !attached.has(instance) ? [{ type: 'attach', instance }] : [],
   )
   if (volume.state !== 'ready') return [...(volume.state === 'busy' ? attaches : []), { type: 'poll' }]
+  // Cinder cannot grow the volume of a server that is still shelved.
+  if (volume.attachments.some(({ state }) => state === 'attaching')) return attaches
   const sizeGiB = Math.min(reservedGiB, desired.sizeGiB)
   return sizeGiB > volume.sizeGiB ? [...attaches, { type: 'grow', sizeGiB }] : attaches
 }

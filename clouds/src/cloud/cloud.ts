@@ -47,8 +47,12 @@ export interface Cloud {
    * @throws {CloudError} unavailable - the instance is still stopping; invalid - it is gone or being deleted
    */
   start(id: string, signal: AbortSignal): Promise<void>
-  /** Shuts an instance down and keeps its disk. Succeeds if it is already stopped or stopping. */
-  stop(id: string, signal: AbortSignal): Promise<void>
+  /**
+   * Shuts an instance down and keeps its disk. Succeeds if it is already stopped or stopping.
+   *
+   * @param deallocates - whether to give up its host too, in a cloud that charges for a stopped instance
+   */
+  stop(id: string, signal: AbortSignal, deallocates?: boolean): Promise<void>
   /** Reboots an instance, even if its guest hangs, and keeps its disk. A stopped instance is started. */
   reboot(id: string, signal: AbortSignal): Promise<void>
   /**

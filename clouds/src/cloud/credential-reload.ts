@@ -59,7 +59,7 @@ export async function withCredentialReload(open: () => Promise<Cloud>): Promise<
     get: (id, signal) => call((cloud) => cloud.get(id, signal), signal),
     list: (signal) => call((cloud) => cloud.list(signal), signal),
     start: (id, signal) => call((cloud) => cloud.start(id, signal), signal),
-    stop: (id, signal) => call((cloud) => cloud.stop(id, signal), signal),
+    stop: (id, signal, deallocates) => call((cloud) => cloud.stop(id, signal, deallocates), signal),
     reboot: (id, signal) => call((cloud) => cloud.reboot(id, signal), signal),
     delete: (id, signal) => call((cloud) => cloud.delete(id, signal), signal),
     release: (tags, reservation, signal) => call((cloud) => cloud.release(tags, reservation, signal), signal),

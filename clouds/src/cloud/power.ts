@@ -8,22 +8,24 @@ export type PowerAction = 'start' | 'stop' | 'reboot'
 export interface PowerDriver<T extends Instance> {
   get(id: string, signal: AbortSignal): Promise<T | undefined>
   /** Sends the action to the cloud. It is called only if the instance's state calls for it. */
-  send(action: PowerAction, instance: T, signal: AbortSignal): Promise<void>
+  send(action: PowerAction, instance: T, signal: AbortSignal, deallocates: boolean): Promise<void>
 }
 
 /** Builds idempotent power operations. Most clouds reject an action whose goal is already reached. */
 export function powerOperations<T extends Instance>({ get, send }: PowerDriver<T>): Pick<Cloud, PowerAction> {
-  const operation = (requested: PowerAction) => async (id: string, signal: AbortSignal) => {
-    const instance = await get(id, signal)
-    if (instance === undefined || instance.state === 'ending' || instance.isDestroyed === true) {
-      throw new CloudError('invalid', `Cannot ${requested} machine ${id}: it has been deleted`)
+  const operation =
+    (requested: PowerAction) =>
+    async (id: string, signal: AbortSignal, deallocates = false) => {
+      const instance = await get(id, signal)
+      if (instance === undefined || instance.state === 'ending' || instance.isDestroyed === true) {
+        throw new CloudError('invalid', `Cannot ${requested} machine ${id}: it has been deleted`)
+      }
+      if (instance.state === 'stopping' && requested !== 'stop') {
+        throw new CloudError('unavailable', `Cannot ${requested} machine ${id} yet: it is still stopping`)
+      }
+      const action = actionFor(requested, instance.state)
+      if (action !== undefined) await send(action, instance, signal, deallocates)
     }
-    if (instance.state === 'stopping' && requested !== 'stop') {
-      throw new CloudError('unavailable', `Cannot ${requested} machine ${id} yet: it is still stopping`)
-    }
-    const action = actionFor(requested, instance.state)
-    if (action !== undefined) await send(action, instance, signal)
-  }
   return { start: operation('start'), stop: operation('stop'), reboot: operation('reboot') }
 }
 

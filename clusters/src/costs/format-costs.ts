@@ -20,7 +20,7 @@ export interface CostOverview {
 
 /** Shown with a cluster's costs, because what a stopped machine really costs depends on the provider. */
 export const STOPPED_MACHINES_NOTE =
-  'Stopped machines are counted in full, in budgets too. Your provider may charge less: EC2 bills only their disks and addresses.'
+  'Machines that sleep or that Muster has stopped are not counted. Providers still bill their disks, and some bill a stopped machine unless it is shelved.'
 
 /** The hours of an average month. */
 export const MONTH_HOURS = 730

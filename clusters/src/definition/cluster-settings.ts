@@ -34,6 +34,7 @@ const SETTINGS: { readonly [Key in SettingKey]: SettingInfo<SettingValues[Key]> 
   },
   packages: { label: 'Packages', format: (names) => names.join(', '), isOwnerOnly: false },
   secrets: { label: 'Secrets', format: (names) => names.join(', '), isOwnerOnly: false },
+  sleepAfter: { label: 'Sleep after', format: (duration) => duration, isOwnerOnly: false },
   mirrors: { label: 'Mirrors', format: formatMirrors, isOwnerOnly: true },
 }
 

@@ -9,6 +9,7 @@ export interface DefinitionEdits {
   /** The clouds, by `agent`, or by `OWNER/NAME` for a new shared one. Entries that the file has already keep their settings. */
   readonly clouds?: readonly string[] | undefined
   readonly home?: ClusterDefinition['home']
+  readonly sleepAfter?: string | undefined
   readonly secrets?: readonly string[] | undefined
   /** By service name. A flavor's keys are added to the existing ones. */
   readonly services?: Readonly<Record<string, ServiceEdits>> | undefined
@@ -26,11 +27,15 @@ export interface ServiceEdits {
 }
 
 /** Edits a valid definition file, and keeps its comments. Returns the same text if no value changes. */
-export function editClusterFile(text: string, { name, clouds, home, secrets, services = {} }: DefinitionEdits): string {
+export function editClusterFile(
+  text: string,
+  { name, clouds, home, sleepAfter, secrets, services = {} }: DefinitionEdits,
+): string {
   const document = parseDocument(text)
   const before = JSON.stringify(document)
   if (name !== undefined) document.setIn(['metadata', 'name'], name)
   if (home !== undefined) document.set('home', document.createNode(home, { flow: true }))
+  if (sleepAfter !== undefined) document.set('sleepAfter', sleepAfter)
   if (secrets !== undefined) document.set('secrets', document.createNode(secrets, { flow: true }))
   const list = document.get('clouds')
   if (clouds !== undefined && isSeq(list)) {

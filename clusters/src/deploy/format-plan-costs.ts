@@ -1,4 +1,5 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { HourlyCost } from '../costs/cost-ceiling.ts'
 import { formatHourlyCost } from '../costs/format-costs.ts'
 import { formatVolumeCost } from '../costs/volume-costs.ts'
@@ -26,11 +27,24 @@ export function formatPlanCosts({
     max === 0 ? [] : formatCount(maxSurge(max), `more ${name} machine`),
   )
   return [
-    { label: 'Cost now', value: formatChange(before, after) },
+    ...formatSleep(costs, noun),
+    {
+      label: costs.asleep && 'afterMs' in costs.asleep ? 'Cost awake' : 'Cost now',
+      value: formatChange(before, after),
+    },
     { label: 'Cost at most', value: formatChange(before.ceiling, after.ceiling) },
     ...(parts.length === 0 ? [] : [{ label: 'Included', value: parts.join(', and ') }]),
     ...(otherCharges.length === 0 ? [] : [{ label: 'Not included', value: otherCharges.join('; ') }]),
     ...(surges.length === 0 ? [] : [{ label: 'Surge', value: `up to ${surges.join(' and ')} during replacements` }]),
     ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
+  ]
+}
+
+function formatSleep({ asleep }: DeploymentDraft['costs'], noun: string): readonly DisplaySetting[] {
+  if (asleep === undefined) return []
+  if ('whyNever' in asleep) return [{ label: 'Sleeps', value: `never, because ${asleep.whyNever}` }]
+  return [
+    { label: 'Sleeps', value: `after ${formatDuration(asleep.afterMs)} without use; ssh wakes it` },
+    { label: 'Cost asleep', value: formatHourlyCost(asleep.cost, noun) },
   ]
 }

@@ -62,7 +62,8 @@ export function hasDataOnDisk({ hasData, phase }: MachineReport): boolean {
 /** Whether all that is left of a cluster is stopped machines, which stay until their owner decides about their data. */
 export function hasOnlyKeptMachines({ clouds }: ReportedMachines): boolean {
   const machines = clouds.flatMap((cloud) => cloud.machines)
-  const isKept = (machine: MachineReport) => hasDataOnDisk(machine) && machine.condition?.type === 'stopped'
+  const isKept = (machine: MachineReport) =>
+    hasDataOnDisk(machine) && machine.condition?.type === 'stopped' && machine.condition.stopReason !== 'asleep'
   return machines.length > 0 && machines.every(isKept)
 }
 

@@ -54,7 +54,8 @@ export function powerPatch(
     )
   }
   // Starting is enough for a machine that its owner has stopped. A reboot also starts one that is off for another reason.
-  const isOff = (slot: ClusterSlot) => conditionOf(current, slot)?.type === 'stopped'
+  const isOff = (slot: ClusterSlot) =>
+    conditionOf(current, slot)?.type === 'stopped' || conditionOf(current, slot)?.stopReason === 'asleep'
   const toReboot = slots.filter(
     (slot) => !stopped.some((other) => isSameMachine(slot, other)) && (command === 'restart' || isOff(slot)),
   )
@@ -91,7 +92,7 @@ function slotFor(current: RunningCluster, name: string, command: PowerCommand | 
   if (phase !== 'joined')
     throw refuse('it has not joined the cluster yet', 'It is replaced automatically if it does not join.')
   const stopReason = condition?.stopReason ?? 'owner'
-  if (command !== 'stop' && stopReason !== 'owner')
+  if (command !== 'stop' && stopReason !== 'owner' && stopReason !== 'asleep')
     throw refuse(STOPPED_BY_OTHERS[stopReason][0], STOPPED_BY_OTHERS[stopReason][1])
   return { service, cloud: cloud.name, slot, generation }
 }

@@ -177,6 +177,7 @@ function loginOf(input: OverviewInput): ClusterOverview['login'] {
   if (login === undefined) return undefined
   const { state = 'starting' } = status.machines.findLast(({ name }) => name === login.name) ?? {}
   const caveats = [
+    state === 'asleep' && 'This wakes the cluster, which can take a few minutes.',
     !RESPONSIVE.includes(state) && `${login.name} ${state === 'failed' ? 'has' : 'is'} ${state}, so this may not work.`,
     users?.length === 0 && 'The cluster has no users yet.',
     !login.isPublic && 'This address is reachable only from inside its cloud.',

@@ -64,7 +64,10 @@ export function planCluster(inputs: ClusterInputs): ClusterPlan {
     ...replacementWarnings(definition, steps),
   ]
   const freeClouds = definition.clouds.filter((cloud) => driverOf(cloud) === 'local').map(({ name }) => name)
-  const costs = totalCosts({ definition, plan, steps, catalogs, running, gateways, freeClouds })
+  const gatewayClouds = definition.clouds
+    .filter((cloud) => surveys.has(cloud.name) || resolveCloud(cloud, clouds)?.gateway !== undefined)
+    .map(({ name }) => name)
+  const costs = totalCosts({ definition, plan, steps, catalogs, running, gateways, gatewayClouds, freeClouds })
   return { plan: { ...plan, problems }, machines, steps, gateways, costs }
 }
 

@@ -2,6 +2,7 @@ import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type HourlyCost, hourlyCost, type PricedItems } from '../costs/cost-ceiling.ts'
 import { perHour, priceWithExtras } from '../costs/machine-extras.ts'
+import { type SleepPolicy, sleepPolicyOf } from '../definition/sleep.ts'
 import { costsOf, type PlanCosts } from './plan-costs.ts'
 import { catalogIn, type DeploymentPlan, type PlannedMachines, type RunningCluster } from './plan-deployment.ts'
 import type { GatewayPlan } from './plan-gateways.ts'
@@ -11,6 +12,8 @@ export interface TotalCosts {
   readonly after: PlanCosts
   /** At today's prices. Undefined if the cluster is not running. */
   readonly before: PlanCosts | undefined
+  /** When the cluster sleeps, and what is billed then. Undefined unless its fixed machines are behind a gateway. */
+  readonly asleep: (SleepPolicy & { readonly cost: HourlyCost }) | undefined
   /** The gateways' part. Undefined if there is none. */
   readonly gateways: HourlyCost | undefined
   /** What the clouds charge for besides. */
@@ -25,6 +28,8 @@ export interface CostInputs extends ChangeInputs {
   readonly gateways: readonly GatewayPlan[]
   /** The clouds that cost nothing: the user's own computer. */
   readonly freeClouds: readonly string[]
+  /** The clouds whose agents run on a gateway, whoever pays for it. */
+  readonly gatewayClouds: readonly string[]
 }
 
 /** Prices a plan, and the cluster before it. */
@@ -51,7 +56,15 @@ export function totalCosts(inputs: CostInputs): TotalCosts {
       machines.filter(isBilled).map((one) => withExtras(one, cluster, catalogIn(catalogs, one.cloud))),
       others,
     )
+  const fixed = plan.machines.filter(
+    ({ service, count }) =>
+      count > 0 && definition.services.some(({ name, kind }) => name === service && kind !== 'scalable'),
+  )
+  const stopped = fixed.map((one) => stoppedItem(one, definition, catalogIn(catalogs, one.cloud)))
   return {
+    asleep: fixed.some((one) => isBilled(one) && inputs.gatewayClouds.includes(one.cloud))
+      ? { ...sleepPolicyOf(definition, fixed), cost: hourlyCost([...resources, ...volumes, ...stopped]) }
+      : undefined,
     after: total(definition, plan.machines, [...resources, ...volumes]),
     before:
       running?.definition &&
@@ -61,6 +74,19 @@ export function totalCosts(inputs: CostInputs): TotalCosts {
       ...new Set(plan.quotas.flatMap(({ cloud }) => catalogIn(catalogs, cloud)?.machineExtras?.otherCharges ?? [])),
     ],
   }
+}
+
+/** A stopped machine still has its root disk. Behind a gateway, it has no public address that it would keep. */
+function stoppedItem(
+  machines: PlannedMachines,
+  { services }: ClusterDefinition,
+  catalog: CloudCatalog | undefined,
+): PricedItems {
+  const { flavor, count, service } = machines
+  if (flavor?.price === undefined || catalog === undefined) return { count: 0 }
+  const diskGiB = services.find(({ name }) => name === service)?.flavor?.diskGiB
+  const withDisk = priceWithExtras({ ...machines, diskGiB }, catalog, false)
+  return { count, price: withDisk({ ...flavor, price: { ...flavor.price, amount: 0 } }).price }
 }
 
 /** Adds the price of the root disk and the public address to the flavors of a service's machines. */

@@ -80,6 +80,7 @@ const SEVERITY: readonly State[] = [
   'deleting',
   'starting',
   'draining',
+  'asleep',
   'ready',
 ]
 /** How long an online agent may take to pick up a revision before that is a problem. */
@@ -357,17 +358,23 @@ function reportedFindings(
   const isUnexplained = (reason: string) => isPaused !== true && !conditions.some(({ message }) => message === reason)
   const overBudget = needed.flatMap(({ blockedReason }) => blockedReason ?? []).find(isUnexplained)
   const raiseBudget = { text: 'Raise the budget in the definition and deploy it, or wait for the next period.' }
+  // A head may report that its queue is gone as it shuts down.
+  const isAsleep = machines.some(({ state, isPoweringOff }) => state === 'asleep' || isPoweringOff)
   return [
-    ...conditions.map(
-      (condition): Finding => ({
-        ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
-        // A queue is briefly unreadable while its head starts, and a new revision lets a blocked cloud try again.
-        advice: needsOwner(condition) ? 'give-up' : adviceByAge({ since: latest([condition.since, changedAt]) }, time),
-        ...(needsOwner(condition) && !machines.some(({ state }) => state === 'ready')
-          ? { state: 'failed' as const }
-          : {}),
-      }),
-    ),
+    ...conditions
+      .filter((condition) => !isAsleep || needsOwner(condition))
+      .map(
+        (condition): Finding => ({
+          ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
+          // A queue is briefly unreadable while its head starts, and a new revision lets a blocked cloud try again.
+          advice: needsOwner(condition)
+            ? 'give-up'
+            : adviceByAge({ since: latest([condition.since, changedAt]) }, time),
+          ...(needsOwner(condition) && !machines.some(({ state }) => state === 'ready')
+            ? { state: 'failed' as const }
+            : {}),
+        }),
+      ),
     ...(problem === undefined ? [] : [degraded(problem, changedAt, steps.events())]),
     ...(overBudget === undefined ? [] : [degraded(overBudget, changedAt, raiseBudget)]),
   ]

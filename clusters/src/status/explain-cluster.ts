@@ -42,7 +42,7 @@ export function explainCluster(
     const desired = placements.reduce((sum, entry) => sum + entry.desired, 0)
     const machinesIn = (...states: readonly State[]) =>
       status.machines.filter((machine) => machine.service === service.name && states.includes(machine.state))
-    const hasStarted = machinesIn('starting', 'ready', 'degraded', 'failed', 'unreachable', 'stopped').length > 0
+    const hasStarted = machinesIn('starting', 'ready', 'asleep', ...NOT_WORKING).length > 0
     const dependencyObstacles = desired > 0 && !hasStarted ? explainDependencies(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...dependencyObstacles]
     const why = explainDesired(service, definition, deployment, desired)

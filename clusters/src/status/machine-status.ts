@@ -168,12 +168,18 @@ function assessStop(
           { text: 'Add it to the definition again, and deploy that.' },
           steps.replace(slot, 'Or delete it, which destroys the data on its disk.'),
         ]
+      case 'asleep':
+        return ['the cluster is idle']
       case 'unused':
         return [`the cluster does not need ${slot.cloud} now`]
       default:
         return ['it was drained and powered off', steps.resume(slot)]
     }
   })()
+  if (type === 'stopped' && stopReason === 'asleep') {
+    if (deployment.state !== 'running') return assess('deleting', 'progress', 'the cluster is being deleted', since)
+    return assess('asleep', 'fine', `${cause}; ssh, rsync or "muster run" wakes it`, since)
+  }
   if (type === 'stopped') return assess('stopped', 'fine', `${cause}; its disk is kept`, since, ...nextSteps)
   return message === undefined
     ? { ...assess('draining', 'progress', `it is powering off because ${cause}`, since), isPoweringOff: true }

@@ -33,9 +33,14 @@ function assess(machine: MachineReport, cloud: DeployedCloud, revision: number):
   const { phase, maintenance, condition, conditions = [], context } = machine
   const messageOf = (type: string) => conditions.find((one) => one.type === type)?.message
   if (phase === 'draining') return ['deferred', 'it is about to be deleted']
-  if (condition?.type === 'stopped' || messageOf('powered-off') !== undefined) return ['deferred', 'it is stopped']
+  if (condition?.stopReason === 'asleep' && cloud.isOnline && (cloud.revision ?? 0) >= revision)
+    return ['deferred', 'it is asleep']
+  // For a sleeping head, the gateway has to enforce the change.
+  const isOff = condition?.type === 'stopped' || messageOf('powered-off') !== undefined
+  if (isOff && condition?.stopReason !== 'asleep') return ['deferred', 'it is stopped']
   if (!cloud.isOnline) return ['failed', `the agent of ${cloud.name} is offline`]
   if ((cloud.revision ?? 0) < revision) return ['pending', `the agent of ${cloud.name} has not received the change yet`]
+  if (condition?.type === 'restarting' && condition.message === undefined) return ['pending', 'it is starting']
   if (condition !== undefined || messageOf('unreachable') !== undefined) return ['failed', 'it does not respond']
   if (messageOf('context-outdated') !== undefined) return ['pending', 'it has not received the change yet']
   if (context?.state === 'configured') return ['applied', '']

@@ -17,6 +17,7 @@ const SETTINGS: Required<ClusterSettings> = {
   formerUsers: [{ name: 'bob', uid: 2001 }],
   packages: ['jq'],
   mirrors: { pypi: 'https://example.org/root/+simple/', proxy: 'http://[fd00::1]:3128', noProxy: ['.example.org'] },
+  sleepAfter: '30m',
   secrets: ['api-key'],
   home: { mounted: true },
   users: [{ name: 'ada', admin: true }],

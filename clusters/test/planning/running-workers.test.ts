@@ -57,7 +57,16 @@ test('lowering the maximum counts the autoscaled workers, and shows the old and 
     formatPlanCosts({
       plan,
       definition,
-      costs: totalCosts({ definition, plan, running, steps, catalogs, gateways: [], freeClouds: [] }),
+      costs: totalCosts({
+        definition,
+        plan,
+        running,
+        steps,
+        catalogs,
+        gateways: [],
+        gatewayClouds: [],
+        freeClouds: [],
+      }),
     }),
   ).toEqual([
     { label: 'Cost now', value: '17.00 EUR per hour (12410.00 EUR a month)' },
@@ -110,4 +119,38 @@ test("a forecast in machine hours respects the cloud's maximum", () => {
     budget: { machineHours: 1000, per: 'month' },
   }
   expect(planDeployment(definition, new Map([['here', { catalog }]])).budget).toContain('lasts 100 h at full size')
+})
+
+test('behind a gateway, the plan shows what the cluster costs asleep, awake and at most', () => {
+  const services = running.definition.services.map((one) => ({
+    ...one,
+    ...(one.demand && { access: 'public' as const }),
+  }))
+  const definition = { ...running.definition, services }
+  const catalogs = new Map([['here', { catalog }]])
+  const plan = planDeployment(definition, catalogs, { running })
+  const gateway = {
+    action: 'keep',
+    kind: 'gateway',
+    name: 'gw',
+    isBilled: true,
+    price: { amount: 2, currency: 'EUR' },
+  } as const
+  const gateways = [{ cloud: 'here', resources: [gateway], problems: [] }]
+  const costs = totalCosts({
+    definition,
+    plan,
+    running: undefined,
+    steps: [],
+    catalogs,
+    gateways,
+    gatewayClouds: ['here'],
+    freeClouds: [],
+  })
+  expect(formatPlanCosts({ plan, definition, costs }).slice(0, 4)).toEqual([
+    { label: 'Sleeps', value: 'after 2 h without use; ssh wakes it' },
+    { label: 'Cost asleep', value: '2.00 EUR per hour (1460.00 EUR a month)' },
+    { label: 'Cost awake', value: '3.00 EUR per hour (2190.00 EUR a month)' },
+    { label: 'Cost at most', value: '19.00 EUR per hour (13870.00 EUR a month)' },
+  ])
 })

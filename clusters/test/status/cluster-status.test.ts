@@ -381,3 +381,12 @@ test.each(['dependency-unreachable', 'queue-unusable', 'network-unavailable'] as
     expect(adviceWith(head())).not.toEqual(wait)
   },
 )
+
+test('a sleeping cluster has no problem, whatever its head reported as it shut down', () => {
+  const north: Partial<DeployedCloud> = {
+    needed: [{ service: 'worker', count: 0, why: [] }],
+    conditions: [{ type: 'scaling-failed', message: 'squeue has failed', since: AT }],
+  }
+  const status = statusOf([head({ condition: { type: 'stopped', stopReason: 'asleep', since: AT } })], { north })
+  expect(status).toMatchObject({ state: 'asleep', isSettled: true, otherProblems: [], counts: { asleep: 1 } })
+})

@@ -89,6 +89,7 @@ export function observeCluster(facts: ClusterFacts): Observation {
 function undecidedTypes(facts: ClusterFacts): readonly AlertType[] {
   const { state } = facts.status
   if (state === 'degraded') return ['cluster-degraded']
+  if (state === 'asleep') return ['volume-full']
   // A machine that fails again and again is `starting` in between, and one that is down reports nothing on its volumes.
   return state === 'starting' || isBroken(facts) ? ['cluster-degraded', 'volume-full', 'backup-failed'] : []
 }

@@ -56,6 +56,14 @@ export const NETWORK_PROTOCOL: FrameProtocol = {
   maxPerPeer: 4,
 }
 
+/** Protocol with which a cloud agent checks whether a machine is idle; see `protocol/src/wire/clusters/sleep.ts`. */
+export const SLEEP_PROTOCOL: FrameProtocol = {
+  name: '/muster/sleep/1',
+  maxFrameBytes: 4096,
+  deadlineMs: 60_000,
+  maxPerPeer: 2,
+}
+
 /** Request/response calls between the programs of two members, separate from the mesh's own traffic. */
 export interface ProgramRequests {
   /**

@@ -122,7 +122,7 @@ async function grantOf(join: JoinRequest, registry: TokenRegistry, deps: IssuerD
   if (join.kind === 'renew') {
     const member = await checkCertificate(join, deps)
     await approve(deps, { peer, role: member.role, slot: member.slot, instance })
-    checkHolder(member, registry.table(), deps.clock.now())
+    checkHolder(member, registry.table(), deps)
     return member
   }
   const presented = { token: join.right, cluster, peer }
@@ -192,13 +192,15 @@ async function checkCertificate(join: JoinRequest, deps: IssuerDeps): Promise<Me
 
 /**
  * Only the holder of a slot can renew an expired certificate. A valid one is also renewed if the slot's holder is
- * unknown here.
+ * unknown here. So is a fixed machine's that this issuer has signed and `approve` has recognized: the machine may have
+ * been off while the issuer lost its journal.
  */
-function checkHolder(member: Membership, table: TokenTable, now: number): void {
+function checkHolder(member: Membership, table: TokenTable, deps: IssuerDeps): void {
   const holder = holderOf(table, member.slot)
   const isHolder = holder?.use?.peer === member.peer && holder.slot.generation === member.slot.generation
   if (holder !== undefined && !isHolder) throw refusal('slot-superseded', 'Another member has taken the slot')
-  if (holder === undefined && member.expiresAt + MAX_CLOCK_SKEW_MS <= now) {
+  const isRecognized = deps.approve !== undefined && member.role !== 'worker' && member.issuer === deps.identity.peer
+  if (holder === undefined && !isRecognized && member.expiresAt + MAX_CLOCK_SKEW_MS <= deps.clock.now()) {
     throw refusal('certificate-expired', 'The certificate has expired, and the holder of its slot is unknown')
   }
 }

@@ -45,6 +45,19 @@ describe('A renewal', () => {
     expect(outcomeOf(await renew(bench, certificate))).toBe('slot-superseded')
   })
 
+  it.each([
+    [{ approve: async () => undefined }, 'admitted'],
+    [{ approve: async () => 'not-approved' as const }, 'not-approved'],
+    [{}, 'certificate-expired'],
+  ])('needs an approval for a head that slept while the issuer lost its journal (%#)', async (deps, outcome) => {
+    const before = await openBench()
+    const response = await before.request(await newToken(before, { ...SLOT, service: 'head' }), first)
+    const { certificate } = await verifyJoinResponse(response, { ...expected, peer: first.peer, nonce, now: START })
+    const bench = await openBench(undefined, deps)
+    bench.now = START + 60 * 24 * 60 * MINUTE
+    expect(outcomeOf(await renew(bench, certificate))).toBe(outcome)
+  })
+
   it('is granted for a slot that another issuer filled, while that certificate is valid', async () => {
     const agents = [agentA, agentB].map(({ peer }) => ({ peer, addresses: [] }))
     const definition = defineCluster({ clouds: [{ name: 'a', agents }] })

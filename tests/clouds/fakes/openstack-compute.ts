@@ -135,7 +135,14 @@ export const COMPUTE: Readonly<Record<string, Handler>> = {
   },
   'POST /servers/ID/action'(world, { parts: [id = ''], body }) {
     const [action = ''] = Object.keys(
-      fieldsOf(body, ['os-getConsoleOutput', 'forceDelete', 'os-stop', 'reboot', ...Object.keys(START_ACTIONS)]),
+      fieldsOf(body, [
+        'os-getConsoleOutput',
+        'forceDelete',
+        'os-stop',
+        'shelve',
+        'reboot',
+        ...Object.keys(START_ACTIONS),
+      ]),
     )
     if (action === 'os-getConsoleOutput')
       return { status: 200, body: { output: `booting ${find(world, id).id}\nlogin:` } }
@@ -159,6 +166,7 @@ function act(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, action:
     throw new Refusal(409, 'conflictingRequest', `Cannot '${action}' instance ${machine.id} while it is in ${state}`)
   }
   if (action === 'os-stop') machines.stop(machine, 'SHUTOFF')
+  else if (action === 'shelve') machines.stop(machine, 'SHELVED_OFFLOADED')
   else machines.start(machine)
 }
 

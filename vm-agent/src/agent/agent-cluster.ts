@@ -34,6 +34,7 @@ import { runningProcesses } from '../machine/running-programs.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import { createNetworkService, type NetworkService, withNetworkHealth } from '../network/network-service.ts'
 import { createTcpConnector } from '../probes/connect-tcp.ts'
+import { createSleepService } from '../sleep/sleep-service.ts'
 import { createHomeAddresses } from '../storage/home-addresses.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
@@ -166,6 +167,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   assignments.onChange(drainChanged.notify)
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, membership, isApplying: gate.isApplying })
+  const sleep = createSleepService({ ...batchDeps, setup, isApplying: gate.isApplying }, membership)
   const lease = openLease(deps, gate, membership)
   const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(
     ({ service }) => service,
@@ -177,7 +179,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     network,
     gate,
     applyDeps,
-    services: [...services, requeue, demand, lease],
+    services: [...services, requeue, demand, sleep, lease],
   }
 }
 

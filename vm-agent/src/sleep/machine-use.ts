@@ -66,7 +66,8 @@ async function readProcesses(root: string): Promise<readonly Process[]> {
     const isInSession = group.includes(':/user.slice/') || /^sshd[\w-]*: root(@|[\0 ]*$)/.test(command)
     processes.push({
       ...{ pid, name, isOfPerson: (isUser || isInSession) && !LEFTOVERS.test(name) },
-      isMaintenance: MAINTENANCE.test(name) && !command.includes('--wait-for-signal'),
+      isMaintenance:
+        (MAINTENANCE.test(name) && !command.includes('--wait-for-signal')) || group.includes('/muster-updates.service'),
     })
   }
   return processes

@@ -27,7 +27,9 @@ export async function readBackupStatus(
   const last = success === '' ? 'has not been backed up from this machine yet' : `was last backed up at ${success}`
   const message = `the volume ${volume} ${last}`
   if (problem !== '') return { type: 'backup-failing', message: `${message}: ${problem}` }
-  return now - Date.parse(success) > (2 * everyHours + 1) * HOUR_MS
+  // A machine that has slept has had no chance to back up yet.
+  const hasJustBooted = Number.parseFloat(await read('/proc/uptime')) * 1000 < HOUR_MS
+  return !hasJustBooted && now - Date.parse(success) > (2 * everyHours + 1) * HOUR_MS
     ? { type: 'backup-failing', message: `${message}, and the next backup is overdue` }
     : { type: 'backup-scheduled', message }
 }

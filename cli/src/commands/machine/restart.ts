@@ -25,7 +25,7 @@ the machine is interrupted.`,
 stay while their head is off, so scale them down first.`,
   },
   start: {
-    description: 'Power on machines that you have stopped',
+    description: 'Power on machines that you have stopped, or that sleep',
     progress: 'Starting',
     help: 'The machine rejoins its cluster with the files that it had.',
   },

@@ -13,7 +13,8 @@ import { NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-fail
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { installHint, PORTABLE_RSYNC } from '../../platform/platform.ts'
-import { explainHop, PROBE_OPTIONS } from '../../ssh/explain-hop.ts'
+import { explainHop, hasGateway, PROBE_OPTIONS } from '../../ssh/explain-hop.ts'
+import { findWakeNotice } from '../../ssh/wake.ts'
 
 /** One line of a script's output: a tag and its fields. See `report` in `common.sh`. */
 export type Report = readonly [tag: string, ...fields: string[]]
@@ -52,6 +53,8 @@ const MAX_LINE_CHARS = 4 * 2 ** 20
 const MAX_ERROR_CHARS = 2000
 /** Enough for a sweep in which every task has failed. */
 const MAX_REPORT_CHARS = 32e6
+/** A login that takes longer may be waiting for its cluster to wake. */
+const SLOW_LOGIN_MS = 2000
 const RETRY_MS = { first: 1000, max: 15_000 } as const
 
 /**
@@ -85,7 +88,10 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
   let failures: number | undefined
 
   async function execute(program: 'ssh' | 'rsync', args: readonly string[], request: ProgramRequest): Promise<void> {
-    const { code, errors } = await start(deps, program, args, request)
+    const ended = new AbortController()
+    // The login below reports any failure.
+    announceWake(ended.signal).catch(() => undefined)
+    const { code, errors } = await start(deps, program, args, request).finally(() => ended.abort())
     if (code === 0) {
       failures = 0
       return
@@ -102,14 +108,27 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
     })
   }
 
+  /** ssh discards the errors of its proxy when it shares a connection, so another login has to show them. */
+  function probe(request: ProgramRequest) {
+    return start(deps, 'ssh', [...PROBE_OPTIONS, ...common, host, 'true'], request)
+  }
+
+  async function announceWake(signal: AbortSignal): Promise<void> {
+    if (existsSync(socket) || !(await hasGateway(environment.home, host))) return
+    await deps.clock.sleep(SLOW_LOGIN_MS, signal)
+    const onErrors = (text: string) => {
+      const notice = findWakeNotice(text)
+      if (notice !== undefined) terminal.note(notice)
+    }
+    if (!existsSync(socket)) await probe({ signal, onErrors })
+  }
+
   /** Throws if the login to a cluster of Muster's has failed for a known reason. */
   async function explainLogin(errors: string, { signal = deps.signal }: ProgramRequest): Promise<void> {
-    // ssh discards the errors of its proxy when it shares a connection, so another login has to show them.
-    const probe = () => start(deps, 'ssh', [...PROBE_OPTIONS, ...common, host, 'true'], { signal })
     const hop = await explainHop(
       environment.home,
       host,
-      parseSshFailure(errors).reason === NO_REASON ? (await probe()).errors : errors,
+      parseSshFailure(errors).reason === NO_REASON ? (await probe({ signal })).errors : errors,
     )
     if (hop === undefined) return
     if (failures !== undefined && !hop.isPassing) failures += 1
@@ -265,6 +284,7 @@ export interface ProgramRequest {
   readonly input?: string
   readonly isInputOpen?: boolean
   readonly onLine?: (line: string) => void
+  readonly onErrors?: (text: string) => void
 }
 
 /** Unlike `runProgram`, this leaves the program on the terminal, where ssh prompts for a passphrase. */
@@ -272,7 +292,7 @@ async function start(
   { environment }: CliDeps,
   program: 'ssh' | 'rsync',
   args: readonly string[],
-  { signal, folder, input = '', isInputOpen = false, onLine }: ProgramRequest,
+  { signal, folder, input = '', isInputOpen = false, onLine, onErrors }: ProgramRequest,
 ): Promise<{ readonly code: number; readonly errors: string }> {
   signal?.throwIfAborted()
   const child = spawn(program, args, { env: environment.childEnv, cwd: folder, signal })
@@ -284,6 +304,7 @@ async function start(
     if (signal?.aborted !== true) for (const line of lines) onLine?.(line)
   })
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    onErrors?.(text)
     errors = (errors + text).slice(-MAX_ERROR_CHARS)
   })
   child.stdin.on('error', () => undefined).write(input)

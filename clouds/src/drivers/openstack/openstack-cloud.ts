@@ -119,9 +119,16 @@ export function createOpenstackCloud(
     get,
     ...powerOperations({
       get,
-      async send(action, server, signal) {
+      async send(action, server, signal, deallocates) {
         const path = `/servers/${encodeURIComponent(server.id)}/action`
-        await client.call({ service: 'compute', method: 'POST', path, body: powerRequest(action, server) }, signal)
+        const post = (body: object) => client.call({ service: 'compute', method: 'POST', path, body }, signal)
+        const plain = powerRequest(action, server)
+        await post(deallocates ? { shelve: null } : plain).catch((error: unknown) => {
+          // A site's policy may forbid shelving, and its snapshot counts against the image quota.
+          const isRefused = error instanceof CloudError && ['denied', 'invalid', 'quota'].includes(error.code)
+          if (deallocates && isRefused) return post(plain)
+          throw error
+        })
       },
     }),
     list: (signal) => listTagged(MUSTER_TAG, signal),

@@ -37,7 +37,7 @@ function byAttention(left: Machine, right: Machine): number {
 
 /** Clusters that are not ready come first, and those without machines last. */
 function rankOf({ isActive, status }: ClusterOverview): number {
-  return isActive ? Number(status.state === 'ready') : 2
+  return isActive ? Number(status.state === 'ready' || status.state === 'asleep') : 2
 }
 
 /** `/` */

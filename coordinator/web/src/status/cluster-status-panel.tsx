@@ -4,9 +4,14 @@ import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts
 import { Fragment } from 'react'
 import { CountsText, STATE_STYLES } from './state-badge.tsx'
 import { StatusView } from './status-view.tsx'
+import { WakeButton } from './wake-button.tsx'
 
 /** A cluster's status, above the tabs of its page. */
-export function ClusterStatusPanel({ status }: Pick<ClusterOverview, 'status'>) {
+export function ClusterStatusPanel({
+  status,
+  clusterId,
+  login,
+}: Pick<ClusterOverview, 'status' | 'clusterId' | 'login'>) {
   return (
     <Paper
       component="section"
@@ -22,6 +27,7 @@ export function ClusterStatusPanel({ status }: Pick<ClusterOverview, 'status'>) 
             <StatusView status={status} showsNextSteps isInline={status.state === 'ready'} />
           </div>
           <CountsText counts={status.counts} />
+          {status.state === 'asleep' && login && <WakeButton clusterId={clusterId} machine={login.machine} />}
         </Group>
         {status.otherProblems.map((problem) => (
           <Fragment key={problem.reason}>

@@ -6,6 +6,7 @@ import {
   IconCheck,
   IconDoorExit,
   IconHourglass,
+  IconMoon,
   IconPlayerStop,
   IconTrash,
   IconWifiOff,
@@ -21,6 +22,7 @@ export const STATE_STYLES: Readonly<Record<State, StatusStyle>> = {
   failed: { label: 'failed', color: 'red', icon: IconX },
   unreachable: { label: 'unreachable', color: 'orange', icon: IconWifiOff },
   stopped: { label: 'stopped', color: 'gray', icon: IconPlayerStop },
+  asleep: { label: 'asleep', color: 'gray', icon: IconMoon },
   draining: { label: 'draining', color: 'gray', icon: IconDoorExit },
   deleting: { label: 'deleting', color: 'gray', icon: IconTrash },
 }

@@ -5,6 +5,15 @@ import { Ipv4Address } from './network-report.ts'
 /** The account on a gateway through which all users reach their heads. */
 export const BASTION_USER = 'muster-ssh'
 
+/** If ssh sends this variable to the gateway, the login neither wakes its cluster nor keeps it awake. */
+export const NO_WAKE_VARIABLE = 'MUSTER_NO_WAKE'
+/** Why the gateway refuses such a login, after the cluster's name. */
+export const SLEEP_MESSAGES = { asleep: 'is asleep.', waking: 'is waking up.' } as const
+/** What the gateway prints, after the cluster's name, when a login has to wait. */
+export const WAKE_NOTICE = 'was asleep and is waking up. This can take a few minutes.'
+/** Maximum time that a login waits. It may have to wait for a shelve, and then for the unshelve. */
+export const WAKE_TIMEOUT_SECONDS = 1200
+
 /** The public half of a gateway's host key. */
 export const BastionHostKey = Type.String({ pattern: '^ssh-ed25519 [A-Za-z0-9+/]{68}$' })
 

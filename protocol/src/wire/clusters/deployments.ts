@@ -176,9 +176,10 @@ export type Maintenance = Static<typeof Maintenance>
  * - `allowance`: its owner is a guest of the cloud, and has lost access or exceeded a limit
  * - `expired`: the cluster is past its `endsAt`
  * - `unused`: it belongs to an overflow cloud that is not in use
+ * - `asleep`: the cluster is idle, and the next login starts it again
  * - `removed`: the deployment no longer includes it, but nobody has confirmed the deletion of its data
  */
-export const StopReason = Type.Enum(['owner', 'cloud-owner', 'allowance', 'expired', 'unused', 'removed'])
+export const StopReason = Type.Enum(['owner', 'cloud-owner', 'allowance', 'expired', 'unused', 'removed', 'asleep'])
 export type StopReason = Static<typeof StopReason>
 
 /**

@@ -88,6 +88,7 @@ export const STATES = [
   'failed',
   'unreachable',
   'stopped',
+  'asleep',
   'draining',
   'deleting',
 ] as const

@@ -80,6 +80,7 @@ export function PowerActions(props: PowerActionsProps) {
 
 function commandsFor(machine: MachineReport, service: ClusterService | undefined): readonly Action[] {
   const { condition } = machine
+  if (condition?.stopReason === 'asleep') return ['start', 'stop']
   if (condition?.type === 'stopped' || condition?.type === 'stopping') {
     return (condition.stopReason ?? 'owner') === 'owner' ? ['start'] : []
   }

@@ -37,7 +37,7 @@ export function ClusterPage() {
             <QueryView query={overview} what="status">
               {(current) => (
                 <UnlessStale receivedAt={overview.dataUpdatedAt}>
-                  <ClusterStatusPanel status={current.status} />
+                  <ClusterStatusPanel {...current} />
                   {!isOwn && (
                     <Alert color="blue" variant="light" title={`You co-administer ${value.owner}’s cluster`}>
                       Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name

@@ -1,0 +1,21 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { NO_WAKE_VARIABLE, SLEEP_MESSAGES, WAKE_NOTICE } from '@muster/protocol/wire/clusters/bastion.ts'
+import type { CliDeps } from '../deps.ts'
+
+/** Makes ssh fail on a sleeping cluster, and not count as use of one that is awake. */
+export function withoutWaking(deps: CliDeps): CliDeps {
+  const { environment } = deps
+  return { ...deps, environment: { ...environment, childEnv: { ...environment.childEnv, [NO_WAKE_VARIABLE]: '1' } } }
+}
+
+/** The state of a cluster, if sleep is why a login `withoutWaking` has failed. */
+export function findSleepState(problem: string): 'asleep' | 'starting' | undefined {
+  if (problem.endsWith(SLEEP_MESSAGES.asleep)) return 'asleep'
+  return problem.endsWith(SLEEP_MESSAGES.waking) ? 'starting' : undefined
+}
+
+/** Finds the gateway's message that a login waits for its cluster, in the errors of ssh. */
+export function findWakeNotice(errors: string): string | undefined {
+  const line = errors.split(/\r?\n/).find((one) => one.endsWith(WAKE_NOTICE))
+  return line && printable(line)
+}

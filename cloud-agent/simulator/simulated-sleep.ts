@@ -1,0 +1,75 @@
+import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { ClosedGate } from '../src/bastion/login-gate.ts'
+import type { Deployment } from '../src/deployments/open-deployment.ts'
+import { type ClusterSleep, createClusterSleep } from '../src/sleep/cluster-sleep.ts'
+import type { World } from './world.ts'
+
+/** Runs the real sleep controller in a world, with a model of the bastion and of the head's responses. */
+export class SimulatedSleep {
+  gate: ClosedGate | undefined
+  readonly events: string[] = []
+  /** Called when the head is checked, before it responds. */
+  use: (isDue: boolean) => MachineUse | undefined = () => undefined
+  isReady = true
+  hasOtherMachines = (): boolean => false
+  #wasUsed = false
+  #agent: { readonly crashes: number; readonly sleep: ClusterSleep } | undefined
+  #deployment: Deployment
+  readonly #world: World
+
+  constructor(world: World, deployment: Deployment) {
+    this.#world = world
+    this.#deployment = withUser(deployment)
+  }
+
+  /** One round of the forced command. @returns whether the login goes through */
+  logIn(): boolean {
+    this.#wasUsed = true
+    return this.gate === undefined
+  }
+
+  deploy(next: Deployment): void {
+    this.#deployment = withUser(next)
+    this.#agent?.sleep.deploy(this.#deployment)
+  }
+
+  /** Call it after each step of the world. */
+  step(): Promise<void> {
+    const { crashes } = this.#world
+    if (this.#agent?.crashes !== crashes) this.#agent = { crashes, sleep: this.#start() }
+    return this.#agent.sleep.step()
+  }
+
+  #start(): ClusterSleep {
+    const world = this.#world
+    this.#wasUsed = false
+    return createClusterSleep(this.#deployment, {
+      clock: { ...systemClock, now: () => world.now, monotonic: () => world.now },
+      gate: {
+        wasUsed: async () => {
+          const wasUsed = this.#wasUsed
+          this.#wasUsed = false
+          return wasUsed
+        },
+        set: async (gate) => {
+          this.gate = gate
+        },
+      },
+      records: () => [...world.state.records.values()],
+      hasOtherMachines: () => this.hasOtherMachines(),
+      isUpToDate: () => true,
+      request: async (record, { idleMs }) => {
+        const use = this.use(idleMs !== undefined)
+        return world.isMember(record) ? { isReady: this.isReady, ...(use && { use }) } : undefined
+      },
+      refresh: async ({ name }) => world.update({ record: name, event: { type: 'unlisted' } }),
+      dispatch: (update) => world.update(update),
+      report: (text) => void this.events.push(text),
+    })
+  }
+}
+
+function withUser(deployment: Deployment): Deployment {
+  return { roster: { users: [{ name: 'ada', uid: 2000, admin: true, keys: [] }], former: [] }, ...deployment }
+}

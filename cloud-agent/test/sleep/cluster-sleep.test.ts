@@ -1,0 +1,166 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { expect, test } from 'vitest'
+import { sampleDeployment } from '../../simulator/sample-deployment.ts'
+import { SimulatedSleep } from '../../simulator/simulated-sleep.ts'
+import { CLUSTER, World } from '../../simulator/world.ts'
+import { createPollPacer } from '../../src/health/member-updates.ts'
+import { clusterCosts } from '../../src/lifecycle/costs.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+const HEAD = { name: 'head', kind: 'singleton', access: 'public', demand: { source: 'slurm' } } as const
+const WORKER = { name: 'worker', kind: 'scalable' } as const
+const deploymentWith = (change: Partial<ClusterDefinition> = {}) =>
+  sampleDeployment({ definition: { services: [HEAD, WORKER], clouds: [{ name: 'here' }], ...change } })
+
+/** A cluster whose head has just joined. */
+function start(change?: Partial<ClusterDefinition>) {
+  const world = new World(1, { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 })
+  world.desired(1)
+  world.specs = world.specs.filter(({ isFixed }) => isFixed)
+  world.run(80)
+  const [name = ''] = world.members('head')
+  const head = world.machineOf(name)
+  if (head === undefined) throw new Error('the head has not joined')
+  const sleep = new SimulatedSleep(world, deploymentWith(change))
+  const run = async (minutes: number, onStep = () => {}) => {
+    for (let step = 0; step < minutes * 12; step += 1) {
+      onStep()
+      await sleep.step()
+      world.run(1)
+    }
+  }
+  return { world, sleep, name, head, run }
+}
+type Cluster = ReturnType<typeof start>
+
+async function asleep() {
+  const cluster = start()
+  await cluster.run(119)
+  expect(cluster.head.state).toBe('running')
+  await cluster.run(3)
+  expect(cluster.head.state).toBe('stopped')
+  return cluster
+}
+
+test('it sleeps for free, also across a restart of the agent, and logins wait until the head works', async () => {
+  const { world, sleep, head, run } = await asleep()
+  const costs = () => clusterCosts(world.state, CLUSTER, world.records('head'), world.now)
+  const before = costs()
+  world.crashes += 1
+  await run(180)
+  expect([head.state, sleep.gate?.state, costs()]).toEqual(['stopped', 'asleep', before])
+  sleep.isReady = false
+  await run(2, () => expect(sleep.logIn()).toBe(false))
+  sleep.isReady = true
+  await sleep.step()
+  expect([head.state, sleep.logIn()]).toEqual(['running', true])
+  expect(sleep.events).toEqual(['Going to sleep: idle for 2 h', 'Waking up: somebody is logging in'])
+})
+
+test('logins reach a head that stays broken', async () => {
+  const { sleep, run } = await asleep()
+  sleep.isReady = false
+  await run(4, () => sleep.logIn())
+  expect(sleep.gate).toBeUndefined()
+})
+
+test.each<[string, (cluster: Cluster) => unknown]>([
+  ['a worker', ({ world }) => world.desired(1)],
+  ['a machine elsewhere', ({ sleep }) => Object.assign(sleep, { hasOtherMachines: () => true })],
+  ['a crontab', ({ sleep }) => Object.assign(sleep, { use: () => ({ kind: 'scheduled', reason: '' }) })],
+  ['a queue that is down', ({ sleep }) => Object.assign(sleep, { isReady: false })],
+  [
+    'a login during the last check',
+    ({ sleep }) => Object.assign(sleep, { use: (isDue: boolean) => void (isDue && sleep.logIn()) }),
+  ],
+  ['"never"', ({ sleep }) => sleep.deploy(deploymentWith({ sleepAfter: 'never' }))],
+  ['a minimum', ({ sleep }) => sleep.deploy(deploymentWith({ clouds: [{ name: 'there', min: 1 }] }))],
+  [
+    'an unknown queue',
+    ({ sleep }) => sleep.deploy(deploymentWith({ services: [{ ...HEAD, demand: { source: 'command' } }] })),
+  ],
+])('%s keeps it awake', async (_, cause) => {
+  const cluster = start()
+  cause(cluster)
+  await cluster.run(130, () => expect([cluster.head.state, cluster.sleep.gate]).toEqual(['running', undefined]))
+})
+
+test.each([
+  ['work', 'running'],
+  ['brief', 'stopped'],
+] as const)('soon after %s use, the head is %s', async (kind, state) => {
+  const { sleep, head, run } = start({ sleepAfter: '10m' })
+  sleep.use = () => ({ kind, reason: '' })
+  await run(20)
+  sleep.use = () => undefined
+  await run(2)
+  expect(head.state).toBe(state)
+})
+
+test('a login while the head powers off wakes it afterward', async () => {
+  const { world, sleep, head, run } = start({ sleepAfter: '10m' })
+  while (sleep.gate === undefined) {
+    world.run(1)
+    await sleep.step()
+  }
+  sleep.logIn()
+  await sleep.step()
+  expect([sleep.gate.state, world.records('head')[0]?.power?.action]).toEqual(['waking', 'stop'])
+  await run(1)
+  expect([head.state, sleep.gate]).toEqual(['running', undefined])
+})
+
+test.each<[string, (world: World) => unknown]>([
+  ['refuses', ({ cloud }) => Object.assign(cloud, { isRefusingPowerActions: true })],
+  ['ignores', ({ cloud }) => Object.assign(cloud, { start: () => {} })],
+])('if the cloud %s the start, the user is told and the head is kept', async (_, fail) => {
+  const { world, sleep, name, head, run } = await asleep()
+  fail(world)
+  sleep.logIn()
+  await run(1.5)
+  expect(sleep.gate).toMatchObject({ state: 'refused', message: expect.stringContaining('cannot wake up') })
+  await run(60)
+  world.cloud.reboot(head.id)
+  await run(1)
+  expect([world.members('head'), sleep.gate]).toEqual([[name], undefined])
+})
+
+test.each<[string, string, (cluster: Cluster) => void]>([
+  ['a removed user', 'stopped', ({ sleep }) => sleep.deploy({ ...deploymentWith({ users: [] }), revision: 2 })],
+  ['a new package', 'running', ({ sleep }) => sleep.deploy(deploymentWith({ packages: ['jq'] }))],
+  ['a signed start', 'running', ({ world, name }) => world.control({ restarts: new Map([[name, 1]]) })],
+  ['the loss of the journal', 'running', ({ world }) => world.replaceAgent()],
+])('after %s, a sleeping head is %s', async (_, state, change) => {
+  const cluster = await asleep()
+  change(cluster)
+  await cluster.run(2)
+  expect(cluster.head.state).toBe(state)
+})
+
+test.each<[string, (cluster: Cluster) => unknown]>([
+  ['its owner', ({ world, name }) => world.control({ stopped: new Set([name]) })],
+  [
+    "the cloud's owner",
+    ({ world, name }) => world.update({ record: name, event: { type: 'power-off', reason: 'cloud-owner' } }),
+  ],
+])('ssh does not undo a stop by %s', async (_, stop) => {
+  const cluster = await asleep()
+  stop(cluster)
+  await cluster.run(1)
+  await cluster.run(5, () => cluster.sleep.logIn())
+  expect([cluster.head.state, cluster.sleep.gate?.state]).toEqual(['stopped', 'refused'])
+})
+
+test('a stateless head that was powered off is started again', async () => {
+  const { world, head, run } = start()
+  world.cloud.stop(head.id)
+  await run(0.25)
+  expect(head.state).toBe('running')
+})
+
+test('an unreachable head is polled every few seconds', () => {
+  const pace = createPollPacer()
+  const records = new Map([['head', sampleRecord({ slot: { service: 'head' } })]])
+  const pollsAt = (now: number) => pace({ updates: [], unreachable: ['head'], suspected: [] }, records, now).length
+  expect([0, 100, 5000].map(pollsAt)).toEqual([1, 0, 1])
+})
