@@ -3,11 +3,16 @@ import { devNull } from 'node:os'
 import { dirname, join } from 'node:path'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { definesHost, includeClusters, sshFilesOf, updateFile } from '@muster/runtime/workstation/ssh-config.ts'
+import {
+  definesHost,
+  includeClusters,
+  listSshHosts,
+  sshFilesOf,
+  updateFile,
+} from '@muster/runtime/workstation/ssh-config.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState } from '../files/up-state.ts'
-import { formatJobCommand } from '../jobs/cluster/select-cluster.ts'
 import { formatHosts, formatKnownHosts, type SshTarget } from './format-config.ts'
 import { INVITED_HEADER } from './invitation.ts'
 
@@ -52,7 +57,7 @@ export async function acceptInvitation(deps: CliDeps, target: SshTarget, options
     terminal.warn(
       `no key in ~/.ssh is that of ${user}. Unless your ssh agent has it, repeat this with --identity FILE.`,
     )
-  const run = await formatJobCommand(deps, host, 'run')
+  const run = (await listSshHosts(config)).length > 1 ? `muster run --cluster ${host}` : 'muster run'
   terminal.print(`Log in to ${head.address} as ${user} with "ssh ${host}", or run a job with "${run} -- COMMAND".`)
   terminal.printJson({ host, user, address: head.address, port: head.port, bastion: head.bastion, file: files.entry })
 }
