@@ -299,15 +299,15 @@ report_failed_tasks() {
   done <values
 }
 
-# list_queue COUNT: for `muster status`, also on HTCondor. Reports the first jobs in each state, and the `total`.
+# list_queue COUNT: for `muster status`, also on HTCondor. Reports each user's first jobs in each state, and the `total`.
 list_queue() {
   if [[ -n $has_batch ]]; then
     batch_list_queue
   elif command -v condor_q >/dev/null; then
     condor_q -allusers -autoformat:t 'strcat(ClusterId, ".", ProcId)' Owner \
-      '{"", "idle", "running", "removed", "completed", "held", "transferring", "suspended"}[JobStatus]' \
-      'interval(time() - EnteredCurrentStatus)' 'RemoteHost ?: (HoldReason ?: "")' Cmd
-  fi | awk -F '\t' -v count="$1" '++seen[$3] <= count { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'
+      '{"", "PENDING", "RUNNING", "REMOVED", "COMPLETED", "PENDING", "TRANSFERRING", "SUSPENDED"}[JobStatus]' \
+      QDate EnteredCurrentStatus 'RemoteHost ?: "-"' 'JobStatus == 5 ? "JobHeld" : "Resources"' Cmd
+  fi | awk -F '\t' -v count="$1" '++seen[$2, $3] <= count { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'
 }
 
 # For `muster down`, also on HTCondor.

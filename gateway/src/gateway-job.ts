@@ -15,7 +15,7 @@ export type GatewayCoordinator =
   /** This CLI is signed in to it. It may run on another gateway. */
   | { readonly type: 'signed-in'; readonly server: string }
 
-type GatewayFlavor = Pick<Flavor, 'id'> & Partial<Pick<Flavor, 'name'>>
+type GatewayFlavor = Pick<Flavor, 'id'> & Partial<Pick<Flavor, 'name' | 'cpus'>>
 
 /** A gateway as it should be. */
 export interface GatewayJob {

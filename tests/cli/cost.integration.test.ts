@@ -9,7 +9,7 @@ kind: Cluster
 metadata: { name: farm }
 services: [{ name: worker, type: scalable, min: 1 }]
 clouds: [{ agent: north }]
-budget: { machineHours: 2, per: month }
+budget: { coreHours: 2, per: month }
 `
 
 let coordinator: CoordinatorHere
@@ -29,22 +29,38 @@ afterAll(async () => {
 
 const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
 
-test('cost reports missing prices and budget usage, regardless of the days shown', async () => {
+test('cost and status report core-hours, people and jobs, and the budget regardless of the days shown', async () => {
   await using agent = await startFakeAgent(coordinator.url, (await muster('cloud', 'add', 'north')).stdout.trim())
   // Tomorrow counts toward the budget, even if the test runs past midnight.
   const day = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)
   const seconds = 3 * 3600
   agent.costs = [
-    { day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] },
+    {
+      day,
+      services: [
+        { service: 'worker', seconds, coreSeconds: seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] },
+      ],
+    },
   ]
+  const since = new Date(Date.now() - 3 * 3_600_000).toISOString()
+  const list = {
+    jobs: [{ id: '7', user: 'emmy', state: 'running', since, where: 'worker-north-0', reason: '' }],
+    more: 0,
+  }
+  const usage = { month: new Date().toISOString().slice(0, 7), people: [{ user: 'emmy', coreSeconds: 9000 }] }
+  agent.editReport = (report) => ({ ...report, queue: { jobs: { running: 1, pending: 0 }, workers: [], list, usage } })
   const file = cli.file('farm.yaml', DEFINITION)
   expect(await muster('up', file, '--yes')).toMatchObject({ code: 0 })
   const { stdout } = await muster('cluster', 'cost', 'farm')
-  expect(stdout).toMatch(/^worker +3 h +0 h +no price known$/m)
+  expect(stdout).toMatch(/^worker +3 h +0 h +3 core-hours$/m)
   expect(stdout).toContain('that Muster has stopped are not counted')
-  expect(stdout).toContain('\nBudget: 3 machine hours of 2 machine hours a month used; worker launches resume at')
+  expect(stdout).toContain('\nBudget: 3 core-hours of 2 core-hours a month used; worker launches resume at')
+  expect(stdout).toMatch(/^emmy +2.5 core-hours$/m)
+  expect((await muster('status', 'farm')).stdout).toMatch(
+    /this month +3 core-hours\nby person +emmy 2.5 core-hours\n.*7 +emmy +- +running +3 h +worker-north-0/s,
+  )
   const later = await muster('cluster', 'cost', 'farm', '--since', '2999-01-01', '--json')
-  expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { machineHours: 2, used: 3 } })
+  expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { coreHours: 2, used: 3 } })
 })
 
 test('cost rejects an invalid date', async () => {

@@ -168,7 +168,7 @@ describe('muster cluster', () => {
 
   test('plan and deploy show changes that affect no machine, compared with the deployed definition', async () => {
     await using _agent = await addCloud()
-    const limited = (text: string) => `${text}budget: { machineHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
+    const limited = (text: string) => `${text}budget: { coreHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
     expect(await muster('up', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     expect(await muster('up', '--dry-run', definition(limited))).toMatchObject({
       code: 0,
@@ -186,7 +186,7 @@ describe('muster cluster', () => {
     At most: none → 9 machines
 ~ cluster
     Ends: 01 Jan 2999 00:00 UTC → none
-    Budget: 9 machine hours a day → none
+    Budget: 9 core-hours a day → none
 `
     expect(await muster('up', '--dry-run', file)).toMatchObject({ code: 0, stdout: expect.stringContaining(changes) })
     expect(await muster('up', file)).toMatchObject({
@@ -200,7 +200,7 @@ describe('muster cluster', () => {
     const { budget: _budget, ...unlimited } = value.definition
     await api.clusters.define(id, unlimited, etag)
     const planned = JSON.parse((await muster('up', '--dry-run', file, '--json')).stdout)
-    expect(planned.changes.at(-1).details).toContain('Budget: 9 machine hours a day → none')
+    expect(planned.changes.at(-1).details).toContain('Budget: 9 core-hours a day → none')
 
     // Scaling does not deploy the saved version either.
     expect(await muster('cluster', 'scale', clusterFile(), 'worker=3', '--yes')).toMatchObject({ code: 0 })

@@ -21,9 +21,9 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
     until(text, async () => (await muster('status', 'farm')).includes(text) || undefined, LONG)
   const deploy = (more?: string) => muster('up', cli.file('farm.yaml', definitionOf(more)), '--yes')
 
-  await deploy('budget: { machineHours: 0, per: day }')
+  await deploy('budget: { coreHours: 0, per: day }')
   await muster('cluster', 'scale', 'farm', 'worker=1', '--no-wait')
-  await explained("the cluster's budget of 0 machine hours a day is spent")
+  await explained("the cluster's budget of 0 core-hours a day is spent")
   expect(count()).toBe(0)
   await deploy()
   expect(count()).toBe(1)

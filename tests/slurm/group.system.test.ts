@@ -1,4 +1,6 @@
 import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { readSlurmUsage } from '@muster/vm-agent/batch/slurm/usage.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { imageMissing } from '../image/test-image.ts'
 import { nspawnMaker } from '../machines/nspawn-machine.ts'
@@ -29,20 +31,24 @@ describe.skipIf(isMissing).concurrent.each(['bookworm', 'trixie'] as const)('a g
 
   test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
     await apply('ada')
-    // A node that is forever powering up takes jobs without a slurmd.
-    await head.must(`printf '%s\\n' SuspendProgram=/bin/true ResumeProgram=/bin/true SuspendTime=900 ResumeTimeout=900 \\
-      'NodeName=node CPUs=1 RealMemory=1000 State=CLOUD' >>/etc/slurm/slurm.conf
-      systemctl restart slurmctld`)
-    await as('ada', 'sbatch --array=1-100 --wrap true; umask 077; cd ../shared; mkdir data; echo ada >data/log')
-    await head.must(`useradd --create-home --groups muster-users emmy; sed -i "s/^users='/&emmy /" /etc/slurm/muster/register-users
-      systemctl start muster-slurm-users`)
+    // The head is also the only worker.
+    await head.must(`apt-get install --yes --no-install-recommends slurmd; systemctl stop slurmd
+      mkdir -p /var/lib/slurm/slurmd; echo CgroupPlugin=${release === 'trixie' ? 'disabled' : 'cgroup/v1'} >/etc/slurm/cgroup.conf
+      echo ProctrackType=proctrack/linuxproc >>/etc/slurm/muster/detected.conf
+      systemd-run slurmd -D -Z --conf 'CPUs=1 RealMemory=1000'`)
+    await untilTrue(head, 'sinfo | grep -w idle')
+    await as('ada', 'sbatch --array=1-100 --wrap "sleep 900"; umask 077; cd ../shared; mkdir data; echo ada >data/log')
+    await apply('ada', 'emmy')
     await as('emmy', 'sbatch --account=elsewhere --wrap true; echo emmy >>../shared/data/log')
     await untilTrue(head, 'squeue --noheader --states=PENDING --sort=-p,i --format=%u | head -n 1 | grep -x emmy')
+    const run = (argv: readonly string[]) => head.must(argv.join(' '))
+    const { people } = await readSlurmUsage({ clock: systemClock, run }, new AbortController().signal)
+    expect(people).toMatchObject([{ user: 'ada' }])
 
     await head.must('systemctl stop slurmctld slurmdbd; systemctl mask --runtime slurmdbd; systemctl start slurmctld')
     expect(await as('emmy', 'sbatch --wrap true')).toContain('Submitted')
     await head.must('systemctl unmask --runtime slurmdbd')
-    await apply('ada', 'lise')
+    await apply('ada', 'emmy', 'lise')
     await untilTrue(head, 'sshare --all | grep -w lise')
 
     const sizes = await head.must(`findmnt --bytes --noheadings --output=SIZE /dev/shm

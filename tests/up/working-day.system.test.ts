@@ -1,4 +1,5 @@
 import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
+import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { shareHomeFolder } from '../cluster/shared-folder.ts'
@@ -155,8 +156,16 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day',
     const screen = await laptop.run('muster status')
     expect(screen).toMatch(/^connect +ssh lab$/m)
     expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
-    expect(screen).toMatch(/grace +fit +running +\S+ +worker-cloud-a-/)
-    expect(screen).toMatch(/grace +wrap +pending .*JobHeldUser/)
+    expect(screen).toMatch(/grace +fit +running +\d+ \w+ +worker-cloud-a-/)
+    expect(screen).toMatch(/grace +wrap +pending .*held until it is released/)
+    const findReport = async () => {
+      const { overview, deployment } = JSON.parse(await laptop.run('muster status --json'))
+      expect(JSON.stringify([overview, deployment])).not.toMatch(/"fit"|sleep 9000/)
+      return overview.jobs?.list?.jobs.find((job: ListedJob) => job.user === 'grace' && job.state === 'running')
+    }
+    expect(await until('the coordinator to list the job', findReport, LONG)).toMatchObject({
+      where: expect.stringMatching(/^worker-/),
+    })
     await laptop.run('muster cluster user remove lab grace --yes')
     expect(await ssh('lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
     await expect(ssh('grace', 'true')).rejects.toThrow('ended with 255')

@@ -1,4 +1,5 @@
 import { formatBudgetStatusWithUsage } from '@muster/clusters/costs/budget.ts'
+import { formatCoreHours } from '@muster/clusters/costs/format-costs.ts'
 import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { volumesOfCluster, volumeTable } from '@muster/clusters/operations/volumes.ts'
@@ -32,6 +33,7 @@ import { formatServices } from './services-screen.ts'
 
 /** More machines would push the rest off the screen. */
 const MAX_MACHINES = 12
+const MAX_PEOPLE = 4
 /** How often `--watch` logs in to list the jobs. */
 const JOBS_INTERVAL_MS = 10_000
 
@@ -61,7 +63,7 @@ export function createMainScreen(
       return { parts, json: { cluster }, fingerprint: parts }
     }
     const [reported, gateways] = await Promise.all([control.overview(), control.gateways()])
-    const overview = { ...reported, spending: withGatewayCosts(reported.spending, gateways) }
+    const overview = { ...reported, spending: withGatewayCosts(reported.spending, gateways, deps.clock.now()) }
     const queue = overview.jobs !== undefined && overview.jobs.staleSince === undefined ? await readJobs?.() : undefined
     const isRunning = deployment?.state === 'running'
     const scaling = isRunning ? explainCluster(definition, deployment, status) : []
@@ -73,7 +75,7 @@ export function createMainScreen(
         deployment === undefined ? formatServices(deps, definition) : '',
         formatMachines(deps, status, overview),
         volumes.length === 0 ? '' : formatTable(terminal, ...volumeTable(volumes)),
-        queue === undefined ? '' : formatQueuedJobs(deps, queue),
+        ...jobLists(queue, overview).map((list) => formatQueuedJobs(deps, list)),
         ...(isRunning
           ? [
               formatScaling(scaling, definition.services, deployment),
@@ -95,6 +97,12 @@ export function createMainScreen(
       fingerprint: [overview, scaling, queue?.jobs.map(({ id, state }) => [id, state])],
     }
   }
+}
+
+/** Without ssh, an administrator still gets the list that the head has reported. */
+function jobLists(live: QueuedJobs | undefined, { jobs }: ClusterOverview): readonly QueuedJobs[] {
+  if (live !== undefined && live.problem === undefined) return [live]
+  return [live, jobs?.staleSince === undefined ? jobs?.list : undefined].filter((list) => list !== undefined)
 }
 
 /** Only the first call waits for ssh, so that a slow head does not make the rest of the screen look stale. */
@@ -141,10 +149,8 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
     ['connect', formatConnect(summary)],
     ['jobs', hasQueue ? withAge(formatJobs(overview) + lag, jobs?.staleSince) : undefined],
     ['cost now', `${withAge(formatRate(spending.now), staleSince)}. ${formatCeiling(spending)}${storage}`],
-    [
-      'this month',
-      withAge(formatMonth(spending) + (summary.gateways.length === 0 ? '' : ', without gateways'), staleSince),
-    ],
+    ['this month', withAge(formatMonth(spending), staleSince)],
+    ['by person', formatPeople(overview)],
     ['budget', budget && formatBudgetStatusWithUsage(budget.limit, budget.used, deps.clock.now())],
     ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${outcome}`],
     ...summary.gateways.map((gateway) => ['gateway', formatGateway(gateway)] as const),
@@ -153,6 +159,12 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
       return [`in ${printable(cloud.name)}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince)] as const
     }),
   ])
+}
+
+function formatPeople({ name, jobs }: ClusterOverview): string | undefined {
+  const people = (jobs?.usage?.people ?? []).map(({ user, coreSeconds }) => `${user} ${formatCoreHours(coreSeconds)}`)
+  const more = people.length > MAX_PEOPLE ? [`and more: see "muster cluster cost ${name}"`] : []
+  return [...people.slice(0, MAX_PEOPLE), ...more].join(', ') || undefined
 }
 
 function formatGateway({ id, cloud, address, hourlyCost }: NamedGateway): string {

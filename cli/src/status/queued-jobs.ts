@@ -1,7 +1,10 @@
 import { join } from 'node:path'
+import { parseListedJob, selectJobs } from '@muster/clusters/overview/job-list.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import { type ListedJob, MAX_LISTED_JOBS } from '@muster/protocol/wire/clusters/jobs.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { listSshHosts, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
@@ -13,8 +16,8 @@ import { isInvited } from '../ssh/invitation.ts'
 import { withoutWaking } from '../ssh/wake.ts'
 import { formatTable } from '../terminal/table.ts'
 
-/** A job in the words of its batch system. `where` is its machines, or the reason why it waits. */
-type QueuedJob = Readonly<Record<'id' | 'user' | 'state' | 'time' | 'where' | 'name', string>>
+/** A job's name is known only over ssh. */
+type QueuedJob = ListedJob & { readonly name?: string }
 
 /** The first running and waiting jobs of all users. */
 export interface QueuedJobs {
@@ -28,9 +31,7 @@ export interface QueuedJobs {
 
 /** Allows for ssh's lookup of the head's address, which waits for a coordinator that is down. */
 const TIMEOUT_MS = 20_000
-const JOBS_PER_STATE = 5
-const MAX_JOBS = 15
-const MAX_FIELD_CHARS = 40
+const MAX_NAME_CHARS = 40
 
 /** The name under which this computer's ssh knows a cluster. A namesake at another coordinator does not count. */
 export async function findSshHost(
@@ -58,11 +59,8 @@ export async function readQueuedJobs(deps: CliDeps, host: string): Promise<Queue
       { ...withoutWaking(deps), terminal: { ...deps.terminal, isInteractive: false } },
       host,
     )
-    const reports = await connection.run(headScript(['list_queue', JOBS_PER_STATE]), limit.signal)
-    const jobs = reports
-      .filter(([tag]) => tag === 'job')
-      .slice(0, MAX_JOBS)
-      .map(parseJob)
+    const reports = await connection.run(headScript(['list_queue', MAX_LISTED_JOBS]), limit.signal)
+    const jobs = selectJobs(reports.flatMap(parseJob))
     const total = Number(reports.findLast(([tag]) => tag === 'total')?.[1])
     return { jobs, more: total > jobs.length ? total - jobs.length : 0 }
   } catch (error) {
@@ -75,18 +73,23 @@ export async function readQueuedJobs(deps: CliDeps, host: string): Promise<Queue
   }
 }
 
-function parseJob(report: readonly string[]): QueuedJob {
-  const [, id = '', user = '', state = '', time = '', where = '', name = ''] = report.map((field) =>
-    field.slice(0, MAX_FIELD_CHARS),
-  )
-  return { id, user, state: state.toLowerCase(), time, where, name }
+function parseJob([tag, ...fields]: readonly string[]): readonly QueuedJob[] {
+  const job = tag === 'job' ? parseListedJob(fields) : undefined
+  return job === undefined ? [] : [{ ...job, name: fields.at(-1)?.trim().slice(0, MAX_NAME_CHARS) ?? '' }]
 }
 
 /** Formats the jobs as a table. Empty if there are none. */
-export function formatQueuedJobs({ terminal }: CliDeps, { jobs, more, problem }: QueuedJobs): string {
-  if (problem !== undefined) return `The jobs could not be listed. ${printable(problem)}`
+export function formatQueuedJobs({ terminal, clock }: CliDeps, { jobs, more, problem }: QueuedJobs): string {
+  if (problem !== undefined) return `The jobs could not be listed over ssh. ${printable(problem)}`
   if (jobs.length === 0) return ''
-  const rows = jobs.map(({ id, user, name, state, time, where }) => [id, user, name, state, time, where])
-  const table = formatTable(terminal, ['JOB', 'USER', 'NAME', 'STATE', 'TIME', 'WHERE (REASON)'], rows)
+  const rows = jobs.map(({ id, user, name = '-', state, since, where, reason }) => [
+    id,
+    user,
+    name,
+    state,
+    formatDuration(clock.now() - Date.parse(since)),
+    where || reason,
+  ])
+  const table = formatTable(terminal, ['JOB', 'USER', 'NAME', 'STATE', 'FOR', 'WHERE OR WHY'], rows)
   return more === 0 ? table : `${table}\nand ${more} more`
 }

@@ -76,12 +76,15 @@ function retainedDays(days: readonly DayCosts[], now: number): readonly DayCosts
 
 /**
  * Daily costs of machines up to now. Billing starts at the request, and a machine that was never created costs nothing.
- * Runtime is summed per service and price first, because this runs on every change and there may be thousands of
+ * Runtime is summed per service, size and price first, because this runs on every change and there may be thousands of
  * machines.
  */
 function costsOfMachines(records: readonly InstanceRecord[], now: number): readonly DayCosts[] {
   const first = retentionStart(now)
-  const groups = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
+  const groups = Map.groupBy(
+    records,
+    (record) => `${record.slot.service} ${record.size.cpus} ${JSON.stringify(priceOf(record))}`,
+  )
   return Array.from(groups.values(), (group) => {
     const msByDay = new Map<number, number>()
     for (const { requestedAt, billedSince = requestedAt } of group.filter(isBilled)) {
@@ -103,7 +106,16 @@ function costsOfTime(record: InstanceRecord, ms: number): ServiceCosts {
   const price = priceOf(record)
   const seconds = Math.round(ms / 1000)
   const money = price === undefined ? [] : [{ ...price, amount: (seconds / HOUR_S) * price.amount }]
-  return { service, seconds, idleSeconds: 0, unpricedSeconds: price === undefined ? seconds : 0, money }
+  // A flavor of unknown size must not escape a budget.
+  const coreSeconds = Math.round(seconds * (record.size.cpus || 1))
+  return {
+    service,
+    seconds,
+    coreSeconds,
+    idleSeconds: 0,
+    unpricedSeconds: price === undefined ? coreSeconds : 0,
+    money,
+  }
 }
 
 /** Start of the first day that is retained. */

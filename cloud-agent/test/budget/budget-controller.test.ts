@@ -20,7 +20,7 @@ const DEFINITION: ClusterDefinition = {
     { name: 'here', agents: [{ peer: 'one', addresses: [] }] },
     { name: 'there', agents: [{ peer: 'other', addresses: [] }] },
   ],
-  budget: { machineHours: 10, per: 'day' },
+  budget: { coreHours: 20, per: 'day' },
 }
 
 let clock: ReturnType<typeof createVirtualClock>
@@ -35,7 +35,7 @@ beforeEach(() => {
 })
 afterEach(() => stop.abort())
 
-/** Starts the budget controller of a cloud with one machine. */
+/** Starts the budget controller of a cloud with one machine of two cores. */
 function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()) {
   const deployment = sampleDeployment({ definition: DEFINITION, ...change })
   const requestedAt = clock.now()
@@ -43,7 +43,14 @@ function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()
   const state = { ...EMPTY_STATE, records: new Map([[machine.name, machine]]) }
   const sendToPeer = (async () => {
     if (hoursThere === undefined) return undefined
-    const time = { service: 'worker', seconds: hoursThere * 3600, idleSeconds: 0, unpricedSeconds: 0, money: [] }
+    const time = {
+      service: 'worker',
+      seconds: hoursThere * 3600,
+      coreSeconds: hoursThere * 7200,
+      idleSeconds: 0,
+      unpricedSeconds: 0,
+      money: [],
+    }
     const days: DayCosts[] = [{ day: isoTime(clock.now()).slice(0, 10), services: [time] }]
     return { type: 'costs', days }
   }) as unknown as SendToPeer
@@ -64,7 +71,7 @@ test('counts machines in all clouds, warns, and resumes worker launches the next
   expect([refusal(), reported]).toEqual([undefined, []])
   hoursThere = 6.5
   await clock.advance(2 * MINUTE)
-  expect([refusal(), reported]).toEqual([undefined, [expect.stringContaining('of 10 machine hours a day used')]])
+  expect([refusal(), reported]).toEqual([undefined, [expect.stringContaining('of 20 core-hours a day used')]])
   hoursThere = 8
   await clock.advance(2 * MINUTE)
   expect(refusal()).toContain('is spent; worker launches resume at')

@@ -45,8 +45,8 @@ test('each day totals the hours and cost of its machines, including deleted ones
   const service = { service: 'worker', idleSeconds: 0, unpricedSeconds: 0 }
   const eur = (amount: number) => [{ amount, currency: 'EUR' }]
   expect(costsIn(state, NOON + HOUR)).toEqual([
-    { day: '2026-01-30', services: [{ ...service, seconds: 3 * 3600, money: eur(6) }] },
-    { day: '2026-01-31', services: [{ ...service, seconds: 14 * 3600, money: eur(28) }] },
+    { day: '2026-01-30', services: [{ ...service, seconds: 3 * 3600, coreSeconds: 6 * 3600, money: eur(6) }] },
+    { day: '2026-01-31', services: [{ ...service, seconds: 14 * 3600, coreSeconds: 28 * 3600, money: eur(28) }] },
   ])
 })
 
@@ -56,9 +56,14 @@ test('a spot machine is charged at the spot price', () => {
   expect(costsIn(state, NOON)[0]?.services[0]?.money).toEqual([{ amount: 1, currency: 'EUR' }])
 })
 
-test('a machine without a price is counted in hours', () => {
-  const state = stateOf(worker(0, NOON - 2 * HOUR, { size: SAMPLE_SIZE }))
-  expect(costsIn(state, NOON)[0]?.services).toMatchObject([{ seconds: 7200, unpricedSeconds: 7200, money: [] }])
+test('machines without a price are counted in core-hours, each by its size', () => {
+  const state = stateOf(
+    worker(0, NOON - 2 * HOUR, { size: SAMPLE_SIZE }),
+    worker(1, NOON - HOUR, { size: { ...SAMPLE_SIZE, cpus: 8 } }),
+  )
+  expect(costsIn(state, NOON)[0]?.services).toMatchObject([
+    { seconds: 3 * 3600, unpricedSeconds: 12 * 3600, money: [] },
+  ])
 })
 
 test('idle time is tracked separately until the cluster is terminated', () => {

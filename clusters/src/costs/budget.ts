@@ -2,7 +2,7 @@ import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { sumCosts } from './cost-sums.ts'
-import { formatHours, formatPrice } from './format-costs.ts'
+import { formatCoreHours, formatHours, formatPrice } from './format-costs.ts'
 
 /** Fraction of a budget at which users are warned. */
 const WARNING_THRESHOLD = 0.8
@@ -31,21 +31,21 @@ export function firstDayOf({ per }: Pick<Budget, 'per'>, now: number): string {
  */
 export function budgetUsed(budget: Budget, days: readonly DayCosts[], now: number): number {
   const firstDay = firstDayOf(budget, now)
-  const { seconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
-  if (budget.machineHours !== undefined) return seconds / HOUR_S
+  const { coreSeconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
+  if (budget.coreHours !== undefined) return coreSeconds / HOUR_S
   return money.find(({ currency }) => currency === budget.currency)?.amount ?? 0
 }
 
 /** Classifies how much of a budget has been used. */
 export function budgetLevel(budget: Budget, used: number): BudgetLevel {
-  const limit = budget.machineHours ?? budget.amount ?? 0
+  const limit = budget.coreHours ?? budget.amount ?? 0
   if (used >= limit) return 'spent'
   return used >= limit * WARNING_THRESHOLD ? 'near' : 'open'
 }
 
-/** Formats a budget: `50.00 EUR a day`, `500 machine hours a month`. */
+/** Formats a budget: `50.00 EUR a day`, `500 core-hours a month`. */
 export function formatBudget(budget: Budget): string {
-  return `${formatAmount(budget, budget.machineHours ?? budget.amount ?? 0)} a ${budget.per}`
+  return `${formatAmount(budget, budget.coreHours ?? budget.amount ?? 0)} a ${budget.per}`
 }
 
 /** Formats a budget's status and its effect on the cluster. Once the budget is spent, the amount used is omitted. */
@@ -70,10 +70,10 @@ export function formatBudgetStatusWithUsage(budget: Budget, used: number, now: n
   return `${formatAmount(budget, used)} of ${formatBudget(budget)} used; worker launches resume at ${nextPeriod(budget, now)}`
 }
 
-/** A number of machines, and their total hourly price per currency. */
+/** The cores of some machines, and their total hourly price per currency. */
 interface Consumption {
   readonly prices: readonly Price[]
-  readonly machines: number
+  readonly cores: number
 }
 
 /**
@@ -83,10 +83,10 @@ interface Consumption {
  * @param full - the cluster at its full size, if it has one
  */
 export function budgetForecast(budget: Budget, now: Consumption, full = now): string {
-  const lifetimeOf = ({ prices, machines }: Consumption) => {
+  const lifetimeOf = ({ prices, cores }: Consumption) => {
     const hourly =
-      budget.machineHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : machines
-    const hours = (budget.machineHours ?? budget.amount ?? 0) / (hourly ?? 0) || 0
+      budget.coreHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : cores
+    const hours = (budget.coreHours ?? budget.amount ?? 0) / (hourly ?? 0) || 0
     return hours >= HOURS_IN[budget.per] ? undefined : formatHours(hours * HOUR_S)
   }
   const [budgetText, lifetime, shortest] = [formatBudget(budget), lifetimeOf(now), lifetimeOf(full)]
@@ -101,12 +101,12 @@ export function budgetForecast(budget: Budget, now: Consumption, full = now): st
 export function budgetMismatch(budget: Budget | undefined, price: Price | undefined): string | undefined {
   if (budget?.currency === undefined || price?.currency === budget.currency) return undefined
   const priceNote = price === undefined ? 'no price is known here' : `prices here are in ${price.currency}`
-  return `the cluster's budget is in ${budget.currency}, but ${priceNote}; a "machineHours" budget works in all clouds`
+  return `the cluster's budget is in ${budget.currency}, but ${priceNote}; a "coreHours" budget works in all clouds`
 }
 
-function formatAmount({ machineHours, currency = '' }: Budget, amount: number): string {
-  if (machineHours === undefined) return formatPrice({ amount, currency })
-  return `${amount.toLocaleString('en', { maximumFractionDigits: 1 })} machine hours`
+function formatAmount({ coreHours, currency = '' }: Budget, amount: number): string {
+  if (coreHours === undefined) return formatPrice({ amount, currency })
+  return formatCoreHours(amount * HOUR_S)
 }
 
 function nextPeriod({ per }: Budget, now: number): string {

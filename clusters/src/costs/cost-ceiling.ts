@@ -6,6 +6,8 @@ import { sumMoney } from './cost-sums.ts'
 export interface PricedItems {
   readonly count: number
   readonly price?: Price | undefined
+  /** The cores of one. @default 1 */
+  readonly cpus?: number | undefined
 }
 
 /** The machines of one service in one cloud, by their names in the definition. */
@@ -18,7 +20,7 @@ export interface PricedMachines extends PricedItems {
 export interface HourlyCost {
   /** One sum per currency. */
   readonly prices: readonly Price[]
-  /** The number of items that are not included, because their price is unknown. */
+  /** The cores of the machines that have no price. They are counted in core-hours instead. */
   readonly unpriced: number
 }
 
@@ -27,7 +29,7 @@ export function hourlyCost(items: readonly PricedItems[]): HourlyCost {
   const used = items.filter(({ count }) => count > 0)
   return {
     prices: sumMoney(used.flatMap(({ price, count }) => (price ? [{ ...price, amount: price.amount * count }] : []))),
-    unpriced: used.reduce((sum, { price, count }) => sum + (price === undefined ? count : 0), 0),
+    unpriced: used.reduce((sum, { price, count, cpus = 1 }) => sum + (price === undefined ? count * cpus : 0), 0),
   }
 }
 
@@ -67,14 +69,16 @@ export function costCeiling(
   return items.every(({ count }) => Number.isFinite(count)) ? hourlyCost(items) : undefined
 }
 
-/** Spreads `total` machines over clouds, starting with the most expensive one. */
+/** Spreads `total` machines over clouds, starting with the most expensive one, or else the largest. */
 function fillByPrice(entries: readonly PricedMachines[], total: number, limitOf: (cloud: string) => number) {
   let remaining = total
   return entries
-    .toSorted((one, other) => (other.price?.amount ?? 0) - (one.price?.amount ?? 0))
-    .map(({ cloud, price }) => {
+    .toSorted(
+      (one, other) => (other.price?.amount ?? 0) - (one.price?.amount ?? 0) || (other.cpus ?? 1) - (one.cpus ?? 1),
+    )
+    .map(({ cloud, price, cpus }) => {
       const count = Math.min(remaining, limitOf(cloud))
       remaining -= count
-      return { count, price }
+      return { count, price, cpus }
     })
 }

@@ -6,10 +6,11 @@ import type { DayCosts, ServiceCosts } from '@muster/protocol/wire/clusters/cost
 export type CostSum = Omit<ServiceCosts, 'service'>
 
 /** Sums machine time and cost, keeping currencies separate. */
-export function sumCosts(parts: readonly CostSum[]): CostSum {
-  const total = (key: 'seconds' | 'idleSeconds' | 'unpricedSeconds') => parts.reduce((sum, part) => sum + part[key], 0)
+export function sumCosts(parts: readonly CostSum[]): Required<CostSum> {
+  const total = (key: Exclude<keyof CostSum, 'money'>) => parts.reduce((sum, part) => sum + (part[key] ?? 0), 0)
   return {
     seconds: total('seconds'),
+    coreSeconds: total('coreSeconds'),
     idleSeconds: total('idleSeconds'),
     unpricedSeconds: total('unpricedSeconds'),
     money: sumMoney(parts.flatMap(({ money }) => money)),

@@ -1,3 +1,4 @@
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
@@ -34,7 +35,12 @@ export function costOverview(reported: readonly CloudDayCosts[]): CostOverview {
       Map.groupBy(parts, (part) => part[key]),
       ([name, group]) => ({ name, ...sumCosts(group) }),
     )
-  return { total: sumCosts(parts), services: sumBy('service'), clouds: sumBy('cloud'), days: sumBy('day') }
+  return {
+    total: sumCosts(parts),
+    services: sumBy('service'),
+    clouds: sumBy('cloud'),
+    days: sumBy('day').sort((left, right) => compareStrings(left.name, right.name)),
+  }
 }
 
 /** Formats machine time as hours: `12.5 h`. */
@@ -42,11 +48,18 @@ export function formatHours(seconds: number): string {
   return `${(seconds / HOUR_S).toLocaleString('en', { maximumFractionDigits: 1 })} h`
 }
 
-/** Formats the cost per currency, plus any hours with no known price. */
+/** Formats core time: `12.5 core-hours`. */
+export function formatCoreHours(coreSeconds: number): string {
+  const hours = coreSeconds / HOUR_S
+  const digits = hours.toLocaleString('en', { maximumFractionDigits: hours < 1 ? 2 : 1 })
+  if (hours > 0 && digits === '0') return '<0.01 core-hours'
+  return `${digits} core-hour${digits === '1' ? '' : 's'}`
+}
+
+/** Formats the cost per currency, plus the core-hours that have no price. */
 export function formatMoney({ money, unpricedSeconds }: CostSum): string {
-  if (money.length === 0) return 'no price known'
-  const priced = money.map(formatPrice).join(' + ')
-  return unpricedSeconds === 0 ? priced : `${priced}, and ${formatHours(unpricedSeconds)} without a known price`
+  const unpriced = unpricedSeconds > 0 || money.length === 0 ? [formatCoreHours(unpricedSeconds)] : []
+  return [...money.map(formatPrice), ...unpriced].join(' + ')
 }
 
 /** Formats an amount with its currency, such as `0.41 EUR`. An amount below 1 has up to four decimals. */
@@ -56,16 +69,19 @@ export function formatPrice({ amount, currency }: Price): string {
 }
 
 /**
- * Formats a cost or a ceiling: `2.00 EUR per hour (1460.00 EUR a month), plus 3 machines without a known price`.
+ * Formats a cost or a ceiling: `2.00 EUR per hour (1460.00 EUR a month), plus 3 cores (2,190 core-hours a month)`.
  *
  * @param cost - undefined for a cluster without a ceiling
  */
-export function formatHourlyCost(cost: HourlyCost | undefined, noun = 'machine'): string {
+export function formatHourlyCost(cost: HourlyCost | undefined): string {
   if (cost === undefined) return 'unlimited, because the workers have no maximum'
   const { prices, unpriced } = cost
   const sum = (hours: number) =>
     prices.map((price) => formatPrice({ ...price, amount: price.amount * hours })).join(' + ')
   const known = prices.length === 0 ? [] : [`${sum(1)} per hour (${sum(MONTH_HOURS)} a month)`]
-  const unknown = unpriced === 0 ? [] : [`${formatCount(unpriced, noun)} without a known price`]
+  const unknown =
+    unpriced === 0
+      ? []
+      : [`${formatCount(unpriced, 'core')} (${formatCoreHours(unpriced * MONTH_HOURS * HOUR_S)} a month)`]
   return [...known, ...unknown].join(', plus ') || 'nothing'
 }

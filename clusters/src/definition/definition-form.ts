@@ -35,7 +35,7 @@ const FormValues = Type.Object({
     ),
   ),
   budget: Type.Optional(
-    Type.Object({ amount: Amount, currency: Text, machineHours: Amount, per: Type.Enum(['day', 'month']) }),
+    Type.Object({ amount: Amount, currency: Text, coreHours: Amount, per: Type.Enum(['day', 'month']) }),
   ),
 })
 export type FormValues = Static<typeof FormValues>

@@ -80,14 +80,14 @@ function tooManyAddresses({ clouds }: ClusterDefinition): readonly ClusterProble
   return [{ path: ['clouds'], message, hint: 'One or two per agent are enough.' }]
 }
 
-const BUDGET_HINT = 'For example { amount: 50, currency: EUR, per: day }, or { machineHours: 500, per: month }.'
+const BUDGET_HINT = 'For example { amount: 50, currency: EUR, per: day }, or { coreHours: 500, per: month }.'
 
-/** A budget is either an amount in one currency or a number of machine hours. */
-function budgetProblems({ amount, currency, machineHours }: Budget): readonly ClusterProblem[] {
+/** A budget is either an amount in one currency or a number of core-hours. */
+function budgetProblems({ amount, currency, coreHours }: Budget): readonly ClusterProblem[] {
   const path = ['budget']
-  if (machineHours !== undefined) {
+  if (coreHours !== undefined) {
     if (amount === undefined && currency === undefined) return []
-    return [{ path, message: 'A budget is either money or machine hours', hint: BUDGET_HINT }]
+    return [{ path, message: 'A budget is either money or core-hours', hint: BUDGET_HINT }]
   }
   if (amount === undefined) return [{ path, message: 'The amount of the budget is missing', hint: BUDGET_HINT }]
   if (currency === undefined) return [{ path, message: 'The currency of the budget is missing', hint: BUDGET_HINT }]

@@ -13,12 +13,14 @@ export function formatPlanCosts({
   costs,
   definition,
 }: Pick<DeploymentDraft, 'plan' | 'costs' | 'definition'>): readonly DisplaySetting[] {
-  const { after, before = after, gateways, otherCharges } = costs
-  const noun = gateways === undefined && plan.volumes === undefined ? 'machine' : 'item'
+  const { after, before = after, gateways } = costs
+  const volumes = (plan.volumes ?? []).filter(({ price }) => price === undefined)
+  const isPartial = volumes.length > 0 && after.prices.length > 0
+  const otherCharges = [...costs.otherCharges, ...(isPartial ? [`volumes of ${formatVolumeCost(volumes)}`] : [])]
   const formatChange = (...both: readonly (HourlyCost | undefined)[]) =>
-    [...new Set(both.map((cost) => formatHourlyCost(cost, noun)))].join(' → ')
+    [...new Set(both.map((cost) => formatHourlyCost(cost)))].join(' → ')
   const parts = [
-    ...(gateways?.prices.length ? [`${formatHourlyCost(gateways, noun)} for gateways`] : []),
+    ...(gateways !== undefined ? [`${formatHourlyCost(gateways)} for gateways`] : []),
     ...(plan.volumes?.some(({ price }) => price !== undefined)
       ? [`${formatVolumeCost(plan.volumes)} for volumes`]
       : []),
@@ -27,7 +29,7 @@ export function formatPlanCosts({
     max === 0 ? [] : formatCount(maxSurge(max), `more ${name} machine`),
   )
   return [
-    ...formatSleep(costs, noun),
+    ...formatSleep(costs),
     {
       label: costs.asleep && 'afterMs' in costs.asleep ? 'Cost awake' : 'Cost now',
       value: formatChange(before, after),
@@ -40,11 +42,11 @@ export function formatPlanCosts({
   ]
 }
 
-function formatSleep({ asleep }: DeploymentDraft['costs'], noun: string): readonly DisplaySetting[] {
+function formatSleep({ asleep }: DeploymentDraft['costs']): readonly DisplaySetting[] {
   if (asleep === undefined) return []
   if ('whyNever' in asleep) return [{ label: 'Sleeps', value: `never, because ${asleep.whyNever}` }]
   return [
     { label: 'Sleeps', value: `after ${formatDuration(asleep.afterMs)} without use; ssh wakes it` },
-    { label: 'Cost asleep', value: formatHourlyCost(asleep.cost, noun) },
+    { label: 'Cost asleep', value: formatHourlyCost(asleep.cost) },
   ]
 }

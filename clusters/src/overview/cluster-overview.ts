@@ -70,7 +70,7 @@ function offlineSince({ isOnline, seenAt }: DeployedCloud, { changedAt }: Deploy
 }
 
 /** The head sends the same counts to every agent, so any current report will do. */
-function jobsOf({ definition, deployment, status }: OverviewInput): ClusterOverview['jobs'] {
+function jobsOf({ definition, deployment, status, now }: OverviewInput): ClusterOverview['jobs'] {
   if (deployment?.state !== 'running') return undefined
   const heads = status.machines.filter(({ service }) => service === findQueueService(definition.services)?.name)
   // Agents notice a silent queue only after two minutes.
@@ -78,7 +78,10 @@ function jobsOf({ definition, deployment, status }: OverviewInput): ClusterOverv
   const reports = deployment.clouds.flatMap((cloud) => {
     if (cloud.queue === undefined) return []
     const staleSince = cloud.queue.staleSince ?? offlineSince(cloud, deployment) ?? downSince
-    return [{ ...cloud.queue.jobs, ...withoutUndefined({ staleSince }) }]
+    const { jobs, list, usage } = cloud.queue
+    // A head that sleeps into the next month leaves its last report behind.
+    const isThisMonth = `${usage?.month}-01` === firstDayOf({ per: 'month' }, now)
+    return [{ ...jobs, ...withoutUndefined({ list, usage: isThisMonth ? usage : undefined, staleSince }) }]
   })
   const timeOf = (staleSince?: string) => (staleSince === undefined ? Number.MAX_SAFE_INTEGER : Date.parse(staleSince))
   return reports.toSorted((left, right) => timeOf(right.staleSince) - timeOf(left.staleSince))[0]
@@ -133,7 +136,7 @@ function pricesOf(entry: DeployedMachines, { definition, catalogs }: Pick<Overvi
   }
   const { flavor, fallbackFlavors } = withExtras(plain, definition, catalog)
   const extras = flavor?.price && { ...flavor.price, amount: flavor.price.amount - (plain.flavor?.price?.amount ?? 0) }
-  return { price: highestPrice(flavor, fallbackFlavors), extras }
+  return { price: highestPrice(flavor, fallbackFlavors), extras, cpus: flavor?.cpus }
 }
 
 function spendingOf(
@@ -147,11 +150,16 @@ function spendingOf(
   }))
   const unpriced = (deployment?.clouds ?? []).flatMap(({ name, use, machines }) => {
     const launched = machines.filter(({ phase }) => phase !== 'pending')
-    if (use === undefined || use.hourly.length === 0) return launched
-    const entries = priced.filter(({ cloud, price }) => cloud === name && catalogs.has(name) && price === undefined)
-    return launched.filter(({ service }) => entries.some((entry) => entry.service === service))
+    return launched.flatMap(({ service }) => {
+      const { price, cpus = 1 } = priced.find((entry) => entry.cloud === name && entry.service === service) ?? {}
+      const isPriced = (use?.hourly.length ?? 0) > 0 && (price !== undefined || !catalogs.has(name))
+      return isPriced ? [] : cpus
+    })
   })
-  const current = { prices: sumMoney(clouds.flatMap(({ hourly }) => hourly)), unpriced: unpriced.length }
+  const current = {
+    prices: sumMoney(clouds.flatMap(({ hourly }) => hourly)),
+    unpriced: unpriced.reduce((sum, cpus) => sum + cpus, 0),
+  }
   const ceiling = isRunning ? costCeiling(definition, priced) : current
   const firstDay = firstDayOf({ per: 'month' }, now)
   const { money, seconds, unpricedSeconds } = sumCosts(

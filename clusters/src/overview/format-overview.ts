@@ -2,7 +2,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterOverview, ClusterSpending, MachineActivity } from '@muster/protocol/wire/clusters/overview.ts'
 import type { HourlyCost } from '../costs/cost-ceiling.ts'
-import { formatHours, formatPrice } from '../costs/format-costs.ts'
+import { formatCoreHours, formatPrice } from '../costs/format-costs.ts'
 import { DISPLAY_ORDER } from '../status/state-counts.ts'
 
 const ACTIVITIES: readonly MachineActivity[] = ['busy', 'idle', ...DISPLAY_ORDER, 'unknown']
@@ -31,10 +31,10 @@ export function formatSums(prices: readonly Price[]): string {
   return prices.map(format).join(' + ')
 }
 
-/** Formats a cost as `0.36 EUR/h`. It never presents a partial sum as the whole. */
+/** Formats a cost as `0.36 EUR/h`. Machines without a price count as their cores. */
 export function formatRate({ prices, unpriced }: HourlyCost): string {
-  if (prices.length === 0) return unpriced === 0 ? 'Nothing' : 'No price known'
-  return `${formatSums(prices)}/h${unpriced === 0 ? '' : ` + ${formatCount(unpriced, 'unpriced machine')}`}`
+  if (prices.length === 0) return unpriced === 0 ? 'Nothing' : formatCount(unpriced, 'core')
+  return `${formatSums(prices)}/h${unpriced === 0 ? '' : ` + ${formatCount(unpriced, 'core')}`}`
 }
 
 /** Formats the most that a cluster can cost, such as `At most 3.60 EUR/h`. */
@@ -45,12 +45,12 @@ export function formatCeiling({ ceiling, now }: ClusterSpending): string {
     now.prices.some(({ amount, currency }) => currency === most.currency && amount > most.amount * 1.001),
   )
   if (isExceeded) return `At most ${formatRate(ceiling)} once the surplus machines are gone`
-  return `At most ${ceiling.prices.length === 0 ? formatCount(ceiling.unpriced, 'machine') : formatRate(ceiling)}`
+  return `At most ${ceiling.prices.length === 0 ? formatCount(ceiling.unpriced, 'core') : formatRate(ceiling)}`
 }
 
-/** Formats this month's costs, as machine hours if no price is known. */
+/** Formats this month's costs, as core-hours where no price is known. */
 export function formatMonth({ month, now }: Pick<ClusterSpending, 'month' | 'now'>): string {
   const money = month.seconds === 0 ? now.prices.map((price) => ({ ...price, amount: 0 })) : month.money
-  const unpriced = month.unpricedSeconds === 0 ? '' : ` + ${formatHours(month.unpricedSeconds)} unpriced`
-  return money.length === 0 ? formatHours(month.seconds) : formatSums(money) + unpriced
+  const unpriced = month.unpricedSeconds === 0 ? '' : ` + ${formatCoreHours(month.unpricedSeconds)}`
+  return money.length === 0 ? formatCoreHours(month.unpricedSeconds) : formatSums(money) + unpriced
 }

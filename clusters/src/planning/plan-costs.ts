@@ -2,7 +2,6 @@ import type { Budget, ClusterDefinition } from '@muster/protocol/wire/clusters/c
 import { budgetForecast, budgetMismatch, formatBudget } from '../costs/budget.ts'
 import { costCeiling, type HourlyCost, highestPrice, hourlyCost, type PricedItems } from '../costs/cost-ceiling.ts'
 import type { DeploymentPlan, PlannedMachines } from './plan-deployment.ts'
-import { sumOf } from './spread-machines.ts'
 
 /** Describes how a budget affects a planned cluster, including workers that would only be launched later. */
 export function planBudget(
@@ -19,24 +18,22 @@ export function planBudget(
   )
   const noPriceReason = `no price in ${budget.currency} is known`
   if (blockedWorkers.length > 0 && blockedWorkers.length === workers.length) {
-    return `${formatBudget(budget)}, so no worker can be launched: ${noPriceReason} for them. A "machineHours" budget works in all clouds`
+    return `${formatBudget(budget)}, so no worker can be launched: ${noPriceReason} for them. A "coreHours" budget works in all clouds`
   }
   const plannedEntries = machines.filter(({ count }) => count > 0)
   const areAllUnpriced =
     plannedEntries.length > 0 &&
     plannedEntries.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
-  // Planned machines carry no price of their own, so their ceiling is a plain count.
-  const fullCount =
-    costCeiling(
-      definition,
-      machines.filter(({ flavor }) => flavor !== undefined),
-    )?.unpriced ?? 0
+  // Without prices, all machines are counted in cores.
+  const sized = machines.flatMap(({ flavor, ...entry }) =>
+    flavor === undefined ? [] : { ...entry, cpus: flavor.cpus },
+  )
   const forecast = areAllUnpriced
     ? `${formatBudget(budget)}, which cannot be applied to these machines: ${noPriceReason} for them`
     : budgetForecast(
         budget,
-        { prices, machines: sumOf(machines) },
-        ceiling && { prices: ceiling.prices, machines: fullCount },
+        { prices, cores: hourlyCost(sized).unpriced },
+        ceiling && { prices: ceiling.prices, cores: costCeiling(definition, sized)?.unpriced ?? 0 },
       )
   if (blockedWorkers.length === 0) return forecast
   const locations = blockedWorkers.map(({ service, cloud }) => `${service} in ${cloud}`).join(', ')
@@ -61,8 +58,8 @@ export function costsOf(
 ): PlanCosts {
   const priced = machines
     .filter(({ flavor }) => flavor !== undefined)
-    .map((one) => ({ ...one, price: highestPrice(one.flavor, one.fallbackFlavors) }))
-  const atMost = others.map(({ count, price, maxPrice = price }) => ({ count, price: maxPrice }))
+    .map((one) => ({ ...one, cpus: one.flavor?.cpus, price: highestPrice(one.flavor, one.fallbackFlavors) }))
+  const atMost = others.map((one) => ({ ...one, price: one.maxPrice ?? one.price }))
   return { ...hourlyCost([...pricesOf(machines), ...others]), ceiling: costCeiling(definition, priced, atMost) }
 }
 
@@ -75,7 +72,7 @@ function pricesOf(machines: readonly PlannedMachines[]): readonly PricedItems[] 
     const spotMachines = flavor?.spotPrice === undefined ? 0 : (spot?.count ?? 0)
     return [
       { price: flavor?.spotPrice, count: spotMachines },
-      { price: flavor?.price, count: count - spotMachines },
+      { price: flavor?.price, cpus: flavor?.cpus, count: count - spotMachines },
     ]
   })
 }

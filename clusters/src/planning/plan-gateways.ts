@@ -61,6 +61,8 @@ export interface GatewayResource {
   readonly kind: string
   readonly name: string
   readonly detail?: string | undefined
+  /** Only for a machine. */
+  readonly cpus?: number
   /** Per hour. */
   readonly price?: Price | undefined
   /** The price with the most expensive fallback flavor. */
@@ -100,6 +102,7 @@ export function planGateway(survey: CloudSurvey): GatewayPlan {
     kind: hasCoordinator ? 'gateway and coordinator' : 'gateway',
     name: id,
     detail: reason ?? (chosen && `${chosen.flavor.name} (${formatSize(chosen.flavor)}), ${formatImage(chosen.image)}`),
+    cpus: flavor?.cpus ?? 1,
     price: flavor?.price,
     maxPrice: highestPrice(flavor, gateway.hasInstance ? [] : fallbacks),
     isBilled: true,

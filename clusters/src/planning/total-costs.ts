@@ -39,14 +39,17 @@ export function totalCosts(inputs: CostInputs): TotalCosts {
   const resources = inputs.gateways
     .flatMap((one) => one.resources)
     .filter((one) => one.isBilled)
-    .map((one) => ({ ...one, count: 1 }))
-  const volumes = (plan.volumes ?? []).filter(isBilled).map((one) => ({ ...one, count: 1, price: perHour(one.price) }))
+    .map((one) => ({ ...one, count: 1, cpus: one.cpus ?? 0 }))
+  const volumes = (plan.volumes ?? [])
+    .filter(isBilled)
+    .map((one) => ({ ...one, count: 1, cpus: 0, price: perHour(one.price) }))
   const existing = [
     ...resources.filter(({ action }) => action !== 'create'),
     ...volumes
       .filter(({ action }) => action !== 'create')
       .map(({ price, sizeGiB, growsFromGiB = sizeGiB }) => ({
         count: 1,
+        cpus: 0,
         price: price && { ...price, amount: (price.amount * growsFromGiB) / sizeGiB },
       })),
   ]

@@ -13,12 +13,12 @@ import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
 
 const NOW = Date.parse('2026-12-31T18:00:00Z')
 const DAILY: Budget = { amount: 50, currency: 'EUR', per: 'day' }
-const MONTHLY: Budget = { machineHours: 500, per: 'month' }
+const MONTHLY: Budget = { coreHours: 500, per: 'month' }
 const day = (date: string, hours: number, currency = 'EUR'): DayCosts => ({
   day: date,
   services: [
     {
-      ...{ service: 'worker', seconds: hours * 3600, idleSeconds: 0, unpricedSeconds: 0 },
+      ...{ service: 'worker', seconds: hours * 900, coreSeconds: hours * 3600, idleSeconds: 0, unpricedSeconds: 0 },
       money: [{ amount: hours / 10, currency }],
     },
   ],
@@ -40,19 +40,19 @@ test.each([
 
 test('the forecast shows how long a budget lasts', () => {
   const hourly = (amount: number) => [{ amount, currency: 'EUR' }]
-  expect(budgetForecast(DAILY, { prices: hourly(2), machines: 4 })).toBe(
+  expect(budgetForecast(DAILY, { prices: hourly(2), cores: 4 })).toBe(
     '50.00 EUR a day, which is enough for these machines',
   )
-  expect(budgetForecast(DAILY, { prices: hourly(10), machines: 4 })).toContain('use up in 5 h')
-  expect(budgetForecast(DAILY, { prices: hourly(2), machines: 1 }, { prices: hourly(10), machines: 5 })).toBe(
+  expect(budgetForecast(DAILY, { prices: hourly(10), cores: 4 })).toContain('use up in 5 h')
+  expect(budgetForecast(DAILY, { prices: hourly(2), cores: 1 }, { prices: hourly(10), cores: 5 })).toBe(
     '50.00 EUR a day, which lasts 5 h at full size',
   )
-  expect(budgetForecast(MONTHLY, { prices: [], machines: 10 })).toBe(
-    '500 machine hours a month, which these machines use up in 50 h; after that, no workers are launched',
+  expect(budgetForecast(MONTHLY, { prices: [], cores: 10 })).toBe(
+    '500 core-hours a month, which these machines use up in 50 h; after that, no workers are launched',
   )
 })
 
-test('a money budget requires prices in its currency, and a machine-hour budget does not', () => {
+test('a money budget requires prices in its currency, and a core-hour budget does not', () => {
   const dollars = { amount: 1, currency: 'USD' }
   expect(budgetMismatch(DAILY, dollars)).toContain('prices here are in USD')
   expect(budgetMismatch(DAILY, undefined)).toContain('no price is known here')
@@ -73,12 +73,9 @@ budget: ${budget}
     )
   }
 
-  test.each(['{ amount: 50, currency: EUR, per: day }', '{ machineHours: 500, per: month }'])(
-    'accepts %s',
-    (budget) => {
-      expect(problemsOf(budget)).toEqual([])
-    },
-  )
+  test.each(['{ amount: 50, currency: EUR, per: day }', '{ coreHours: 500, per: month }'])('accepts %s', (budget) => {
+    expect(problemsOf(budget)).toEqual([])
+  })
 
   test.each([
     ['{ amount: 50, per: day }', '6:9 error The currency of the budget is missing'],
@@ -89,7 +86,7 @@ budget: ${budget}
       '{ amount: 5, currency: euro, per: day }',
       '6:32 error currency must be: a three-letter currency code, such as EUR',
     ],
-    ['{ amount: 5, currency: EUR, machineHours: 4, per: day }', '6:9 error A budget is either money or machine hours'],
+    ['{ amount: 5, currency: EUR, coreHours: 4, per: day }', '6:9 error A budget is either money or core-hours'],
     ['{ amount: 5, currency: EUR, per: week }', '6:42 error per must be day or month'],
   ])('rejects %s, with line and column', (budget, problem) => {
     expect(problemsOf(budget)).toEqual([problem])

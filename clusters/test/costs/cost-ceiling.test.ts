@@ -26,6 +26,11 @@ describe('the cost ceiling', () => {
     expect(costCeiling({ services, clouds }, partlyPriced)).toEqual({ prices: [eur(5)], unpriced: 3 })
   })
 
+  it('counts the largest machines first where there are no prices', () => {
+    const sized = machines.map(({ price, ...one }) => ({ ...one, cpus: price.amount }))
+    expect(costCeiling({ services: [{ name: 's', kind: 'scalable', max: 5 }], clouds }, sized)?.unpriced).toBe(32)
+  })
+
   it('does not exist for workers without any limit', () => {
     const services: ClusterService[] = [
       { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },

@@ -18,13 +18,13 @@ test('costs are summed by service, cloud and day, separately for each currency',
   ])
   const shown = (rows: typeof days) => rows.map((row) => [row.name, formatHours(row.seconds), formatMoney(row)])
   expect(shown(services)).toEqual([
-    ['worker', '17.5 h', '1.00 CHF + 0.50 USD, and 2.5 h without a known price'],
+    ['worker', '17.5 h', '1.00 CHF + 0.50 USD + 2.5 core-hours'],
     ['head', '24 h', '2.40 CHF'],
   ])
   expect(shown(clouds)).toEqual([
     ['cern', '34 h', '3.40 CHF'],
     ['aws', '5 h', '0.50 USD'],
-    ['lab', '2.5 h', 'no price known'],
+    ['lab', '2.5 h', '2.5 core-hours'],
   ])
   expect(shown(days).map(([day, hours]) => [day, hours])).toEqual([
     ['2026-01-30', '10 h'],

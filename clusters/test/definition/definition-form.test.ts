@@ -30,7 +30,7 @@ test('a field changes only its own value', () => {
 test.each<[FilePath, unknown, object]>([
   [['services', 0, 'flavor', 'cpus'], 4, { services: [{ flavor: { cpus: 4 } }] }],
   [['clouds', 1], { agent: 'south' }, { clouds: [{ weight: 2 }, { name: 'south' }] }],
-  [['budget'], { machineHours: 5, per: 'day' }, { budget: { machineHours: 5 } }],
+  [['budget'], { coreHours: 5, per: 'day' }, { budget: { coreHours: 5 } }],
 ])('setting and clearing %j leaves no trace', (path, value, expected) => {
   const edited = setInClusterFile(TEXT, path, value)
   expect(decodeClusterFile(edited).cluster).toMatchObject(expected)

@@ -5,8 +5,8 @@ const EUROS = [{ amount: 5, currency: 'EUR' }]
 
 test.each([
   ['5.00 EUR', EUROS, 0],
-  ['5.00 EUR + 1 h unpriced', EUROS, 3600],
-  ['2 h', [], 7200],
+  ['5.00 EUR + 1 core-hour', EUROS, 3600],
+  ['2 core-hours', [], 7200],
 ])("a month's costs name the hours without a price: %s", (expected, money, unpricedSeconds) => {
   expect(formatMonth({ month: { money, seconds: 7200, unpricedSeconds }, now: { prices: [], unpriced: 0 } })).toBe(
     expected,

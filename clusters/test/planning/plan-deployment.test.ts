@@ -193,7 +193,7 @@ describe('a money budget in a plan', () => {
     [
       [head, worker()],
       ['free'],
-      'so no worker can be launched: no price in EUR is known for them. A "machineHours" budget works in all clouds',
+      'so no worker can be launched: no price in EUR is known for them. A "coreHours" budget works in all clouds',
     ],
     [
       [head, worker()],

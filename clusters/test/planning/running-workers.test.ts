@@ -112,13 +112,13 @@ test.each<[string, boolean, CatalogResult, Partial<ClusterDefinition>]>([
   expect([plan.missing, isDeployable(plan)]).toEqual([[], expected])
 })
 
-test("a forecast in machine hours respects the cloud's maximum", () => {
+test("a forecast in core-hours respects the cloud's maximum", () => {
   const definition: ClusterDefinition = {
     ...definitionOf(199),
     clouds: [{ name: 'here', max: 9 }],
-    budget: { machineHours: 1000, per: 'month' },
+    budget: { coreHours: 1000, per: 'month' },
   }
-  expect(planDeployment(definition, new Map([['here', { catalog }]])).budget).toContain('lasts 100 h at full size')
+  expect(planDeployment(definition, new Map([['here', { catalog }]])).budget).toContain('lasts 27 h at full size')
 })
 
 test('behind a gateway, the plan shows what the cluster costs asleep, awake and at most', () => {

@@ -150,7 +150,7 @@ async function collectSpending(
   )
   const budget = (await read.clusters.activeDefinition(labels.cluster))?.content.budget
   if (budget === undefined) return
-  const limit = budget.machineHours ?? budget.amount ?? 0
+  const limit = budget.coreHours ?? budget.amount ?? 0
   metrics.budget.set(labels, limit === 0 ? 1 : budgetUsed(budget, days, now) / limit)
 }
 

@@ -128,9 +128,18 @@ describe('alerts', () => {
   })
 
   test('a budget is announced at 80% and at 100%, and a new period ends that silently', async () => {
-    const { pass, subjects, cluster, testApp } = await start({ budget: { machineHours: 100, per: 'day' } })
+    const { pass, subjects, cluster, testApp } = await start({ budget: { coreHours: 100, per: 'day' } })
     const spend = (hours: number) => {
-      const services = [{ service: 'worker', seconds: hours * 3600, idleSeconds: 0, unpricedSeconds: 0, money: [] }]
+      const services = [
+        {
+          service: 'worker',
+          seconds: hours * 900,
+          coreSeconds: hours * 3600,
+          idleSeconds: 0,
+          unpricedSeconds: 0,
+          money: [],
+        },
+      ]
       return pass(3, {}, { costs: [{ cluster, day: since.slice(0, 10), services }] })
     }
     await spend(79)

@@ -7,7 +7,7 @@ import { createMigratedDatabase } from './test-database.ts'
 
 const CLUSTER = { id: 'clu_1', ownerId: 'acc_1', name: 'farm', coordinator: '', version: 1, createdAt: 1, updatedAt: 1 }
 
-test("a cluster's log keeps its newest entries within a byte limit, and numbering continues", async () => {
+test("a cluster's log keeps its newest entries within a byte limit, and can be filtered", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-log-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   const { location, remove } = await createMigratedDatabase(folder)
@@ -33,4 +33,17 @@ test("a cluster's log keeps its newest entries within a byte limit, and numberin
   expect(JSON.stringify(kept).length).toBeLessThan(2_000_000)
   expect(kept.length).toBeGreaterThan(200)
   expect(kept.map(({ number }) => number)).toEqual(kept.map((_, index) => 501 - kept.length + index))
+
+  const more = [{ machine: 'w-1', isProblem: true }, { machine: 'w-1' }, { machine: 'w-10', text: '"isProblem":true' }]
+  await store.write((tx) =>
+    tx.clusterLog.append(
+      CLUSTER.id,
+      more.map((one) => ({ ...entry, ...one })),
+    ),
+  )
+  const newest = async (filter: object) =>
+    (await store.read.clusterLog.after(CLUSTER.id, 0, 1000, { last: 2, ...filter })).map(({ number }) => number)
+  expect(await newest({ before: 502 })).toEqual([500, 501])
+  expect(await newest({ machine: 'w-1' })).toEqual([501, 502])
+  expect(await newest({ problemsOnly: true })).toEqual([501])
 })

@@ -298,7 +298,7 @@ function describeGateway(
     address: addresses.public,
     hasCoordinator,
     isOpen: job.spec.isOpen,
-    ...withoutUndefined({ flavor, hourlyCost }),
+    ...withoutUndefined({ flavor, cpus: launched?.cpus ?? known?.cpus, hourlyCost }),
   }
 }
 

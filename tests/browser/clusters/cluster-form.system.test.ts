@@ -211,7 +211,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await page.getByRole('checkbox', { name: 'north' }).uncheck()
     await shows('Estimate', 'No cloud would launch a machine for worker')
     expect(await button('Review plan').isDisabled()).toBe(true)
-    await page.getByLabel('Unit').selectOption('machine hours')
+    await page.getByLabel('Unit').selectOption('core-hours')
     await field('worker', 'Minimum machines').fill('1')
     await button('Review plan').click()
     await button('Launch 1 machine').click()

@@ -1,6 +1,7 @@
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { JobDetails } from '@muster/protocol/wire/clusters/jobs.ts'
 import { createCommandLine } from '../../cli/harness/command-line.ts'
 import { FAKE_CATALOG, type PlayedAgent, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { signUp } from '../../running/account.ts'
@@ -18,6 +19,20 @@ services:
 clouds: [{ agent: north }, { agent: south }]
 `
 
+function jobDetails(): JobDetails {
+  const since = new Date(Date.now() - 3 * 3_600_000).toISOString()
+  const jobs = [
+    { id: '41_7', user: 'ann', state: 'running', since, where: 'worker-north-7', reason: '' },
+    { id: '41_[401-1649]', user: 'ann', state: 'pending', since, where: '', reason: 'other jobs are ahead of it' },
+    { id: '42', user: 'emmy', state: 'pending', since, where: '', reason: 'waits for a worker' },
+  ]
+  const people = [
+    { user: 'ann', coreSeconds: 4_320_000 },
+    { user: 'emmy', coreSeconds: 9000 },
+  ]
+  return { list: { jobs, more: 399 }, usage: { month: new Date().toISOString().slice(0, 7), people } }
+}
+
 /** In each cloud, workers 0 to 199 are busy, 200 has failed, 201 to 205 are starting, and the others are idle. */
 function atWork(report: ClusterReport): ClusterReport {
   const machines = report.machines.map((machine): MachineReport => {
@@ -30,7 +45,7 @@ function atWork(report: ClusterReport): ClusterReport {
   return {
     ...report,
     machines,
-    queue: { jobs: { running: 400, pending: 1250 }, workers: [{ service: 'worker', busy }] },
+    queue: { jobs: { running: 400, pending: 1250 }, workers: [{ service: 'worker', busy }], ...jobDetails() },
     use: { desired: count, running: count, draining: 0, hourly: [{ amount: count * 0.01, currency: 'EUR' }] },
     network: { range: '100.96.0.0/16', port: 51820, kernel: count, wireguardGo: 0, links: [link] },
   }

@@ -26,11 +26,22 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     await page.goto(`/clusters/${lab.id}`)
     expect(await region('Connect').textContent()).toContain('@192.0.2.1')
     expect(await region('Jobs').textContent()).toMatch(/400 running.*1,250 pending/)
+    expect(await region('Queue').textContent()).toMatch(/annrunning for 3 hworker-north-7.*emmy.*waits for a worker/)
+    expect(await region('Usage by person').textContent()).toContain('ann1,200 core-hours')
     expect(await region('Cost now').textContent()).toMatch(/5.00 EUR\/h.*At most 8.00 EUR\/h/)
     expect(await region('This month').textContent()).toContain('84.00 EUR of 100.00 EUR a month')
     expect(await region('Cloud south').textContent()).toMatch(/200 busy4\d idle.*5 starting1 failed/)
     await page.getByText('north ↔ south direct, public address, 18 ms').waitFor()
     await expectAccessible()
+  })
+
+  test('the Overview downloads only the events that it shows', async () => {
+    const logAfter = async (action: () => Promise<unknown>, query: RegExp) => {
+      const [response] = await Promise.all([page.waitForResponse(query), action()])
+      return (await response.json()).items
+    }
+    expect(await logAfter(() => page.reload(), /\/log\?.*last=6/)).not.toEqual([])
+    expect(await logAfter(() => page.getByLabel('Problems only').press(' '), /problemsOnly=true/)).toEqual([])
   })
 
   test('a gateway is shown with its price, and the delete dialog says that it remains', async () => {
@@ -48,7 +59,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
       await page.goto(path)
       expect(await region('Gateways').textContent()).toContain('north: gw0123456789 · tiny · 192.0.2.9 · 0.12 EUR/h')
     }
-    expect(await region('Cost now').textContent()).toContain('Plus 1 gateway (0.12 EUR/h)')
+    expect(await region('Cost now').textContent()).toMatch(/5.12 EUR\/h.*Includes 1 gateway \(0.12 EUR\/h\)/)
     await expectAccessible()
   })
 

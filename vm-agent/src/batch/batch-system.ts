@@ -8,6 +8,7 @@ import type { CheckWorker } from '../assignment/worker-check.ts'
 import type { RunningProcess } from '../machine/running-programs.ts'
 import type { ConnectTcp } from '../probes/connect-tcp.ts'
 import type { BatchJobs } from './drain-service.ts'
+import type { DescribeJobs } from './job-details.ts'
 import type { RunQueueProgram } from './queue-program.ts'
 
 /**
@@ -48,6 +49,8 @@ export interface QueueDeps {
 export interface BatchQueue {
   /** Lists the pending jobs and the machines. Called every few seconds. @throws {QueueError} */
   read(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
+  /** Without it, the Overview shows only how many jobs there are. */
+  readonly describe?: DescribeJobs
   /**
    * Removes deleted machines, so that their jobs are requeued immediately. Omit it if the batch system notices lost
    * machines quickly enough by itself.

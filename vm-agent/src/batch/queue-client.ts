@@ -1,5 +1,6 @@
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { JobDetails } from '@muster/protocol/wire/clusters/jobs.ts'
 import type { BatchQueue, QueueDeps, QueuePoll } from './batch-system.ts'
 import { batchSystemFor } from './registry.ts'
 
@@ -7,6 +8,8 @@ import { batchSystemFor } from './registry.ts'
 export interface QueueClient {
   /** See `BatchQueue.read`. */
   readQueue(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
+  /** See `BatchQueue.describe`. */
+  describeJobs(demand: Demand, totals: QueuePoll['totals'], signal: AbortSignal): Promise<JobDetails | undefined>
   /** See `BatchQueue.removeMachines`. */
   removeMachines(demand: Demand, addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
   /** See `BatchQueue.reconcilePlaceholders`. */
@@ -23,6 +26,7 @@ export function createQueueClient(deps: QueueDeps): QueueClient {
   }
   return {
     readQueue: async (demand, signal) => (await queueFor(demand)).read(demand, signal),
+    describeJobs: async (demand, totals, signal) => (await queueFor(demand)).describe?.(totals, signal),
     removeMachines: async (demand, addresses, signal) => (await queueFor(demand)).removeMachines?.(addresses, signal),
     reconcilePlaceholders: async (demand, shapes, signal) =>
       (await queueFor(demand)).reconcilePlaceholders?.(shapes, signal),

@@ -39,6 +39,7 @@ export interface QueueFollowerDeps {
   readonly removeMachines: QueueClient['removeMachines']
   /** Omitted in simulations. */
   readonly reconcilePlaceholders?: QueueClient['reconcilePlaceholders']
+  readonly describeJobs?: QueueClient['describeJobs']
   /** Whether a context is being applied, which may be installing the batch system. */
   readonly isApplying?: () => boolean
 }
@@ -169,6 +170,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
         }),
       )
     settled = undefined
+    const demand = findQueueService(definition.services)?.demand
+    const details = demand && reading && (await deps.describeJobs?.(demand, reading.totals, signal))
     const responses = await sendToAll(() => (unreachable.length === 0 ? {} : { unreachable: [...unreachable] }))
     await removeGoneMachines(definition, new Set(responses.flatMap((response) => response?.gone ?? [])), signal)
     if (clock.monotonic() - startedMs < FIRST_RESPONSES_TIMEOUT_MS && !haveAllResponded(definition, snapshots))
@@ -199,7 +202,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
           : {
               loads: serviceLoads(decision, reading, cloud),
               workers: queueMembersIn(reading, cloud),
-              activity: queueActivityIn(reading, cloud),
+              activity: { ...queueActivityIn(reading, cloud), ...details },
             }),
         ...(problem === '' ? {} : { problem: problem.slice(0, 1000) }),
       }

@@ -1,11 +1,13 @@
 import { budgetUsed, firstDayOf, formatBudgetStatusWithUsage } from '@muster/clusters/costs/budget.ts'
 import {
   costOverview,
+  formatCoreHours,
   formatHours,
   formatMoney,
   type NamedCosts,
   STOPPED_MACHINES_NOTE,
 } from '@muster/clusters/costs/format-costs.ts'
+import { gatewayDays } from '@muster/clusters/overview/gateways.ts'
 import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { Day } from '@muster/protocol/wire/clusters/costs.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -22,7 +24,7 @@ Examples:
   muster cluster cost analysis --since 2026-01-15
 
 Dates are in UTC. A machine is counted from its launch request until it is deleted; workers without a job count as
-idle. Costs are shown only where the cloud or the agent's config provides prices.`
+idle. Where the cloud has no prices, costs are in core-hours. Gateways are included, except in the budget.`
 
 interface CostFlags {
   readonly since?: string
@@ -32,7 +34,7 @@ interface CostFlags {
 export function addClusterCost(parent: Command, host: CommandHost): void {
   const command = parent
     .command('cost')
-    .description('Show machine hours and cost by service, cloud and day')
+    .description('Show machine hours and cost by service, cloud, day and person')
     .argument('<cluster>', 'Cluster name or ID')
     .option('--since <day>', 'Start date, such as 2026-01-31 (default: the first of this month)', dayFrom)
     .addHelpText('after', EXAMPLES)
@@ -45,10 +47,10 @@ async function cost(deps: CliDeps, reference: string, flags: CostFlags): Promise
   const month = firstDayOf({ per: 'month' }, now)
   const since = flags.since ?? month
   const startsBeforeThisMonth = since < month
-  const { costs } = await openCluster(deps, reference)
+  const { costs, gateways, overview } = await openCluster(deps, reference)
   // Always fetch the whole current month, which a budget may need.
   const { budget, days } = await costs(startsBeforeThisMonth ? since : month)
-  const selectedDays = days.filter(({ day }) => day >= since)
+  const selectedDays = [...days.filter(({ day }) => day >= since), ...gatewayDays(await gateways(), since, now)]
   const { total, ...parts } = costOverview(selectedDays)
   if (total.seconds === 0) {
     terminal.print(`No machine hours recorded since ${since}. Agents report every ten minutes.`)
@@ -61,9 +63,12 @@ async function cost(deps: CliDeps, reference: string, flags: CostFlags): Promise
       [services, table('CLOUD', parts.clouds), table('DAY', parts.days), STOPPED_MACHINES_NOTE].join('\n\n'),
     )
   }
+  const { people = [] } = (await overview()).jobs?.usage ?? {}
+  const usage = people.map(({ user, coreSeconds }) => [user, formatCoreHours(coreSeconds)])
+  if (usage.length > 0) terminal.print(`\n${formatTable(terminal, ['PERSON', 'JOBS THIS MONTH'], usage)}`)
   const use = budget && { ...budget, used: budgetUsed(budget, days, now) }
   if (use !== undefined) terminal.print(`\nBudget: ${formatBudgetStatusWithUsage(use, use.used, now)}.`)
-  terminal.printJson({ since, total, ...parts, days: selectedDays, budget: use })
+  terminal.printJson({ since, total, ...parts, days: selectedDays, people, budget: use })
   return EXIT.done
 }
 

@@ -1,4 +1,4 @@
-import { CLUSTER_ENDPOINTS } from '@muster/protocol/api/endpoints/clusters.ts'
+import { CLUSTER_ENDPOINTS, LOG_ENTRIES } from '@muster/protocol/api/endpoints/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { MAX_DEFINITION_CHARS, MAX_DEPLOYMENT_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { MAX_SEALED_CHARS } from '@muster/protocol/wire/machines/orders.ts'
@@ -19,8 +19,6 @@ import { findCluster } from './clusters.ts'
 const BODY_LIMIT = MAX_SEALED_CHARS + MAX_DEPLOYMENT_CHARS + MAX_DEFINITION_CHARS + 1_500_000
 /** Body limit for a signed console request. */
 const CONSOLE_REQUEST_BODY = 50_000
-/** Log entries per response; at most 2 MB with the longest details. */
-const LOG_ENTRIES = 200
 
 /** Registers the routes for clusters' signed statements, their deployments, logs and consoles. */
 export function registerDeploymentRoutes(app: App, parts: Parts): void {
@@ -42,13 +40,12 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
   })
 
   route(CLUSTER_ENDPOINTS.log, {
-    response: 'Entries numbered above `after`, oldest first.',
+    response: 'Entries numbered above `after` and below `before`, oldest first.',
     errors: ['not-found'],
     handler: async (request) => {
       const { id } = await findAdministered(read, accountOf(request), request.params.id)
-      const { after, last } = request.query
-      const start = last === undefined ? after : Math.max(after, (await read.clusterLog.lastNumber(id)) - last)
-      return { items: [...(await read.clusterLog.after(id, start, LOG_ENTRIES))] }
+      const { after, ...filter } = request.query
+      return { items: [...(await read.clusterLog.after(id, after, LOG_ENTRIES, filter))] }
     },
   })
 

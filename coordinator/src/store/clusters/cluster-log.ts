@@ -6,6 +6,15 @@ const MAX_LOG_BYTES = 2_000_000
 /** Estimated overhead per entry. */
 const ROW_BYTES = 200
 
+/** Narrows down the entries. */
+interface LogFilter {
+  /** Takes this many of the newest instead of the oldest. */
+  readonly last?: number
+  readonly before?: number
+  readonly machine?: string
+  readonly problemsOnly?: boolean
+}
+
 /** Queries for the user-facing events that agents report, numbered from 1 per cluster. */
 export function createClusterLogStore(db: Db) {
   const lastRow = (clusterId: string) =>
@@ -17,8 +26,6 @@ export function createClusterLogStore(db: Db) {
       .limit(1)
       .executeTakeFirst()
   return {
-    /** Returns the number of the newest entry, or 0 if there is none. */
-    lastNumber: async (clusterId: string): Promise<number> => (await lastRow(clusterId))?.number ?? 0,
     /** Adds entries, and drops the oldest when there are too many. The cluster must exist. */
     async append(clusterId: string, entries: readonly Omit<ClusterLogEntry, 'number'>[]): Promise<void> {
       const last = await lastRow(clusterId)
@@ -38,15 +45,26 @@ export function createClusterLogStore(db: Db) {
         .execute()
     },
     /** Returns the entries after `number`, oldest first. */
-    async after(clusterId: string, number: number, limit: number): Promise<readonly ClusterLogEntry[]> {
+    async after(
+      clusterId: string,
+      number: number,
+      limit: number,
+      filter: LogFilter = {},
+    ): Promise<readonly ClusterLogEntry[]> {
+      const { last, before, machine, problemsOnly } = filter
       const rows = await db
         .selectFrom('cluster_log')
         .select(['number', 'entry'])
         .where('cluster_id', '=', clusterId)
         .where('number', '>', number)
-        .orderBy('number')
-        .limit(limit)
+        .$if(before !== undefined, (query) => query.where('number', '<', before ?? 0))
+        // No text of an entry can match these, because its quotes are escaped.
+        .$if(machine !== undefined, (query) => query.where('entry', 'like', `%"machine":"${machine}"%`))
+        .$if(problemsOnly === true, (query) => query.where('entry', 'like', '%"isProblem":true%'))
+        .orderBy('number', last === undefined ? 'asc' : 'desc')
+        .limit(last ?? limit)
         .execute()
+      if (last !== undefined) rows.reverse()
       return rows.map((row): ClusterLogEntry => ({ number: row.number, ...JSON.parse(row.entry) }))
     },
   }

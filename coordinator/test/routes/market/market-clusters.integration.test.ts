@@ -23,7 +23,7 @@ async function start() {
   const cluster = await make(alice, 'farm')
   const define = (max: number) => {
     const services = [{ name: 'worker', kind: 'scalable', max }]
-    const body = { ...DEFINITION, services, budget: { machineHours: 7, per: 'day' } }
+    const body = { ...DEFINITION, services, budget: { coreHours: 7, per: 'day' } }
     return alice.call('PUT', `${API}/clusters/${cluster}/definition`, { body, headers: { 'if-match': '*' } })
   }
   expect((await publish(alice, `/clusters/${cluster}`, 1)).status).toBe(200)
@@ -44,8 +44,8 @@ test('other users can compare only the versions that are published or shared wit
     person.call('GET', `${API}/clusters/${cluster}/versions/${number}`)
   const seen = await version(bob, 3)
   expect(seen.json).toMatchObject({ version: 3, definition: { services: [{ max: 30 }] } })
-  expect(seen.text).not.toContain('machineHours')
-  expect((await version(alice, 3)).text).toContain('machineHours')
+  expect(seen.text).not.toContain('coreHours')
+  expect((await version(alice, 3)).text).toContain('coreHours')
   for (const number of [2, 4, 5]) expect((await version(bob, number)).status).toBe(404)
 
   await withdraw(alice, `/clusters/${cluster}`, 1)

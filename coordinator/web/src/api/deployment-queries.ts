@@ -1,6 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { LOG_ENTRIES } from '@muster/protocol/api/endpoints/clusters.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type QueryClient, queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
@@ -68,30 +68,31 @@ export function cacheDeployment(client: QueryClient, clusterId: string, deployme
   if (client.isFetching({ queryKey }) > 0) void client.refetchQueries({ queryKey })
 }
 
-/** Events that agents have reported for a cluster, oldest first. A refetch loads only new entries. */
-export function clusterLogQuery(clusterId: string) {
-  const queryKey = ['clusters', 'log', clusterId] as const
-  return queryOptions({
-    queryKey,
-    queryFn: async ({ client, signal }) => {
-      const entries = [...(client.getQueryData<readonly ClusterLogEntry[]>(queryKey) ?? [])]
-      for (;;) {
-        const more = await api.clusters.log(clusterId, { after: entries.at(-1)?.number ?? 0, signal })
-        if (more.length === 0) return entries
-        entries.push(...more)
-      }
-    },
-  })
+/** Which events a page shows. */
+export interface EventFilter {
+  readonly count: number
+  readonly problemsOnly: boolean
+  readonly machine?: string
 }
 
-/** Machine hours and cost over the last `days` days, by cloud. Agents report them every ten minutes. */
-export function clusterCostsQuery(clusterId: string, days: number) {
+/** Loads a cluster's newest events that pass a filter, oldest first. Its whole log can have megabytes. */
+export async function fetchEvents(clusterId: string, { count, ...filter }: EventFilter, signal: AbortSignal) {
+  const entries: ClusterLogEntry[] = []
+  while (entries.length < count) {
+    const last = Math.min(LOG_ENTRIES, count - entries.length)
+    const before = entries[0] && { before: entries[0].number }
+    const older = await api.clusters.log(clusterId, { ...filter, ...before, after: 0, last, signal })
+    entries.unshift(...older)
+    if (older.length < last) break
+  }
+  return entries
+}
+
+/** Machine hours and cost since a date in UTC, by cloud. Agents report them every ten minutes. */
+export function clusterCostsQuery(clusterId: string, since: string) {
   return queryOptions({
-    queryKey: ['clusters', 'costs', clusterId, days],
-    queryFn: ({ signal }) => {
-      const since = new Date(Date.now() - (days - 1) * DAY_MS).toISOString().slice(0, 10)
-      return api.clusters.costs(clusterId, { since, signal })
-    },
+    queryKey: ['clusters', 'costs', clusterId, since],
+    queryFn: ({ signal }) => api.clusters.costs(clusterId, { since, signal }),
     refetchInterval: 600_000,
   })
 }

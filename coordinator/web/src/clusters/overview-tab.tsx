@@ -1,4 +1,4 @@
-import { Anchor, SimpleGrid, Stack, Text } from '@mantine/core'
+import { Anchor, Group, SimpleGrid, Stack, Text } from '@mantine/core'
 import {
   formatCeiling,
   formatJobs,
@@ -6,21 +6,24 @@ import {
   formatRate,
   formatSums,
 } from '@muster/clusters/overview/format-overview.ts'
+import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Link } from '@tanstack/react-router'
 import { ClusterLog } from '../deployment/cluster-log.tsx'
 import { BudgetMeter } from '../overview/budget-meter.tsx'
 import { CloudPicture } from '../overview/cloud-picture.tsx'
-import { GatewaySection, PlusGateways, useGateways } from '../overview/gateways.tsx'
+import { GatewaySection, IncludedGateways, useGateways } from '../overview/gateways.tsx'
+import { JobSection, UsageSection } from '../overview/jobs.tsx'
 import { Detail, Figure, StatCard } from '../overview/stat-card.tsx'
 import { CommandLine } from '../status/status-view.tsx'
 import { UsageGraph } from '../usage/usage-graph.tsx'
 
 /** The Overview tab: how to log in, the jobs, the costs and the machines, followed by their history. */
 export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; readonly overview: ClusterOverview }) {
-  const { login, jobs, spending } = overview
+  const { login, jobs } = overview
   const gateways = useGateways(cluster)
+  const spending = withGatewayCosts(overview.spending, gateways, Date.now())
   return (
     <Stack>
       <div className="stat-cards" data-with-command>
@@ -44,17 +47,12 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
           ) : (
             <Figure value={jobs.pending} unit="pending" />
           )}
-          {jobs !== undefined && (
-            <Detail>
-              To list them, run <code>muster status</code>.
-            </Detail>
-          )}
         </StatCard>
         <StatCard title="Cost now" staleSince={spending.staleSince}>
           <Figure value={formatRate(spending.now)} />
           <Text size="sm">{formatCeiling(spending)}</Text>
           {spending.volumes.length > 0 && <Detail>Plus {formatSums(spending.volumes)} a month for volumes</Detail>}
-          <PlusGateways gateways={gateways} />
+          <IncludedGateways gateways={gateways} />
         </StatCard>
         <StatCard title="This month" staleSince={spending.staleSince}>
           <Figure value={formatMonth(spending)} />
@@ -62,6 +60,12 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
         </StatCard>
       </div>
       <CloudPicture clouds={overview.clouds} paths={overview.paths} />
+      {jobs !== undefined && (
+        <Group align="flex-start" className="hidden-if-empty">
+          <JobSection jobs={jobs} />
+          <UsageSection jobs={jobs} />
+        </Group>
+      )}
       <GatewaySection gateways={gateways} />
       <SimpleGrid cols={{ base: 1, lg: 2 }} style={{ alignItems: 'start' }}>
         <UsageGraph cluster={cluster} />

@@ -7,12 +7,13 @@ import {
   formatRate,
   formatSums,
 } from '@muster/clusters/overview/format-overview.ts'
+import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Link } from '@tanstack/react-router'
 import { ActivityCounts } from '../overview/activity.tsx'
 import { BudgetMeter } from '../overview/budget-meter.tsx'
-import { PlusGateways, useGateways } from '../overview/gateways.tsx'
+import { IncludedGateways, useGateways } from '../overview/gateways.tsx'
 import { Detail, Figure, StaleNote, StatCard } from '../overview/stat-card.tsx'
 import { StatusView } from '../status/status-view.tsx'
 
@@ -34,6 +35,7 @@ export function ClusterTotals({ clusters }: { readonly clusters: readonly Cluste
     unpricedSeconds: sum(({ spending }) => spending.month.unpricedSeconds),
   }
   const volumes = sumMoney(clusters.flatMap(({ spending }) => spending.volumes))
+  const total = withGatewayCosts({ now, month, volumes }, gateways, Date.now())
   return (
     <div className="stat-cards">
       <StatCard title="In your clouds" staleSince={oldest('spending')}>
@@ -52,13 +54,13 @@ export function ClusterTotals({ clusters }: { readonly clusters: readonly Cluste
         )}
       </StatCard>
       <StatCard title="Cost now" staleSince={oldest('spending')}>
-        <Figure value={formatRate(now)} />
+        <Figure value={formatRate(total.now)} />
         {volumes.length > 0 && <Detail>Plus {formatSums(volumes)} a month for volumes</Detail>}
-        <PlusGateways gateways={gateways} />
+        <IncludedGateways gateways={gateways} />
       </StatCard>
       <StatCard title="This month" staleSince={oldest('spending')}>
-        <Figure value={formatMonth({ month, now })} />
-        <Detail>Updated every ten minutes. Excludes gateways and deleted clusters.</Detail>
+        <Figure value={formatMonth(total)} />
+        <Detail>Updated every ten minutes. Excludes deleted clusters.</Detail>
       </StatCard>
     </div>
   )

@@ -2,9 +2,9 @@ import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine
 import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
-import { type UseQueryResult, useQuery } from '@tanstack/react-query'
+import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
-import { clusterLogQuery } from '../api/deployment-queries.ts'
+import { fetchEvents } from '../api/deployment-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 
@@ -23,28 +23,45 @@ interface ClusterLogProps {
 
 /** A cluster's event log, newest first. */
 export function ClusterLog({ clusterId, title = 'Events', machine, initialCount = STEP }: ClusterLogProps) {
-  const log = useQuery({
-    ...clusterLogQuery(clusterId),
-    select: (all) => all.filter((entry) => machine === undefined || entry.machine === machine),
-  })
-  return <EventList log={log} title={title} initialCount={initialCount} />
+  return (
+    <EventList
+      key={`${clusterId} ${machine}`}
+      clusters={[{ clusterId }]}
+      machine={machine}
+      title={title}
+      initialCount={initialCount}
+    />
+  )
 }
 
 interface ListedEvent extends ClusterLogEntry {
   /** The cluster's name, in a list that covers several clusters. */
-  readonly cluster?: string
+  readonly cluster: string | undefined
 }
 
 interface EventListProps {
-  readonly log: UseQueryResult<readonly ListedEvent[]>
+  /** Events are labeled with their cluster's `name`, if it is given. */
+  readonly clusters: readonly { readonly clusterId: string; readonly name?: string }[]
+  readonly machine?: string | undefined
   readonly title: string
   readonly initialCount: number
 }
 
 /** A card with events, newest first, that can be narrowed down to problems. */
-export function EventList({ log, title, initialCount }: EventListProps) {
+export function EventList({ clusters, machine, title, initialCount }: EventListProps) {
   const [showsProblemsOnly, setProblemsOnly] = useState(false)
   const [count, setCount] = useState(initialCount)
+  const filter = { count, problemsOnly: showsProblemsOnly, ...(machine !== undefined && { machine }) }
+  const log = useQuery({
+    queryKey: ['clusters', 'log', ...clusters.map(({ clusterId }) => clusterId).toSorted(), filter],
+    queryFn: async ({ signal }) => {
+      const logs = clusters.map(async ({ clusterId, name }) =>
+        (await fetchEvents(clusterId, filter, signal)).map((entry) => ({ ...entry, cluster: name })),
+      )
+      return (await Promise.all(logs)).flat()
+    },
+    placeholderData: keepPreviousData,
+  })
   return (
     <Paper component="section" withBorder p="md" aria-label={title}>
       <Stack gap="sm">
@@ -62,7 +79,7 @@ export function EventList({ log, title, initialCount }: EventListProps) {
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">
-                  {showsProblemsOnly ? 'No problems among these events.' : 'No events yet.'}
+                  {showsProblemsOnly ? 'No problems.' : 'No events yet.'}
                 </Text>
               )
             }
@@ -76,7 +93,7 @@ export function EventList({ log, title, initialCount }: EventListProps) {
                     </li>
                   ))}
                 </Stack>
-                {found.length > count && (
+                {found.length >= count && (
                   <Button
                     variant="default"
                     size="xs"

@@ -13,7 +13,7 @@ export function BudgetMeter({ spending: { budget } }: { readonly spending: Clust
         aria-label="Budget used"
         data-level={budgetLevel(limit, used)}
         value={used}
-        max={limit.machineHours ?? limit.amount}
+        max={limit.coreHours ?? limit.amount}
       />
       <Detail>Budget: {formatBudgetStatusWithUsage(limit, used, Date.now())}</Detail>
     </>

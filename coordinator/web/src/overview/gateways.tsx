@@ -1,7 +1,6 @@
 import { Alert, Anchor, Paper, Stack, Text, Title } from '@mantine/core'
-import { hourlyCost } from '@muster/clusters/costs/cost-ceiling.ts'
 import { formatRate } from '@muster/clusters/overview/format-overview.ts'
-import { gatewaysFor, type NamedGateway } from '@muster/clusters/overview/gateways.ts'
+import { gatewayRate, gatewaysFor, type NamedGateway } from '@muster/clusters/overview/gateways.ts'
 import { openPortsHint } from '@muster/clusters/planning/plan-gateways.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -31,15 +30,14 @@ export function ClosedGatewayAlert() {
   )
 }
 
-/** Formats a count with its cost, if that is known: `2 gateways (0.04 EUR/h)`. */
+/** Formats a count with its cost: `2 gateways (0.04 EUR/h)`. */
 function formatGateways({ gateways }: GatewaysProps): string {
-  const cost = hourlyCost(gateways.map((gateway) => ({ price: gateway.hourlyCost, count: 1 })))
-  return formatCount(gateways.length, 'gateway') + (cost.prices.length === 0 ? '' : ` (${formatRate(cost)})`)
+  return `${formatCount(gateways.length, 'gateway')} (${formatRate(gatewayRate(gateways))})`
 }
 
-/** The small print below a number of machines or a cost that does not include gateways. */
-export function PlusGateways({ gateways }: GatewaysProps) {
-  return gateways.length > 0 && <Detail>Plus {formatGateways({ gateways })}</Detail>
+/** The small print below a cost that includes gateways. */
+export function IncludedGateways({ gateways }: GatewaysProps) {
+  return gateways.length > 0 && <Detail>Includes {formatGateways({ gateways })}</Detail>
 }
 
 /** A card that lists gateways. Renders nothing if there are none. */
@@ -72,7 +70,7 @@ export function GatewaySection({ gateways }: GatewaysProps) {
         ))}
         <Detail>
           A gateway keeps running without clusters, until <code>muster down</code> removes it. Its price includes its
-          disks and address, and is not part of a cluster’s costs or budget.
+          disks and address, and does not count toward a budget.
         </Detail>
       </Stack>
     </Paper>

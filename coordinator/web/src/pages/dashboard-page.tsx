@@ -25,7 +25,7 @@ import { QueryView } from '../shell/query-view.tsx'
 import { UnlessStale } from '../status/unless-stale.tsx'
 
 /** Loaded lazily to keep the first page small. */
-const RecentEvents = lazy(async () => ({ default: (await import('../dashboard/recent-events.tsx')).RecentEvents }))
+const EventList = lazy(async () => ({ default: (await import('../deployment/cluster-log.tsx')).EventList }))
 
 /** Number of rows in each dashboard card. */
 const SHOWN = 5
@@ -106,7 +106,9 @@ export function DashboardPage() {
           )
         }
       </QueryView>
-      <Suspense>{shownClusters.length > 0 && <RecentEvents clusters={shownClusters} />}</Suspense>
+      <Suspense>
+        {shownClusters.length > 0 && <EventList clusters={shownClusters} title="Recent events" initialCount={5} />}
+      </Suspense>
     </Page>
   )
 }

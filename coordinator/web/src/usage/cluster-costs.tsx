@@ -6,11 +6,13 @@ import {
   type NamedCosts,
   STOPPED_MACHINES_NOTE,
 } from '@muster/clusters/costs/format-costs.ts'
+import { gatewayDays } from '@muster/clusters/overview/gateways.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'
-import { PlusGateways, useGateways } from '../overview/gateways.tsx'
+import { useGateways } from '../overview/gateways.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
 const SPANS = [
@@ -23,7 +25,8 @@ const SPANS = [
 export function ClusterCosts({ cluster }: { readonly cluster: Cluster }) {
   const gateways = useGateways(cluster)
   const [days, setDays] = useState('30')
-  const costs = useQuery(clusterCostsQuery(cluster.id, Number(days)))
+  const since = new Date(Date.now() - (Number(days) - 1) * DAY_MS).toISOString().slice(0, 10)
+  const costs = useQuery(clusterCostsQuery(cluster.id, since))
   return (
     <Paper component="section" withBorder p="md" aria-label="Costs">
       <Stack gap="md">
@@ -33,7 +36,12 @@ export function ClusterCosts({ cluster }: { readonly cluster: Cluster }) {
         </Group>
         <QueryView query={costs} what="costs">
           {(reported) => {
-            const { total, services, clouds, days: byDay } = costOverview(reported)
+            const {
+              total,
+              services,
+              clouds,
+              days: byDay,
+            } = costOverview([...reported, ...gatewayDays(gateways, since, Date.now())])
             if (total.seconds === 0) {
               return (
                 <Text size="sm" c="dimmed">
@@ -54,7 +62,6 @@ export function ClusterCosts({ cluster }: { readonly cluster: Cluster }) {
             )
           }}
         </QueryView>
-        <PlusGateways gateways={gateways} />
       </Stack>
     </Paper>
   )

@@ -19,6 +19,7 @@ import {
 import { ConsoleRequest, SealedConsole } from '../../wire/clusters/consoles.ts'
 import { CloudDayCosts, Day } from '../../wire/clusters/costs.ts'
 import { ClusterLogEntry, Deployment } from '../../wire/clusters/deployments.ts'
+import { MachineName } from '../../wire/clusters/labels.ts'
 import { MemberNetworks } from '../../wire/clusters/member-networks.ts'
 import { ClusterOverview } from '../../wire/clusters/overview.ts'
 import { SignedCluster, SignedClusterChange } from '../../wire/clusters/signed-clusters.ts'
@@ -36,12 +37,15 @@ const ListQuery = Type.Object({
 })
 const ByMember = Type.Object({ id: ClusterId, peer: PeerId })
 /** Log entries per response; at most 2 MB with the longest details. */
-const LOG_ENTRIES = 200
+export const LOG_ENTRIES = 200
 const LogQuery = Type.Object({
   last: Type.Optional(
     Type.Integer({ minimum: 1, maximum: LOG_ENTRIES, description: 'Returns only this many of the newest entries.' }),
   ),
   after: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, default: 0 }),
+  before: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })),
+  machine: Type.Optional(MachineName),
+  problemsOnly: Type.Optional(Type.Boolean()),
 })
 const Forgotten = Type.Object({
   forget: Type.String({

@@ -104,6 +104,8 @@ export type NewCloud = Static<typeof NewCloud>
 export const CloudGateway = Type.Object({
   id: Type.String({ pattern: '^gw[0-9a-f]{10}$' }),
   flavor: Type.Optional(Type.String({ maxLength: 255 })),
+  /** @default 1 */
+  cpus: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000 })),
   address: Address,
   /** Whether this coordinator runs on it. */
   hasCoordinator: Type.Boolean(),

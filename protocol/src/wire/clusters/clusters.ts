@@ -220,7 +220,7 @@ export const ClusterCloud = Type.Object({
 export type ClusterCloud = Static<typeof ClusterCloud>
 
 /**
- * A spending limit per UTC day or month across all clouds, in money or machine hours. Once it is spent, no workers are
+ * A spending limit per UTC day or month across all clouds, in money or core-hours. Once it is spent, no workers are
  * launched; running ones continue.
  */
 export const Budget = Type.Object({
@@ -228,7 +228,7 @@ export const Budget = Type.Object({
   currency: Type.Optional(
     Type.String({ pattern: '^[A-Z]{3}$', description: 'a three-letter currency code, such as EUR' }),
   ),
-  machineHours: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
+  coreHours: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
   per: Type.Union([Type.Literal('day'), Type.Literal('month')]),
 })
 export type Budget = Static<typeof Budget>

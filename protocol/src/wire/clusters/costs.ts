@@ -20,7 +20,9 @@ export const ServiceCosts = Type.Object({
   seconds: Seconds,
   /** The part of `seconds` in which workers were idle. Known only for clusters with a queue. */
   idleSeconds: Seconds,
-  /** The part of `seconds` with no known price. */
+  /** Machine time multiplied by each machine's cores. @default 0 */
+  coreSeconds: Type.Optional(Seconds),
+  /** The part of `coreSeconds` with no known price. */
   unpricedSeconds: Seconds,
   /** One entry per currency. Currencies are never converted. */
   money: Type.Array(Price, { maxItems: 8 }),

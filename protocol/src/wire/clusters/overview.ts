@@ -3,6 +3,7 @@ import { Timestamp } from '../common.ts'
 import { Price } from './clouds.ts'
 import { ClusterStatus } from './cluster-status.ts'
 import { Budget, ClusterId } from './clusters.ts'
+import { JobDetails } from './jobs.ts'
 import { NetworkPath } from './network-report.ts'
 import { JobCounts } from './scaling.ts'
 import { STATES } from './status.ts'
@@ -29,7 +30,7 @@ export const CloudOverview = Type.Object({
 })
 export type CloudOverview = Static<typeof CloudOverview>
 
-/** A cost per hour by currency, and the number of machines that it omits because their price is unknown. */
+/** A cost per hour by currency, and the cores of the machines that have no price. */
 const Hourly = Type.Object({ prices: Type.Array(Price), unpriced: Count })
 
 /** What a cluster costs. Only `volumes` includes anything but its machines. */
@@ -37,7 +38,7 @@ export const ClusterSpending = Type.Object({
   now: Hourly,
   /** At its full size. Absent if the workers have no maximum. */
   ceiling: Type.Optional(Hourly),
-  /** Since the first of the month in UTC. Agents report it every ten minutes. */
+  /** Since the first of the month in UTC. Agents report it every ten minutes. See `ServiceCosts`. */
   month: Type.Object({ money: Type.Array(Price), seconds: Count, unpricedSeconds: Count }),
   /** `used` is in the budget's own unit, for its current period. */
   budget: Type.Optional(Type.Object({ limit: Budget, used: Type.Number() })),
@@ -66,7 +67,9 @@ export const ClusterOverview = Type.Object({
   ),
   hasQueue: Type.Boolean(),
   /** Absent until the queue has reported. `staleSince` is present if these numbers are no longer updated. */
-  jobs: Type.Optional(Type.Object({ ...JobCounts.properties, staleSince: Type.Optional(Timestamp) })),
+  jobs: Type.Optional(
+    Type.Object({ ...JobCounts.properties, ...JobDetails.properties, staleSince: Type.Optional(Timestamp) }),
+  ),
   spending: ClusterSpending,
   /** In definition order. */
   clouds: Type.Array(CloudOverview),

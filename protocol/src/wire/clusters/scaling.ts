@@ -2,6 +2,7 @@ import { type Static, Type } from 'typebox'
 import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { ClusterLabel } from './clusters.ts'
 import { Gpus } from './gpus.ts'
+import { JobDetails } from './jobs.ts'
 
 /*
  * Messages between a cluster's head, which reads the queue, and the cloud agents, over `/muster/scale/1`. The head
@@ -97,6 +98,7 @@ export type JobCounts = Static<typeof JobCounts>
 /** What a queue is doing. It is only displayed, and may lag by 30 seconds. */
 export const QueueActivity = Type.Object({
   jobs: JobCounts,
+  ...JobDetails.properties,
   /** The slots of the workers that run jobs, for each service with workers in the agent's cloud. */
   workers: Type.Array(Type.Object({ service: ClusterLabel, busy: AllMachineNumbers }), { maxItems: 64 }),
 })

@@ -62,13 +62,13 @@ test('week-long jobs run to completion, even when other jobs are abandoned', () 
   })
 })
 
-test('a machine-hour budget counts fixed services, kills no jobs, and blocks workers until the next day', () => {
+test('a core-hour budget counts fixed services, kills no jobs, and blocks workers until the next day', () => {
   const jobs = [0, 2.5 * HOUR_MS].map((submittedAt) => ({ submittedAt, runMs: 2 * HOUR_MS, slots: 1 }))
   const { waits, budgetSpentMs } = simulateCluster(
     {
       services: [{ name: 'head', kind: 'singleton' }, SMALL],
       clouds: [{ name: 'north' }],
-      budget: { machineHours: 3, per: 'day' },
+      budget: { coreHours: 3, per: 'day' },
     },
     jobs,
     { boots: { medianMs: 60_000, spread: 0, lost: 0 }, random: () => 0.5, beganAt: Date.parse('2026-01-05T20:00:00Z') },

@@ -36,7 +36,7 @@ export interface ClusterSimulation extends SimulationResult {
   readonly phases: readonly PhaseChange[]
   /** Total machine time of the fixed services in overflow clouds. */
   readonly overflowMs: number
-  /** Total time during which a machine-hour budget was exhausted. */
+  /** Total time during which a core-hour budget was exhausted. */
   readonly budgetSpentMs: number
 }
 

@@ -13,7 +13,7 @@ export interface SimulatedBudget {
 }
 
 /**
- * Creates a budget that counts machine hours. A monetary budget is never exhausted, because prices are not known
+ * Creates a budget that counts each machine as one core. A monetary budget is never exhausted, because prices are not known
  * offline.
  *
  * @param beganAt - epoch milliseconds of the first job, used to find day and month boundaries
@@ -30,7 +30,7 @@ export function createSimulatedBudget(budget: Budget | undefined, beganAt: numbe
       return spentMs
     },
     count(now, machines) {
-      if (budget?.machineHours === undefined) return
+      if (budget?.coreHours === undefined) return
       const first = firstDayOf(budget, beganAt + now)
       if (refusal !== undefined) spentMs += now - countedAt
       usedMs = first === period ? usedMs + machines * (now - countedAt) : 0

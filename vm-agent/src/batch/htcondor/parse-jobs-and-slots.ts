@@ -33,6 +33,14 @@ function condorJobs(constraint: string, columns: readonly string[]): readonly st
 
 /** Command that lists idle and running jobs, one per line. Each column has a bounded length. */
 export const CONDOR_JOBS = condorJobs(ACTIVE, JOB_COLUMNS)
+/** Command that lists the jobs for `parseListedJob`. It omits `HoldReason`, which often has the job's command. */
+export const CONDOR_LISTED_JOBS = [
+  ...['condor_q', '-allusers', '-constraint', `${ACTIVE} || JobStatus == 5`, '-autoformat:t'],
+  ...['strcat(ClusterId, ".", ProcId)', 'Owner', 'JobStatus == 2 ? "RUNNING" : "PENDING"'],
+  ...['QDate', 'EnteredCurrentStatus'].map(asInteger),
+  asText('RemoteHost ?: "-"', 300),
+  'JobStatus == 5 ? "JobHeld" : "Resources"',
+]
 /** The commands that list jobs, together or per user. */
 export const CONDOR_JOB_COMMANDS: JobCommands = {
   all: CONDOR_JOBS,

@@ -1,11 +1,18 @@
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
 import { ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
+import { createJobDescriber } from '../job-details.ts'
 import { createJobLister } from '../job-lister.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createWorkerProbes, withProbeResults } from '../worker-probes.ts'
 import { condorEnded, decodeCondorEnded } from './parse-history.ts'
-import { CONDOR_JOB_COMMANDS, CONDOR_MACHINES, condorAddresses, condorTargets } from './parse-jobs-and-slots.ts'
+import {
+  CONDOR_JOB_COMMANDS,
+  CONDOR_LISTED_JOBS,
+  CONDOR_MACHINES,
+  condorAddresses,
+  condorTargets,
+} from './parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './queue-report.ts'
 import { removeCondorMachines } from './remove-machines.ts'
 
@@ -28,6 +35,7 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
       const report = withProbeResults(snapshot.report, targets, await probeWorkers(targets, signal))
       return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: condorAddresses(machines, jobs) }
     },
+    describe: createJobDescriber(deps, CONDOR_LISTED_JOBS),
     removeMachines: (addresses, signal) => removeCondorMachines(run, addresses, signal),
   }
 }

@@ -1,6 +1,7 @@
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
 import { ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
+import { createJobDescriber } from '../job-details.ts'
 import { createJobLister } from '../job-lister.ts'
 import type { RunQueueProgram } from '../queue-program.ts'
 import type { Unexplained } from '../used-slots.ts'
@@ -10,6 +11,18 @@ import { createRunTracker, decodeSlurmEnded, SLURM_ENDED, SLURM_ENDED_ENVIRONMEN
 import { decodeSlurmQueue, SLURM_JOB_COMMANDS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
 import { createPlaceholderReconciler } from './placeholders.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
+import { readSlurmUsage } from './usage.ts'
+
+/** Command that lists the jobs for `parseListedJob`, by priority. */
+const LIST_JOBS = [
+  'env',
+  'SLURM_TIME_FORMAT=%s',
+  'squeue',
+  '--noheader',
+  '--all',
+  '--sort=-p,i',
+  '--format=%i\t%u\t%T\t%V\t%S\t%N\t%r',
+]
 
 /** Creates the head's access to Slurm. */
 export function createSlurmQueue(deps: QueueDeps): BatchQueue {
@@ -38,6 +51,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       await defaults.updateClouds(workers, signal)
       return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: slurmAddresses(nodes) }
     },
+    describe: createJobDescriber(deps, LIST_JOBS, (signal) => readSlurmUsage(deps, signal)),
     removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
     async reconcilePlaceholders(shapes, signal) {
       workers = { ...workers, shapes }

@@ -2,7 +2,7 @@ import { NativeSelect, SimpleGrid } from '@mantine/core'
 import { useEffect, useState } from 'react'
 import { type EditableForm, FormSection, NumberField } from './fields.tsx'
 
-const MACHINE_HOURS = 'machine hours'
+const CORE_HOURS = 'core-hours'
 
 interface BudgetSectionProps {
   readonly form: EditableForm
@@ -10,22 +10,22 @@ interface BudgetSectionProps {
   readonly currencies: readonly string[] | undefined
 }
 
-/** A spending limit in money or machine hours. */
+/** A spending limit in money or core-hours. */
 export function BudgetSection({ form, currencies }: BudgetSectionProps) {
   const { budget } = form.values
   // The file has no place for the unit and the period while the limit is empty.
-  const [chosenUnit, setUnit] = useState(budget && (budget.currency ?? MACHINE_HOURS))
+  const [chosenUnit, setUnit] = useState(budget && (budget.currency ?? CORE_HOURS))
   const [period, setPeriod] = useState<string>(budget?.per ?? 'month')
   const shown = {
-    limit: budget?.machineHours ?? budget?.amount,
-    unit: chosenUnit ?? currencies?.[0] ?? MACHINE_HOURS,
+    limit: budget?.coreHours ?? budget?.amount,
+    unit: chosenUnit ?? currencies?.[0] ?? CORE_HOURS,
     per: period,
   }
   const change = (changes: Partial<typeof shown>) => {
     const { limit, unit, per } = { ...shown, ...changes }
     if (changes.unit !== undefined || currencies !== undefined) setUnit(unit)
     setPeriod(per)
-    const next = unit === MACHINE_HOURS ? { machineHours: limit, per } : { amount: limit, currency: unit, per }
+    const next = unit === CORE_HOURS ? { coreHours: limit, per } : { amount: limit, currency: unit, per }
     form.set(['budget'], limit === undefined ? undefined : next)
   }
   // A limit that was typed before the prices were known gets their currency, once.
@@ -40,12 +40,12 @@ export function BudgetSection({ form, currencies }: BudgetSectionProps) {
           placeholder="None"
           hasDecimals
           initial={shown.limit}
-          error={form.errorAt(['budget', 'amount']) ?? form.errorAt(['budget', 'machineHours'])}
+          error={form.errorAt(['budget', 'amount']) ?? form.errorAt(['budget', 'coreHours'])}
           onChange={(limit) => change({ limit })}
         />
         <NativeSelect
           label="Unit"
-          data={[...new Set([...(currencies ?? []), shown.unit, MACHINE_HOURS])]}
+          data={[...new Set([...(currencies ?? []), shown.unit, CORE_HOURS])]}
           value={shown.unit}
           onChange={({ currentTarget }) => change({ unit: currentTarget.value })}
         />
