@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
-import { startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { FAKE_CATALOG, startFakeAgent } from './harness/fake-cloud-agent.ts'
 import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
 
 const DEFINITION = `apiVersion: muster/v1
@@ -61,6 +61,26 @@ test('cost and status report core-hours, people and jobs, and the budget regardl
   )
   const later = await muster('cluster', 'cost', 'farm', '--since', '2999-01-01', '--json')
   expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { coreHours: 2, used: 3 } })
+})
+
+test('without prices, the plan and the status count cores, but not those that sleep', async () => {
+  const flavors = [{ id: 'quad', name: 'quad', cpus: 4, memoryMiB: 8192, tags: [] }]
+  const enrollment = (await muster('cloud', 'add', 'science')).stdout.trim()
+  await using agent = await startFakeAgent(coordinator.url, enrollment, { ...FAKE_CATALOG, flavors, quota: {} })
+  const text = DEFINITION.replace('farm', 'free').replace('north', 'science').replace('min: 1', 'min: 2, max: 5')
+  expect((await muster('up', cli.file('free.yaml', text), '--yes')).stderr).toContain(
+    'Cost at most: 20 cores (14,600 core-hours a month)',
+  )
+  const status = async () => (await muster('status', 'free')).stdout
+  expect(await status()).toContain('8 cores. At most 20 cores')
+  agent.editReport = (report) => {
+    for (const one of report.machines.slice(1))
+      one.condition = { type: 'stopped', stopReason: 'asleep', since: one.since }
+    return report
+  }
+  // The fake agent reports only after a change.
+  await muster('cluster', 'pause', 'free')
+  await expect.poll(status).toContain('4 cores. At most 20 cores')
 })
 
 test('cost rejects an invalid date', async () => {

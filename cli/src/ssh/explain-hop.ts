@@ -47,22 +47,25 @@ export async function explainHop(home: string, host: string, errors: string): Pr
   const isImpostor = errors.includes('Host key verification failed')
   const isPassing = !isDenied && !isImpostor
   const first = !isPassing && (await hasEarlierSettings(config)) ? MOVE_INCLUDE : ''
+  const isDirect = !(await hasGateway(home, host))
   const invited = await isInvited(home, host)
   const failure = (message: string, hint: string) => ({
     message,
     hint: first + (invited ? INVITED_HINT : hint),
     isPassing,
   })
-  if (reason.startsWith(FROM_GATEWAY))
-    return failure(`The gateway of ${host} says: ${reason.slice(FROM_GATEWAY.length)}`, `See "muster status ${host}".`)
+  if (reason.startsWith(FROM_GATEWAY)) {
+    const hint = `If this lasts, the cluster's owner can see why with "muster status".`
+    return { message: `The gateway of ${host} says: ${reason.slice(FROM_GATEWAY.length)}`, hint, isPassing }
+  }
   if (hopsBefore === 0 || errors.includes('System is booting up')) {
-    if (isPassing) return invited && !hasGateway ? failure(`Cannot reach ${host}: ${reason}`, '') : undefined
+    if (isPassing) return invited && isDirect ? failure(`Cannot reach ${host}: ${reason}`, '') : undefined
     return failure(
       `The head of ${host} ${isImpostor ? "does not show the cluster's host key" : 'refuses your login'}`,
       `A new head needs a minute: see "muster status ${host}". A key with a passphrase may need ssh-add.`,
     )
   }
-  if (hopsBefore > 1 || !(await hasGateway(home, host))) {
+  if (hopsBefore > 1 || isDirect) {
     return failure(
       `The jump host or proxy in front of ${host} has failed: ${reason}`,
       'Check ProxyJump or ProxyCommand in ~/.ssh/config, and that you can log in to that host.',

@@ -149,8 +149,8 @@ function spendingOf(
     ...pricesOf(entry, { definition, catalogs }),
   }))
   const unpriced = (deployment?.clouds ?? []).flatMap(({ name, use, machines }) => {
-    const launched = machines.filter(({ phase }) => phase !== 'pending')
-    return launched.flatMap(({ service }) => {
+    const running = machines.filter(({ phase, condition }) => phase !== 'pending' && condition?.type !== 'stopped')
+    return running.flatMap(({ service }) => {
       const { price, cpus = 1 } = priced.find((entry) => entry.cloud === name && entry.service === service) ?? {}
       const isPriced = (use?.hourly.length ?? 0) > 0 && (price !== undefined || !catalogs.has(name))
       return isPriced ? [] : cpus
