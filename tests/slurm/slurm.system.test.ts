@@ -125,6 +125,22 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     expect(await endedOnFar()).toEqual({ ended: 2, failed: 0 })
   })
 
+  test('before its end, a worker requeues its own tasks of an array, which save their work, and cancels the rest', async () => {
+    const saved = join(folder, 'saved')
+    const wrap = `-D / -o /dev/null --wrap 'trap "sleep 1; echo >>${saved}; exit 0" TERM; touch ${saved}.$SLURM_JOB_ID; sleep 600'`
+    await head.run(`sbatch --no-requeue --nodelist=near ${wrap}; sbatch --array=1-9 ${wrap}`)
+    const running = async (node: string) => (await head.run(`squeue -h -t R -w ${node} -o %A`)).match(/\d+/g) ?? []
+    await until('full workers', async () => (await nodes()).every((line) => line.includes(' alloc')) || undefined)
+    const [here, there] = [await running('near'), await running('far')]
+    await until('their traps', () => here.every((id) => existsSync(`${saved}.${id}`)) || undefined)
+    expect(await near.output(['sh', join(folder, 'near', requeueScriptOf('slurmd'))])).toBeDefined()
+    expect(readFileSync(saved)).toHaveLength(here.length)
+    expect([await running('near'), await running('far')]).toEqual([[], there])
+    await until('the array alone', async () => (await head.run('squeue -hr -t R,PD | wc -l')) === '9\n' || undefined)
+    await head.run('scancel --user=root; scontrol update NodeName=near State=RESUME')
+    await until('an empty queue', async () => (await head.run('squeue -h')) === '' || undefined)
+  })
+
   test('drains a worker: its job runs to the end, the next one goes elsewhere, and then it is resumed', async () => {
     let isDraining = false
     const changed = createNotifier()
@@ -291,22 +307,6 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     await until('its end', async () => (await jobs()) === '' || undefined)
     await big.program.stop('SIGKILL')
     await head.run('scontrol update NodeName=big State=DOWN Reason=gone; scontrol delete NodeName=big')
-  })
-
-  test('before its end, a worker requeues its own tasks of an array, which save their work, and cancels the rest', async () => {
-    const saved = join(folder, 'saved')
-    const wrap = `-D / -o /dev/null --wrap 'trap "sleep 1; echo >>${saved}; exit 0" TERM; touch ${saved}.$SLURM_JOB_ID; sleep 600'`
-    await head.run(`sbatch --no-requeue --nodelist=near ${wrap}; sbatch --array=1-9 ${wrap}`)
-    const running = async (node: string) => (await head.run(`squeue -h -t R -w ${node} -o %A`)).match(/\d+/g) ?? []
-    await until('full workers', async () => (await nodes()).every((line) => line.includes(' alloc')) || undefined)
-    const [here, there] = [await running('near'), await running('far')]
-    await until('their traps', () => here.every((id) => existsSync(`${saved}.${id}`)) || undefined)
-    expect(await near.output(['sh', join(folder, 'near', requeueScriptOf('slurmd'))])).toBeDefined()
-    expect(readFileSync(saved)).toHaveLength(here.length)
-    expect([await running('near'), await running('far')]).toEqual([[], there])
-    await until('the array alone', async () => (await head.run('squeue -hr -t R,PD | wc -l')) === '9\n' || undefined)
-    await head.run('scancel --user=root; scontrol update NodeName=near State=RESUME')
-    await until('an empty queue', async () => (await head.run('squeue -h')) === '' || undefined)
   })
 
   test("requeues a lost worker's job immediately and removes the worker", async () => {
