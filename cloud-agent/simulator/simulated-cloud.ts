@@ -27,6 +27,8 @@ export interface SimulatedMachine {
   readonly listedFrom: number
   readonly bootsAt: number
   state: InstanceState
+  /** Unlike the state `stopped`, it lasts through a deletion. */
+  isPoweredOff?: boolean
   goneAt: number
   hasTriedToJoin: boolean
   /** The machine is unreachable until this time. */
@@ -145,6 +147,7 @@ export class SimulatedCloud {
     if (machine === undefined || machine.state === 'ending') return
     this.changes += 1
     machine.state = state
+    machine.isPoweredOff = state === 'stopped'
     machine.silentUntil = state === 'running' ? 0 : Number.POSITIVE_INFINITY
   }
 

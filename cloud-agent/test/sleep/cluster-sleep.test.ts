@@ -154,7 +154,8 @@ test.each<[string, (cluster: Cluster) => unknown]>([
 test('a stateless head that was powered off is started again', async () => {
   const { world, head, run } = start()
   world.cloud.stop(head.id)
-  await run(0.25)
+  // A world has no mesh, so only its listing shows this.
+  await run(1)
   expect(head.state).toBe('running')
 })
 

@@ -103,6 +103,18 @@ describe('the OpenStack driver', () => {
     expect(await inEast.volumes.catalog(signal)).toEqual({ price, quota: { volumes: 7, sizeGiB: undefined } })
   })
 
+  test.each([
+    [[], 'SHELVED_OFFLOADED'],
+    [['shelve'], 'SHUTOFF'],
+  ])('with %j forbidden, a deallocated server is %s', async (forbidden, status) => {
+    const { server, cloud } = await start()
+    for (const action of forbidden) server.forbiddenActions.add(action)
+    const steps = volumeSteps({ cloud, ...MACHINE }, signal)
+    const { id } = await steps.launch(await steps.create())
+    await cloud.stop(id, signal, true)
+    expect(server.require(id).stoppedAs).toBe(status)
+  })
+
   test('frees a volume that Nova has left attached to a deleted server', async () => {
     const { server, cloud } = await start()
     server.volumes.keepsAttachments = true

@@ -146,6 +146,8 @@ export const COMPUTE: Readonly<Record<string, Handler>> = {
     )
     if (action === 'os-getConsoleOutput')
       return { status: 200, body: { output: `booting ${find(world, id).id}\nlogin:` } }
+    if (world.forbiddenActions.has(action))
+      throw new Refusal(403, 'forbidden', `Policy doesn't allow ${action} to be performed.`)
     act(world, findUnlocked(world, id), action, JSON.stringify(body).includes('HARD'))
     return { status: 202 }
   },

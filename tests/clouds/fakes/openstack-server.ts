@@ -36,7 +36,7 @@ export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): R
 /** Keystone, nova, neutron, glance and cinder with one project. */
 export type OpenstackServer = PlayedServer &
   PlayedMachines<ServerOrder> &
-  Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes'> & {
+  Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions'> & {
     /** Names of the existing ports and floating IPs. */
     readonly images: OpenstackWorld['images']
     /** The path and query of every request so far. */
@@ -78,6 +78,7 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     machines,
     volumes: new FakeVolumes(machines),
     volumeZones: ['nova'],
+    forbiddenActions: new Set(),
     fixedVolumes: new Set(),
     messages: [],
     ports,
@@ -100,6 +101,7 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     targets,
     volumes: world.volumes,
     volumeZones: world.volumeZones,
+    forbiddenActions: world.forbiddenActions,
     fixedVolumes: world.fixedVolumes,
     networkParts: () => [
       ...[...ports.values()].map(({ name }) => name),

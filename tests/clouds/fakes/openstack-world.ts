@@ -35,6 +35,8 @@ export interface OpenstackWorld {
   readonly volumeZones: string[]
   /** The IDs of the volumes whose backend cannot grow them. */
   readonly fixedVolumes: Set<string>
+  /** The server actions that the site's policy forbids. */
+  readonly forbiddenActions: Set<string>
   /** Cinder's user messages, newest first. */
   readonly messages: { readonly resource_uuid: string; readonly user_message: string }[]
   readonly ports: Map<string, PlayedPort>

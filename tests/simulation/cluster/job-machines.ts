@@ -21,7 +21,9 @@ export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOpti
     const key = Number(isReached) + 2 * Number(isBlackHole)
     if (known?.key === key && known.at >= world.changedAt) return known.machines
     const machines = workersOf(site)
-      .filter(({ name }) => (world.machineOf(name)?.goneAt ?? 0) > world.now)
+      .filter(
+        ({ name }) => (world.machineOf(name)?.goneAt ?? 0) > world.now && world.machineOf(name)?.isPoweredOff !== true,
+      )
       .map((record) => ({
         address: record.address ?? '',
         slots,

@@ -3,6 +3,7 @@ import { CHANGE_SCENARIOS } from './change-scenarios.ts'
 import { CLOUD_SCENARIOS } from './cloud-scenarios.ts'
 import { HEAD_SCENARIOS } from './head-scenarios.ts'
 import { NETWORK_SCENARIOS } from './network-scenarios.ts'
+import { year } from './year-scenario.ts'
 
 /** All scenarios except `dayApart`, which is slow and has its own benchmark. */
 export const SCENARIOS = {
@@ -11,4 +12,5 @@ export const SCENARIOS = {
   ...AGENT_SCENARIOS,
   ...NETWORK_SCENARIOS,
   ...CHANGE_SCENARIOS,
+  year,
 } as const

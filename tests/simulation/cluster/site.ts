@@ -50,6 +50,7 @@ const CUT_OFF: MachineStatus = {
 export interface Revision {
   readonly definition: ClusterDefinition
   readonly flavor?: 'small' | 'other'
+  readonly headFlavor?: 'small' | 'other'
   readonly image?: string
 }
 
@@ -95,6 +96,7 @@ export interface Site {
   deploy(revision: Revision): void
   /** The definition that the agent has. */
   definition(): ClusterDefinition
+  deployment(): Deployment
   /** Evacuates the workers to other clouds. */
   leave(): void
   /** Submits or withdraws a worker's move request. */
@@ -164,6 +166,7 @@ export function createSite(options: SiteOptions): Site {
       deployment = { ...deploymentOf(options, next), revision: deployment.revision + 1, evacuatingClouds }
     },
     definition: () => deployment.definition,
+    deployment: () => deployment,
     leave: () => void evacuatingClouds.push(name),
     requestMove(record, moveRequest) {
       const service = () => definition.services.find((one) => one.name === record.slot.service)
@@ -306,12 +309,12 @@ function memberOf({ slot, phase, peer = '', address }: InstanceRecord, { service
 
 function deploymentOf(
   { name, home }: SiteOptions,
-  { definition, flavor = 'small', image = 'debian' }: Revision,
+  { definition, flavor = 'small', headFlavor = 'small', image = 'debian' }: Revision,
 ): Deployment {
   const machines = definition.services.flatMap(({ name: service, kind, count = 1 }) =>
     definition.clouds.map((cloud) => {
       const isThere = kind === 'per-cloud' || (kind === 'singleton' && cloud.name === home)
-      const spec = kind === 'scalable' ? { flavor, image } : { flavor: SIZE.flavor, image: 'debian' }
+      const spec = kind === 'scalable' ? { flavor, image } : { flavor: headFlavor, image: 'debian' }
       return { service, cloud: cloud.name, count: isThere ? count : 0, ...spec }
     }),
   )
