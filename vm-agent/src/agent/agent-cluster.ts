@@ -34,12 +34,12 @@ import { runningProcesses } from '../machine/running-programs.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import { createNetworkService, type NetworkService, withNetworkHealth } from '../network/network-service.ts'
 import { createTcpConnector } from '../probes/connect-tcp.ts'
-import { createSleepService } from '../sleep/sleep-service.ts'
 import { createHomeAddresses } from '../storage/home-addresses.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
 import { isVolumeInUse } from '../storage/volume-use.ts'
 import type { AgentSettings } from './agent-settings.ts'
+import { createSleepService } from './sleep-service.ts'
 
 /** The agent's cluster-related services. */
 export interface AgentCluster {

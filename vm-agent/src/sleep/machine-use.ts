@@ -3,11 +3,13 @@ import { join } from 'node:path'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { DrainDeps } from '../batch/batch-system.ts'
 
 /** Dependencies of `createUseCheck`. */
-export interface UseDeps extends Pick<DrainDeps, 'root' | 'run'> {
+export interface UseDeps {
   readonly clock: Clock
+  readonly root: string
+  /** Runs a program. @returns its output; undefined if it failed */
+  run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
   isApplying(): boolean
 }
 
@@ -29,7 +31,7 @@ const MAINTENANCE = /^(muster-backup|restic|apt|apt-get|apt\.systemd\.dai|unatte
 /** Where cron and at keep users' jobs, on Debian and on Enterprise Linux. */
 const SPOOLS = ['cron/crontabs', 'cron/atjobs', 'cron', 'at']
 /** Slurm's reasons for jobs that start only after somebody has logged in. */
-const HELD = /held|DependencyNeverSatisfied|JobHoldMaxRequeue/i
+const BLOCKED = /held|DependencyNeverSatisfied|JobHoldMaxRequeue/i
 
 /** Creates the check. Work takes precedence over brief use, and that over what is scheduled. */
 export function createUseCheck(deps: UseDeps): CheckUse {
@@ -89,7 +91,7 @@ async function findJobs(
   if (lists.includes(undefined)) return { kind: 'brief', reason: 'its queue does not respond' }
   const jobs = lists
     .flatMap((text) => text?.match(/\S.*/g) ?? [])
-    .filter((job) => job.startsWith('RUNNING') || !HELD.test(job))
+    .filter((job) => job.startsWith('RUNNING') || !BLOCKED.test(job))
   if (jobs.length === 0) return undefined
   return jobs.every((job) => job === 'PENDING BeginTime')
     ? { kind: 'scheduled', reason: 'a job is waiting for its start time' }

@@ -5,7 +5,7 @@ import { BACKUP_SETTINGS } from '@muster/contexts/cluster/backup-script.ts'
 import { BACKUP_RESULTS } from '@muster/contexts/resources/cluster-setup.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { createSleepHandler } from '../../src/sleep/sleep-service.ts'
+import { createSleepHandler } from '../../src/sleep/sleep-handler.ts'
 import { readBackupStatus } from '../../src/storage/backup-status.ts'
 
 type Files = Readonly<Record<string, string>>
