@@ -30,6 +30,7 @@ import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
  * - `apply-failed`: a machine failed to apply the context
  * - `not-ready`: a deployed cluster did not become ready
  * - `partly-applied`: the same, because a context is only partly applied
+ * - `upgrade-failed`: a machine's new agent was rolled back, or was not confirmed in time
  * - `agent-silent`: no cloud agent is reachable
  * - `not-allowed`: the resource's owner has not granted this permission
  * - `unsupported-platform`: the command does not work on this operating system
@@ -57,6 +58,7 @@ export type CliErrorCode =
   | 'apply-failed'
   | 'not-ready'
   | 'partly-applied'
+  | 'upgrade-failed'
   | 'agent-silent'
   | 'not-allowed'
   | 'unsupported-platform'
@@ -87,6 +89,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'apply-failed': EXIT.failed,
   'not-ready': EXIT.failed,
   'partly-applied': EXIT.partial,
+  'upgrade-failed': EXIT.failed,
   'agent-silent': EXIT.unavailable,
   'not-allowed': EXIT.notPermitted,
   'unsupported-platform': EXIT.failed,

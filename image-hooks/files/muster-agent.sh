@@ -7,6 +7,9 @@ baked=/usr/lib/muster/muster-agent
 limit=900
 grace=100
 step=2
+# A cloud agent replaces a machine that is silent for 10 minutes. So there, a version that hangs gets one short start.
+launched=/etc/muster/launch
+[ ! -e "$launched" ] || limit=$((240 * ${MUSTER_TIMEOUT_FACTOR:-1}))
 
 # choose FILE: sets $program to the version named in FILE, and fails if that version is missing.
 choose() {
@@ -40,7 +43,11 @@ lasts() {
 # Watchdog: kills a trial version that is not confirmed in time. systemd then restarts this script.
 watch_over() {
   (
-    (lasts "$limit" "$versions/$1" && kill $$ && lasts "$grace" "$program" && kill -9 $$) </dev/null >/dev/null 2>&1 &
+    (
+      lasts "$limit" "$versions/$1" || exit
+      [ ! -e "$launched" ] || mv -f "$versions/$1" "$versions/trial.0"
+      kill $$ && lasts "$grace" "$program" && kill -9 $$
+    ) </dev/null >/dev/null 2>&1 &
   )
 }
 

@@ -21,7 +21,7 @@ export interface CachedBuildOptions {
   /** @default 'muster-agent' */
   readonly name?: ShippedProgram['name']
   /** Output of `--version`, without spaces. @default the version in the manifest, without a commit */
-  readonly version?: string
+  readonly version?: string | undefined
   /** @default this machine's */
   readonly architecture?: Architecture
 }
@@ -72,7 +72,7 @@ async function findOrBuild(
   using draft = mkdtempDisposableSync(join(BUILD_CACHE, 'draft-'))
   const outfile = join(draft.path, `${program.name}.cjs`)
   const bundle = await bundleProgram({ root: ROOT, program, outfile, commit: undefined, version })
-  const agent = program.carriesAgent ? await cachedBuild({ architecture }) : undefined
+  const agent = program.carriesAgent ? await cachedBuild({ architecture, version }) : undefined
   const target = { root: ROOT, architecture }
   const digest = digestOfProgram({ ...target, program, main: outfile, parts: bundle.parts, agentDigest: agent?.digest })
   const folder = join(BUILD_CACHE, digest)

@@ -43,12 +43,12 @@ if (Number.parseInt(process.versions.node, 10) < 24) {
 import('./${CODE_FOLDER}/main.js')
 `
 
-type CliInput = Pick<BundleInput, 'root' | 'commit'>
+type CliInput = Pick<BundleInput, 'root' | 'commit' | 'version'>
 
 /** Builds the npm package, which has no dependencies and suits every system. @returns the tarball, in `out` */
 export async function makeCliPackage(
   input: CliInput & { readonly out: string },
-  built: readonly BuiltProgram[],
+  built: readonly Pick<BuiltProgram, 'program' | 'file'>[],
 ): Promise<string> {
   using work = mkdtempDisposableSync(join(tmpdir(), 'muster-npm-'))
   await layCliPackage(input, work.path)
@@ -61,9 +61,10 @@ export async function makeCliPackage(
 }
 
 /** @returns the version */
-async function layCliPackage({ root, commit }: CliInput, folder: string): Promise<string> {
+async function layCliPackage(input: CliInput, folder: string): Promise<string> {
+  const { root } = input
   const program = shippedProgram('muster')
-  const version = await bundleModules({ root, commit, program }, join(folder, CODE_FOLDER))
+  const version = await bundleModules({ ...input, program }, join(folder, CODE_FOLDER))
   for (const path of [...program.assets, 'LICENSE']) cpSync(join(root, path), join(folder, path), { recursive: true })
   writeFileSync(join(folder, 'muster.js'), LAUNCHER, { mode: 0o755 })
   writeManifest(folder, {
@@ -88,12 +89,16 @@ function writeManifest(folder: string, fields: object): void {
 }
 
 /** Returns the package for the current sources and this machine's architecture. It is shared, so do not modify it. */
-export async function cachedCliPackage(): Promise<{ readonly file: string; readonly version: string }> {
+export async function cachedCliPackage(
+  asVersion?: string,
+): Promise<{ readonly file: string; readonly version: string }> {
   using work = mkdtempDisposableSync(join(tmpdir(), 'muster-npm-'))
-  const version = await layCliPackage({ root: ROOT, commit: undefined }, work.path)
+  const version = await layCliPackage({ root: ROOT, commit: undefined, version: asVersion }, work.path)
   const inputs = filesOf(work.path, '.').flatMap(([key, file]) => [key, readFileSync(file)])
   // The path of a cached executable includes its digest.
-  const executables = await Promise.all(PACKED_PROGRAMS.map(async (name) => (await cachedBuild({ name })).file))
+  const executables = await Promise.all(
+    PACKED_PROGRAMS.map(async (name) => (await cachedBuild({ name, version: asVersion })).file),
+  )
   return { file: await cached([...inputs, ...executables], (out) => pack(work.path, executables, out)), version }
 }
 

@@ -1,4 +1,4 @@
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, mkdirSync, mkdtempDisposableSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { cachedCliPackage } from '@muster/packaging/npm-packages.ts'
@@ -7,6 +7,7 @@ import { stringify } from 'yaml'
 import { runTool } from '../image/run-tool.ts'
 import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { inNamespace } from '../rig/namespaces.ts'
+import { type BrokenProgram, makeBrokenPackage } from './broken-package.ts'
 import { SITE_URL, type Site } from './site.ts'
 
 /** The computer of Ada, an ordinary user. It has Node.js, ssh and rsync. */
@@ -14,8 +15,8 @@ export interface Laptop extends Disposable {
   readonly home: string
   /** A script that runs its arguments as Ada, or else a shell. */
   readonly shell: string
-  /** Installs Muster's npm package, without a registry. */
-  install(): Promise<void>
+  /** Installs Muster's npm package, without a registry. A release has the same sources under another version. */
+  install(release?: { readonly version: string; readonly broken?: BrokenProgram | undefined }): Promise<void>
   /** Starts a command line in her home. The last command replaces the shell if it begins with `exec`. */
   start(command: string): RunningProgram
   /** Runs a command line in her home. @returns its standard output @throws if it fails */
@@ -52,8 +53,11 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
   return {
     home,
     shell,
-    async install() {
-      const { file } = await cachedCliPackage()
+    async install(release) {
+      using work = mkdtempDisposableSync(join(folder, 'build-'))
+      const file = release?.broken
+        ? await makeBrokenPackage(release.version, release.broken, work.path)
+        : (await cachedCliPackage(release?.version)).file
       const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
       await outputOf(startProgram('npm', ['install', ...options, file], { cwd: dirname(prefix) }))
     },

@@ -12,6 +12,7 @@ import type { CliDeps } from '../deps.ts'
 import { draftJson } from './format-deployment.ts'
 import { differenceText } from './format-difference.ts'
 import { coordinatorSource, readLog, waitUntilReady } from './watch-deployment.ts'
+import { waitForUpgrade } from './watch-upgrade.ts'
 
 /** A deployment that has been signed, and that the agents are carrying out. */
 export interface StartedDeployment {
@@ -36,11 +37,15 @@ export async function signDraft(
   const result = { cluster, revision: deployment.revision, ...draftJson(draft) }
   const wait = async (watching: CliDeps) => {
     const source = coordinatorSource(watching, api, cluster.id, known.at(-1)?.number ?? 0)
-    return await waitUntilReady(watching, source, cluster.name, result).catch((error: unknown) => {
+    try {
+      // First, because machines are briefly unreachable while their agents restart.
+      if (draft.upgrade !== undefined) await waitForUpgrade(watching, source, draft.upgrade.release)
+      return await waitUntilReady(watching, source, cluster.name, result)
+    } catch (error) {
       if (isAbort(error) || (error instanceof ApiError && error.isTransient))
         deps.terminal.note(formatResumeHint(referenceOf(draft)))
       throw error
-    })
+    }
   }
   return { cluster, result, wait }
 }

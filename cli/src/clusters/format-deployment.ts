@@ -108,7 +108,12 @@ export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]):
 function changeText(terminal: Terminal, draft: DeploymentDraft): string {
   const changes = definitionChanges(draft).map((one) => differenceText(terminal, one))
   const definition = changes.length === 0 ? [] : ['Definition changes:', ...changes, '']
-  return [...definition, ...stepLines(terminal, draft.steps)].join('\n').trimEnd()
+  const { release, from = [] } = draft.upgrade ?? {}
+  const older = from.join(', ') || 'any older version'
+  const upgrade = release
+    ? [`~ upgrades the machines' agents from ${older} to Muster ${release.version}; jobs keep running`]
+    : []
+  return [...definition, ...stepLines(terminal, draft.steps), ...upgrade].join('\n').trimEnd()
 }
 
 /** Warns about what the coordinator has returned that differs from what was signed or pinned. */
@@ -135,6 +140,7 @@ export function draftJson({
   agentChanges,
   gateways,
   costs,
+  upgrade,
 }: DeploymentDraft): Readonly<Record<string, unknown>> {
   const machines = plan.machines.map(({ flavor, image, successorImage, newerImage, ...one }: PlannedMachines) => ({
     ...one,
@@ -158,6 +164,7 @@ export function draftJson({
     steps,
     dataLoss,
     agentChanges,
+    upgrade,
     users: users.roster?.users,
     ...rest,
     gateways,

@@ -38,7 +38,7 @@ export function nextStepLines(nextSteps: readonly NextStep[]): readonly string[]
 export function statusText(
   output: Output,
   name: string,
-  status: Status & Pick<ClusterStatus, 'otherProblems'>,
+  status: Status & Pick<ClusterStatus, 'otherProblems'> & Partial<Pick<ClusterStatus, 'warnings'>>,
 ): string {
   const state = output.terminal.paint(STYLES[status.state], status.state)
   return [
@@ -49,6 +49,10 @@ export function statusText(
       `also, for ${statusAge(output, problem)}:`,
       `  ${printable(problem.reason)}`,
       ...nextStepLines(problem.nextSteps),
+    ]),
+    ...(status.warnings ?? []).flatMap(({ message, nextStep }) => [
+      `${output.terminal.paint('yellow', 'warning')}: ${printable(message)}`,
+      ...nextStepLines([nextStep]),
     ]),
   ].join('\n')
 }

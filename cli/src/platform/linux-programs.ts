@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path'
 import { isSea } from 'node:sea'
 import { promisify } from 'node:util'
 import type { Architecture, Computer } from '@muster/gateway/deps.ts'
-import { DELTA_SUFFIX, decodeDelta } from '@muster/runtime/files/executable-delta.ts'
+import { readAttachedFile } from '@muster/runtime/files/attached-files.ts'
+import { DELTA_SUFFIX, type Delta, decodeDelta, readDelta } from '@muster/runtime/files/executable-delta.ts'
 import { npmEnvironment, restoreExecutable } from '@muster/runtime/workstation/node-package.ts'
 import { CliError } from '../cli-error.ts'
 
@@ -59,6 +60,17 @@ export async function findShipped(deps: Deps, name: LinuxProgram, architecture: 
   const builder = join(root, 'bin/bootstrap.mjs')
   if (existsSync(builder)) return await buildFromCheckout(deps, builder, name, architecture)
   throw missing('this npm package', 'Install one with both architectures, which "npm run build:bin" builds.')
+}
+
+/** Reads the delta of this Muster's VM agent. Some installations have it only inside the cloud agent. @throws {CliError} not-found */
+export async function readVmAgent(deps: Deps, architecture: Architecture): Promise<Delta> {
+  const delta = await findShipped(deps, 'muster-agent', architecture).then(readDelta, async (error: unknown) => {
+    const carrier = await findShipped(deps, 'muster-cloud-agent', architecture).catch(() => Promise.reject(error))
+    const attached = readAttachedFile(carrier, `muster-agent${DELTA_SUFFIX}`)
+    return attached && decodeDelta(attached)
+  })
+  if (delta !== undefined) return delta
+  throw new CliError('not-found', `muster-agent for ${architecture} is damaged`, { hint: 'Install Muster again.' })
 }
 
 async function isExecutableFor(architecture: Architecture, path: string): Promise<boolean> {

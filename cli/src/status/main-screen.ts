@@ -30,6 +30,7 @@ import { formatFields, formatTable } from '../terminal/table.ts'
 import { formatQueuedJobs, type QueuedJobs, readQueuedJobs } from './queued-jobs.ts'
 import type { Screen } from './screen.ts'
 import { formatServices } from './services-screen.ts'
+import { formatImages, formatVersions } from './versions.ts'
 
 /** More machines would push the rest off the screen. */
 const MAX_MACHINES = 12
@@ -145,6 +146,8 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
   const lag = (summary.queue?.jobs.length ?? 0) === 0 ? '' : ' (up to 30 s ago; only the list below is live)'
   const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
   const outcome = isEndKnown ? `. ${formatEnd(definition, deleteDataAtEnd)}` : ''
+  const running = deployment?.state === 'running' ? deployment : undefined
+  const images = running === undefined ? [] : formatImages(running, definition, deps.clock.now())
   return formatFields(deps.terminal, [
     ['connect', formatConnect(summary)],
     ['jobs', hasQueue ? withAge(formatJobs(overview) + lag, jobs?.staleSince) : undefined],
@@ -153,6 +156,8 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
     ['by person', formatPeople(overview)],
     ['budget', budget && formatBudgetStatusWithUsage(budget.limit, budget.used, deps.clock.now())],
     ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${outcome}`],
+    ['version', running && formatVersions(running)],
+    ...images.map((image) => ['image', printable(image)] as const),
     ...summary.gateways.map((gateway) => ['gateway', formatGateway(gateway)] as const),
     ...clouds.map((cloud) => {
       const counts = countActivities(cloud.machines).map(([activity, count]) => `${count} ${activity}`)

@@ -23,6 +23,7 @@ import type { CliDeps } from '../deps.ts'
 import { readTemplates } from '../files/templates.ts'
 import { findDeployer, type LocalDeployer } from './deployer.ts'
 import { requireKnownCloud } from './known-cloud.ts'
+import { planUpgrade } from './plan-upgrade.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { readSecrets } from './secret-flags.ts'
 import { specOf, toPlanError } from './survey.ts'
@@ -70,6 +71,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
   }
   const input = { name, ...flags.cluster, definition, updateImages: flags.updateImages, deployer, local }
   let refusals: readonly PlanProblem[] | undefined
+  let warn = deps.terminal.warn
   return {
     deployer,
     async plan(server) {
@@ -79,7 +81,10 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       const drafted = await draftDeployment(client, input, { signal, now: deps.clock.now(), force: flags.force })
       refusals ??= await checkLaunches(deps, proposal, drafted)
       const problems = [...drafted.plan.problems, ...refusals, ...explainFit(proposal, drafted)]
-      const draft = { ...drafted, plan: { ...drafted.plan, problems } }
+      const upgrade = await planUpgrade(deps, drafted, warn)
+      // A later plan would repeat the same warnings.
+      warn = () => undefined
+      const draft = { ...drafted, upgrade, plan: { ...drafted.plan, problems } }
       if (api !== undefined) await requireKnownCloud(api, draft, { signal })
       // A client that is not linked cannot decrypt the deployed secrets, and a preview does not need them.
       const hasNewSecrets = flags.newSecrets === true || (isPreview && client?.isLinked() === false)
@@ -143,6 +148,7 @@ function hasChanges(draft: DeploymentDraft, { newSecrets, force, secret, sshFrom
   return (
     draft.running === undefined ||
     !isNoOp(draft.steps) ||
+    (draft.upgrade?.from.length ?? 0) > 0 ||
     draft.gateways.some(needsSetup) ||
     definitionChanges(draft).length + draft.agentChanges.length + secret.length > 0 ||
     (newSecrets ?? force ?? sshFrom) !== undefined

@@ -60,8 +60,10 @@ import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { openScalingTargets, type ScalingTargets } from '../scaling/scaling-targets.ts'
 import { createSingletonFence, type SingletonFence } from '../singletons/singleton-fence.ts'
 import { createSleepController, type SleepController } from '../sleep/sleep-controller.ts'
+import { type MachineVersions, openMachineVersions } from '../upkeep/machine-versions.ts'
 import { awaitedVolume } from '../volumes/machine-volumes.ts'
 import { createVolumeController, type VolumeController } from '../volumes/volume-controller.ts'
+import { type AgentUpkeep, createAgentUpkeep } from './agent-upkeep.ts'
 import { openClusterNodes } from './mesh-handlers.ts'
 import { createPeerHandler, type PeerHandler } from './peer-requests.ts'
 import { createReconcilerHooks } from './reconciler-hooks.ts'
@@ -101,6 +103,8 @@ export interface AgentComponents {
   readonly clusterNodes: ClusterNodes
   /** Undefined if the agent does not serve the VM agent. */
   readonly bootstrap: Bootstrap | undefined
+  readonly versions: MachineVersions
+  readonly upkeep: AgentUpkeep
   readonly catalogPoller: CatalogPoller
   /** Checks a service's flavor and image against the catalog, and returns the image for its next machine. */
   checkLaunch(cluster: string, service: string, size?: MachineSize): CatalogDecision
@@ -221,6 +225,9 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
   const consoleDeps = { readConsole, authorityOf: deployments.authorityOf, requireFresh: createReplayGuard(clock) }
   const deploymentOf = (cluster: string) => deployments.all().get(cluster)
+  const isOnOwnGateway = (cluster: string) =>
+    deps.settings.bastion !== undefined && deploymentOf(cluster)?.owner === owner
+  const versions = openMachineVersions(journal, deploymentOf, isOnOwnGateway)
   const machineStatuses = (): StatusLookup =>
     createStatusLookup({ ...components, now: () => clock.now() }, deploymentOf)
   const handleMachines = (request: CloudMachinesRequest) =>
@@ -239,7 +246,9 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const core = {
     ...shared,
     firstSeen: createFirstSeen(),
-    bootstrap: openBootstrap(deps, { ...shared, reconciler, clusterNodes }),
+    bootstrap: openBootstrap(deps, { ...shared, reconciler, clusterNodes, versions }),
+    versions,
+    upkeep: createAgentUpkeep(deps, () => components),
     reconciler,
     volumes,
     forwarding,
@@ -286,7 +295,7 @@ function openBootstrap(
   { clock, log, keys, settings }: AgentDeps,
   components: Pick<
     AgentComponents,
-    'changeNotifier' | 'instanceCache' | 'events' | 'launchPolicy' | 'reconciler' | 'clusterNodes'
+    'changeNotifier' | 'instanceCache' | 'events' | 'launchPolicy' | 'reconciler' | 'clusterNodes' | 'versions'
   >,
 ): Bootstrap | undefined {
   if (settings.vmAgents === undefined) return undefined
@@ -296,6 +305,7 @@ function openBootstrap(
     seed: keys.seed,
     stateFolder: settings.stateFolder,
     executables: settings.vmAgents,
+    versions: components.versions,
     cloud: components.instanceCache.cloud,
     records: () => components.reconciler.state().records,
     origins: () => originsOf(components.clusterNodes.addresses()),

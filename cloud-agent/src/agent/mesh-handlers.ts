@@ -5,6 +5,7 @@ import {
   CONTEXT_PROTOCOL,
   DEFINITION_PROTOCOL,
   SCALING_PROTOCOL,
+  UPKEEP_PROTOCOL,
 } from '@muster/mesh/rpc/program-requests.ts'
 import { createGuestRateLimit, GUEST_SCALE_REQUESTS } from '../access/guest-rate-limit.ts'
 import { guestAccountOf } from '../lifecycle/limits.ts'
@@ -59,6 +60,7 @@ export function openClusterNodes(
       programs.serve(DEFINITION_PROTOCOL, async () =>
         new TextEncoder().encode(deployments.all().get(mesh.cluster)?.document),
       )
+      programs.serve(UPKEEP_PROTOCOL, (request, peer) => getComponents().upkeep.handle(mesh.cluster, request, peer))
       programs.serve(CONTEXT_PROTOCOL, (request, peer, signal) =>
         assignments.handle(mesh.cluster, request, peer, signal),
       )

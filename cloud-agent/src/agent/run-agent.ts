@@ -64,6 +64,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     components.volumes.service,
     ...[components.forwarding, components.bastion, components.sleep].flatMap((one) => one?.service ?? []),
     catalogPoller.service,
+    components.upkeep.service,
     remoteReadinessPoller.service,
     remoteDependents.service,
     components.singletonFence.service,

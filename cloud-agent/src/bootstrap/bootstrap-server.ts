@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { renderLaunchScript } from '@muster/contexts/bootstrap/launch-script.ts'
-import { MAX_ERROR_BYTES } from '@muster/contexts/bootstrap/program.ts'
+import { MAX_ERROR_BYTES, type PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
@@ -13,8 +13,9 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { StoredFile, VmAgentFiles } from './vm-agent-files.ts'
 
 /**
- * Serves the VM agent over HTTP to machines that are booting. Each has its own path, which nobody else can guess. The
- * connection needs no encryption: the file is public, and its hash reaches the machine in the user-data.
+ * Serves the VM agent over HTTP to machines that boot or upgrade. Each has its own path, which nobody else can guess. The
+ * connection needs no encryption: the file is public, and its hash reaches the machine in the user-data or in
+ * the signed definition.
  */
 export interface BootstrapServer {
   /** See `HttpHandler` in the mesh. */
@@ -30,7 +31,7 @@ export interface BootstrapServer {
   userDataFor(name: string, join: Secret, addresses: readonly string[], delaysSsh?: boolean): Promise<Secret>
   /** The response to a machine's latest download request. Undefined if it has sent none since this agent started. */
   downloadOf(name: string): Download['state'] | undefined
-  /** Forgets the machines that are no longer booting, and ends their downloads. */
+  /** Forgets the machines that are no longer booting or upgrading, and ends their downloads. */
   sweep(): void
 }
 
@@ -41,7 +42,9 @@ export interface BootstrapServerDeps {
   /** The seed of the agent's identity. Paths are derived from it, so that they stay valid across a restart. */
   readonly seed: Uint8Array
   files(): Promise<VmAgentFiles>
-  /** The user whose machine has this instance name, or undefined unless it is booting. */
+  /** Earlier files that a new machine gets instead of the current ones. */
+  pinnedFor?(name: string): readonly PinnedFile[]
+  /** The user whose machine has this instance name, or undefined unless it is booting or upgrading. */
   userOf(name: string): string | undefined
   /** Called with a machine's own error message, which is untrusted. */
   onError(name: string, message: string): void
@@ -135,7 +138,9 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
       server.emit('connection', socket)
     },
     async userDataFor(name, join, addresses, delaysSsh = false) {
-      const { current: files } = await deps.files()
+      const { current, stored } = await deps.files()
+      const pinned = (deps.pinnedFor?.(name) ?? []).filter(({ sha256 }) => stored.has(sha256))
+      const files = current.map((file) => pinned.find(({ arch }) => arch === file.arch) ?? file)
       return renderLaunchScript({
         name,
         join,

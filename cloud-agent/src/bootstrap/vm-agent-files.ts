@@ -89,11 +89,13 @@ export async function prepareVmAgents(
  * Deletes all files but the current ones and as many of those that were current last.
  *
  * @param now - epoch milliseconds
+ * @param pinned - files to keep as well
  */
 export async function pruneVmAgents(
   stateFolder: string,
   { current, stored }: VmAgentFiles,
   now: number,
+  pinned: readonly PinnedFile[] = [],
 ): Promise<void> {
   const folder = join(stateFolder, FOLDER)
   const inUse = current.flatMap(({ sha256 }) => stored.get(sha256)?.path ?? [])
@@ -101,7 +103,11 @@ export async function pruneVmAgents(
   const earlier = [...stored.values()].filter(({ path }) => !inUse.includes(path))
   const dated = await Promise.all(earlier.map(async ({ path }) => ({ path, usedAt: (await stat(path)).mtimeMs })))
   const latest = dated.toSorted((left, right) => right.usedAt - left.usedAt).slice(0, inUse.length)
-  const kept = new Set([...inUse, ...latest.map(({ path }) => path)])
+  const kept = new Set([
+    ...inUse,
+    ...pinned.map(({ sha256 }) => stored.get(sha256)?.path),
+    ...latest.map(({ path }) => path),
+  ])
   for (const name of await namesIn(folder)) {
     if (!kept.has(join(folder, name))) await rm(join(folder, name), { recursive: true, force: true })
   }

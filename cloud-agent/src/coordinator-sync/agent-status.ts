@@ -7,6 +7,7 @@ import {
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { type CloudCondition, type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
+import type { Upkeep } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -31,6 +32,7 @@ import type { AllowanceController } from '../provisioning/allowance-controller.t
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { overflowPhaseOf } from '../scaling/overflow-cloud.ts'
 import type { ScalingTargets } from '../scaling/scaling-targets.ts'
+import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
 import { cloudProblems } from './cloud-problems.ts'
 import { clusterReport, type MachineLookups } from './cluster-report.ts'
@@ -53,6 +55,8 @@ export interface StatusSources {
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
   readonly firstSeen: FirstSeen
+  readonly versions?: Pick<MachineVersions, 'of'>
+  readonly upkeep?: { report(): Upkeep }
   readonly bastion?: Pick<BastionController, 'routeOf' | 'whyNoRoute'> | undefined
   readonly forwarding: Pick<ForwardingController, 'endpointOf' | 'whyNotForwarded'> | undefined
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
@@ -178,6 +182,8 @@ export type ReportSources = Pick<
   | 'scaling'
   | 'assignments'
   | 'firstSeen'
+  | 'versions'
+  | 'upkeep'
   | 'forwarding'
   | 'bastion'
   | 'allowances'
@@ -219,6 +225,7 @@ export function buildClusterReport(
   const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
+    upkeepOf: ({ name }) => sources.versions?.of(name),
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
@@ -257,6 +264,7 @@ export function buildClusterReport(
   const report = {
     ...(conditions.length === 0 ? {} : { conditions }),
     ...clusterReport({ cluster, revision }, records, inputs),
+    ...withoutUndefined({ upkeep: sources.upkeep?.report() }),
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(deployment.isTerminating ? { isEnding: true } : {}),
     use: clusterUsage(deployment, records, latestTargets, sources.now()),

@@ -26,6 +26,7 @@ export interface MachineLookups {
   conditionsOf?(record: InstanceRecord): readonly Condition[]
   /** Where a gateway forwards ports to a machine. */
   forwardedOf?(record: InstanceRecord): MachineReport['forwarded']
+  upkeepOf?(record: InstanceRecord): MachineReport['upkeep']
   bastionOf?(record: InstanceRecord): MachineReport['bastion']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
   unchangedSince?(record: InstanceRecord, summary: string): number
@@ -78,6 +79,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...withoutUndefined({
       peer,
       context,
+      upkeep: lookups.upkeepOf?.(record),
       forwarded: lookups.forwardedOf?.(record),
       bastion: lookups.bastionOf?.(record),
     }),

@@ -1,4 +1,5 @@
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { BriefStatus } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
@@ -20,17 +21,7 @@ export function createStatusLookup(
   const keyOf = ({ service, slot, generation }: ClusterSlot) => `${service}/${slot}/${generation}`
 
   const statusesOf = (deployment: Deployment) => {
-    const { cluster, name, cloud, definition, revision, isTerminating, isPaused, signedAt } = deployment
-    const report = buildClusterReport(deployment, recordsOf(state, cluster), usage, sources)
-    const changedAt = isoTime(signedAt)
-    const { machines } = clusterStatus({
-      ...{ name, definition, createdAt: changedAt, now },
-      deployment: {
-        ...{ revision, changedAt, isPaused, state: isTerminating ? 'ending' : 'running' },
-        machines: [...deployment.machines],
-        clouds: [{ ...report, name: cloud, isOnline: true }],
-      },
-    })
+    const { machines } = localClusterStatus(deployment, sources, usage)
     return new Map(
       machines.map((one) => [
         keyOf(one),
@@ -46,4 +37,25 @@ export function createStatusLookup(
     byCluster.set(cluster, statuses)
     return statuses.get(keyOf(slot))
   }
+}
+
+/** Computes a cluster's status from what this agent knows, which is only its own cloud. */
+export function localClusterStatus(
+  deployment: Deployment,
+  sources: ReportSources,
+  usage = usageOf(sources.reconciler.state(), sources.now(), sources.launchPolicy.limits().userOf),
+): ClusterStatus {
+  const [state, now] = [sources.reconciler.state(), sources.now()]
+  const { cluster, name, cloud, definition, revision, isTerminating, isPaused, signedAt } = deployment
+  const report = buildClusterReport(deployment, recordsOf(state, cluster), usage, sources)
+  const changedAt = isoTime(signedAt)
+  return clusterStatus({
+    ...{ name, definition, createdAt: changedAt, now },
+    deployment: {
+      ...{ revision, changedAt, isPaused, state: isTerminating ? 'ending' : 'running' },
+      deleteDataAtEnd: deployment.deleteDataAtEnd,
+      machines: [...deployment.machines],
+      clouds: [{ ...report, name: cloud, isOnline: true, hasGateway: sources.bastion !== undefined }],
+    },
+  })
 }

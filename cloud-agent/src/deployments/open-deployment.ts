@@ -16,6 +16,7 @@ import {
 } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { DeploymentError } from './deployment-error.ts'
@@ -53,6 +54,7 @@ export interface Deployment {
   readonly definitionVersion: number
   /** The overlay; absent if the machines use their clouds' own networks. */
   readonly network?: OverlayNetwork | undefined
+  readonly vmAgent?: VmAgentRelease | undefined
   /** Drain timeouts of services that were removed from the definition. Tracked by this agent and not signed. */
   readonly removedServices?: readonly { readonly name: string; readonly drainSeconds: number }[]
   /** The signed definition, for the mesh. Undefined if it does not list this agent. */
@@ -134,6 +136,7 @@ export async function openDeployment(
     definition,
     definitionVersion: signed.version,
     network: signed.network,
+    vmAgent: signed.vmAgent,
     signedDefinition: cloud && signed.token,
     document: request.document,
     cloud: cloud?.name ?? NO_CLOUD,

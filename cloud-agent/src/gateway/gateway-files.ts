@@ -11,6 +11,12 @@ import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import {
+  REBOOT_REQUIRED,
+  securityUpdateFiles,
+  UPDATES_RUNNING,
+  UPDATES_UNIT,
+} from '@muster/runtime/upkeep/security-updates.ts'
+import {
   BASTION_FOLDER,
   KEYS_SCRIPT,
   KEYS_SCRIPT_TEXT,
@@ -19,7 +25,7 @@ import {
 } from '../bastion/bastion-account.ts'
 import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
-import { ON_VOLUME } from './layout.ts'
+import { IDLE_FILE, ON_VOLUME } from './layout.ts'
 
 /** A systemd service of a gateway. */
 export type GatewayService = GatewayProgram | 'muster-forward' | 'muster-metadata-guard'
@@ -28,6 +34,8 @@ export type GatewayService = GatewayProgram | 'muster-forward' | 'muster-metadat
 export const UNITS_FOLDER = '/etc/systemd/system'
 /** Only for a service that hangs. One that fails is noticed at once, and a small flavor may be throttled. */
 export const START_TIMEOUT_SECONDS = 500
+/** The timers that keep a gateway patched. */
+export const GATEWAY_TIMERS = [`${UPDATES_UNIT}.timer`, 'muster-reboot.timer'] as const
 const GUARD_RULES = '/etc/muster/metadata-guard.nft'
 const HEADER = '# Written by "muster up", which overwrites any changes.\n'
 
@@ -53,6 +61,9 @@ export function gatewayFiles(
   packagedUnits: Readonly<Record<GatewayProgram, string>>,
 ): ReadonlyMap<string, string> {
   const files = new Map([
+    ...securityUpdateFiles(UNITS_FOLDER, `/usr/local/libexec/${UPDATES_UNIT}`),
+    [`${UNITS_FOLDER}/muster-reboot.service`, REBOOT_UNIT],
+    [`${UNITS_FOLDER}/muster-reboot.timer`, REBOOT_TIMER],
     [DEFAULT_CONFIG_PATH, agentConfig(setup, credential, hostKey)],
     [KEYS_SCRIPT, KEYS_SCRIPT_TEXT],
     [RELAY_SCRIPT, RELAY_SCRIPT_TEXT],
@@ -137,6 +148,26 @@ StateDirectory=
 ReadWritePaths=${folder}
 `
 }
+
+/** In /proc/net/tcp, 0016 is the ssh port, and the state 01 is "established". */
+const REBOOT_UNIT = `${HEADER}[Unit]
+Description=Reboot for security updates, unless the gateway has connections or workers
+ConditionPathExists=${REBOOT_REQUIRED}
+ConditionPathExists=!${UPDATES_RUNNING}
+
+[Service]
+Type=oneshot
+ExecCondition=/bin/sh -c 'find ${ON_VOLUME.agent}/${IDLE_FILE} -mmin -2 2>/dev/null | grep -q .'
+ExecCondition=/bin/sh -c '! grep -qsE ":0016 [0-9A-F:]+ 01 " /proc/net/tcp /proc/net/tcp6'
+ExecStart=systemctl --no-block reboot
+`
+
+const REBOOT_TIMER = `${HEADER}[Timer]
+OnCalendar=*:0/10
+
+[Install]
+WantedBy=timers.target
+`
 
 const FORWARD_UNIT = `${HEADER}[Unit]
 Description=Muster port forwarding to cluster machines

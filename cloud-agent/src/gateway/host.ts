@@ -14,9 +14,12 @@ const TOOL_TIMEOUT_MS = 600_000
 const SHOWN_LINES = 4
 
 /** Runs a system tool. Returns its exit code, and its standard output and error as one text. */
-export async function tryTool(argv: Argv): Promise<{ readonly exitCode: number | undefined; readonly text: string }> {
+export async function tryTool(
+  argv: Argv,
+  input = '',
+): Promise<{ readonly exitCode: number | undefined; readonly text: string }> {
   const env = { ...environmentFor(ROOT_ACCOUNT), [TIMEOUT_FACTOR_VARIABLE]: `${stretched(systemClock, 1)}` }
-  const request = { argv, env, clock: systemClock, timeoutMs: TOOL_TIMEOUT_MS }
+  const request = { argv, env, input, clock: systemClock, timeoutMs: TOOL_TIMEOUT_MS }
   const { exitCode, output, startError } = await runProgram(request)
   const text = new TextDecoder().decode(output).trim()
   return { exitCode, text: startError === undefined ? text : `${argv[0]} cannot be started (${startError})` }

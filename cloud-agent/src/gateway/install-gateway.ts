@@ -8,7 +8,7 @@ import {
   GATEWAY_PROGRAMS_FOLDER,
   GatewayFailure,
   type GatewayProgram,
-  type GatewaySetup,
+  GatewaySetup,
   gatewayUserCommand,
   type InstallRequest,
   type InstallResult,
@@ -16,9 +16,10 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
-import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { removeFile, replaceFile, syncPath } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -26,12 +27,19 @@ import { BASTION_FOLDER, BASTION_LOCKS, RELAY_SCRIPT } from '../bastion/bastion-
 import { DEFAULT_CONFIG_PATH, decodeAgentSettings } from '../config/agent-settings.ts'
 import { VERSION } from '../config/agent-version.ts'
 import { NAT_TABLE } from '../forwarding/nat-rules.ts'
-import { type GatewayService, gatewayFiles, START_TIMEOUT_SECONDS, servicesOf } from './gateway-files.ts'
-import { isActive, readAgentEnrollment } from './gateway-status.ts'
+import {
+  GATEWAY_TIMERS,
+  type GatewayService,
+  gatewayFiles,
+  START_TIMEOUT_SECONDS,
+  servicesOf,
+} from './gateway-files.ts'
+import { isActive, readAgentEnrollment, readGatewayStatus } from './gateway-status.ts'
 import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
 import { openHostFirewall } from './host-firewall.ts'
-import { INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
+import { INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
 import { configureSshd, readHostKey } from './ssh-keys.ts'
+import { withDatabaseSnapshot } from './state-backup.ts'
 import { isStateMounted } from './state-volume.ts'
 
 const AGENT = 'muster-cloud-agent'
@@ -40,17 +48,40 @@ const COORDINATOR = 'muster-coordinator'
 const NEW_CREDENTIAL_TIMEOUT_MS = 90_000
 const CHECK_INTERVAL_MS = 2000
 const POLL_MS = 200
+/** How long upgraded programs must stay up. */
+const TRIAL_MS = 10_000
 /** The codes with which `gateway check` fails if a new credential could help. */
 const CREDENTIAL_CODES = new Set(['auth', 'denied', 'unreadable', 'missing'])
 
 /**
  * Makes this machine run a setup, and checks that it does. The agent is started only if it is enrolled. Every step is
- * idempotent, so the same request completes an interrupted installation.
+ * idempotent, so the same request completes an interrupted installation. New programs that do not come up are
+ * rolled back.
  *
  * @throws {AgentError} install-failed; {ConfigError} the agent would reject its settings
  */
-export async function installGateway({ setup, credential }: InstallRequest): Promise<InstallResult> {
+export async function installGateway(request: InstallRequest): Promise<InstallResult> {
   if (!(await isStateMounted())) throw installError('The state volume is not mounted', 'Run "gateway mount" first.')
+  const { setup } = request
+  const { programs } = decodeJson(GatewaySetup, (await readText(WORKING_SETUP)) ?? '') ?? setup
+  if (programs[AGENT] === setup.programs[AGENT] && programs[COORDINATOR] === setup.programs[COORDINATOR])
+    return await install(request, false)
+  try {
+    return await withDatabaseSnapshot(() => install(request, true))
+  } catch (error) {
+    // The previous program writes its own units and configuration.
+    const previous = join(GATEWAY_PROGRAMS_FOLDER, programs[AGENT])
+    const { text } = await tryTool([previous, 'gateway', 'install'], JSON.stringify({ setup: { ...setup, programs } }))
+    const { isRunning, version } = await readGatewayStatus()
+    const outcome = isRunning ? `was rolled back to ${version}` : `could not be rolled back (${lastLines(text)})`
+    throw installError(
+      `The gateway's upgrade to Muster ${VERSION} failed, and ${outcome}. ${messageOf(error)}`,
+      'Jobs are not affected. Run "muster up" again, with this or another version of Muster.',
+    )
+  }
+}
+
+async function install({ setup, credential }: InstallRequest, isUpgrade: boolean): Promise<InstallResult> {
   const stored = decodeJson(CredentialUse, (await readText(ON_VOLUME.credentialUse)) ?? '')
   const use = credential ? { settings: credential.settings, isFromMetadata: credential.isFromMetadata } : stored
   if (use === undefined) return { needsCredential: true }
@@ -73,9 +104,17 @@ export async function installGateway({ setup, credential }: InstallRequest): Pro
   await runTool(['systemctl', 'daemon-reload'])
   await configureSshd()
 
-  const [isAccepted] = await Promise.all([checkCredential(setup, credential !== undefined), startServices(setup, use)])
+  const steps = [checkCredential(setup, credential !== undefined), startServices(setup, use)] as const
+  // Neither may still be running during a rollback.
+  await Promise.allSettled(steps)
+  const [isAccepted] = await Promise.all(steps)
   if (!isAccepted) return { needsCredential: true }
-  if ((await readAgentEnrollment()) !== undefined) await restart(AGENT)
+  const isEnrolled = (await readAgentEnrollment()) !== undefined
+  if (isEnrolled) await restart(AGENT)
+  if (isEnrolled && isUpgrade) await requireSteady(setup)
+  // The links must be on disk before their previous targets are deleted.
+  await syncPath('/usr/bin')
+  await writePublicFile(WORKING_SETUP, JSON.stringify(setup))
   await prunePrograms(setup)
   await writePublicFile(INSTALLED_SETUP, JSON.stringify(setup))
   return { needsCredential: false }
@@ -167,11 +206,26 @@ async function startServices(setup: GatewaySetup, { isFromMetadata }: Credential
     await runTool(['systemctl', 'disable', '--now', 'muster-forward'])
     await tryTool(['nft', 'delete', 'table', ...NAT_TABLE])
   }
-  await runTool(['systemctl', 'enable', ...services, ...(isFromMetadata ? ['muster-metadata-guard'] : [])])
+  await runTool([
+    'systemctl',
+    'enable',
+    ...GATEWAY_TIMERS,
+    ...services,
+    ...(isFromMetadata ? ['muster-metadata-guard'] : []),
+  ])
+  await runTool(['systemctl', '--no-block', 'start', ...GATEWAY_TIMERS])
   if (isFromMetadata) await restart('muster-metadata-guard')
   for (const service of services) if (service !== AGENT) await restart(service)
   if (services.includes(COORDINATOR)) await waitForCoordinator(setup)
   if (isForwarding && !(await isActive('muster-forward'))) throw await notRunningError('muster-forward')
+}
+
+/** systemd waits 5 s before it restarts a service, so no crash falls between two checks. */
+async function requireSteady(setup: GatewaySetup): Promise<void> {
+  for (let waitedMs = 0; waitedMs < TRIAL_MS; waitedMs += CHECK_INTERVAL_MS) {
+    await systemClock.sleep(CHECK_INTERVAL_MS)
+    for (const service of servicesOf(setup)) if (!(await isActive(service))) throw await notRunningError(service)
+  }
 }
 
 async function restart(service: GatewayService): Promise<void> {

@@ -13,3 +13,8 @@ export const ON_VOLUME = {
 
 /** The `GatewaySetup` that this instance runs. It is absent while an installation is incomplete. */
 export const INSTALLED_SETUP = '/etc/muster/gateway.json'
+/** The last complete `GatewaySetup`, to which a failed upgrade returns. */
+export const WORKING_SETUP = '/etc/muster/gateway-working.json'
+
+/** A file in the agent's state folder that it keeps touching while a reboot would disturb no machine. */
+export const IDLE_FILE = 'idle'

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { rename, rm } from 'node:fs/promises'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import { type GatewayBackup, gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
-import { installError, runTool } from './host.ts'
+import { installError, runTool, tryTool } from './host.ts'
 import { ON_VOLUME } from './layout.ts'
 import { isStateMounted } from './state-volume.ts'
 
@@ -27,10 +27,33 @@ const FILES = [
   DATABASE,
 ]
 
+const removeSnapshot = () => Promise.all(['', '.json', '.mesh-key'].map((end) => rm(SNAPSHOT + end, { force: true })))
+
+/**
+ * Runs an upgrade. If that fails, the coordinator is stopped and gets its database back, because an older version
+ * refuses a migrated one.
+ */
+export async function withDatabaseSnapshot<T>(upgrade: () => Promise<T>): Promise<T> {
+  await removeSnapshot()
+  // A coordinator that cannot make one may be what the upgrade repairs.
+  const isSaved =
+    existsSync(DATABASE) && (await tryTool(gatewayCoordinatorCommand(['backup', SNAPSHOT]))).exitCode === 0
+  try {
+    return await upgrade()
+  } catch (error) {
+    if (!isSaved) throw error
+    await runTool(['systemctl', 'stop', 'muster-coordinator'])
+    for (const end of ['-wal', '-shm']) await rm(DATABASE + end, { force: true })
+    await rename(SNAPSHOT, DATABASE)
+    throw error
+  } finally {
+    await removeSnapshot()
+  }
+}
+
 /** Reads the gateway's keys, and a snapshot of its coordinator's database. @throws {AgentError} install-failed */
 export async function backUpState(): Promise<GatewayBackup> {
   if (!existsSync(ON_VOLUME.version)) throw installError('The state volume is not mounted, or is blank')
-  const removeSnapshot = () => Promise.all(['', '.json', '.mesh-key'].map((end) => rm(SNAPSHOT + end, { force: true })))
   await removeSnapshot()
   if (existsSync(DATABASE)) await runTool(gatewayCoordinatorCommand(['backup', SNAPSHOT]))
   try {

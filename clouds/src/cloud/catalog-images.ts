@@ -1,6 +1,7 @@
 import { chooseImage, defaultImageOf, findStockImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Image } from './cloud.ts'
 
 /** The settings that decide which image is the default, and which images guests may use. */
@@ -62,10 +63,11 @@ function byPreference(left: Image, right: Image): number {
 function toCatalogImage(image: Image): CatalogImage {
   const { id, name, tags, os, architecture, stockRank, isThirdParty, minDiskGiB, minMemoryMiB } = image
   const isStock = stockRank === undefined ? undefined : true
+  const createdAt = image.createdAt !== undefined && image.createdAt > 0 ? isoTime(image.createdAt) : undefined
   return {
     id,
     name,
     tags: [...tags],
-    ...withoutUndefined({ os, architecture, isStock, isThirdParty, minDiskGiB, minMemoryMiB }),
+    ...withoutUndefined({ os, architecture, isStock, isThirdParty, createdAt, minDiskGiB, minMemoryMiB }),
   }
 }

@@ -13,6 +13,7 @@ import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/
 import type { DeployedMachines, Deployment, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
 import type { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
@@ -125,6 +126,8 @@ export interface DeploymentDraft {
   readonly agents: readonly DeployedAgent[]
   /** Those among them that differ from the agents used before. Each needs the user's explicit consent. */
   readonly agentChanges: readonly AgentChange[]
+  /** Set by `muster up` to upgrade the machines' agents. `from` has the older versions that they are known to run. */
+  readonly upgrade?: { readonly release: VmAgentRelease; readonly from: readonly string[] } | undefined
   /** Set if this client knows another cluster by this name, which may still be running. */
   readonly nameWarning?: string | undefined
 }
@@ -468,7 +471,7 @@ export async function startDeployment(
     if (draft.current === undefined && current.active !== undefined) throw new ConcurrentChangeError(undefined, current)
     const state = nextState(draft, current, confirmations)
     const change = { definition: { version, definition }, network: draft.network ?? null, state, agents, contents }
-    await signCluster(client, current, change, options)
+    await signCluster(client, current, { ...change, vmAgent: draft.upgrade?.release }, options)
     await client.pin({
       ...(draft.owner === undefined && agentPins(draft)),
       ...(contents && contextPins(contents, draft.owner)),

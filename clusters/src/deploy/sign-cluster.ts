@@ -21,6 +21,7 @@ import {
   type DeployedAgent,
   MAX_KEYRING_CHAIN,
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { highestSerialAt } from '../revisions/number-limits.ts'
 import { digestRecipients, recipientsOf, signDeployment, signNextDefinition } from '../revisions/sign-revision.ts'
@@ -36,6 +37,7 @@ export interface ClusterChange {
   readonly definition?: { readonly version: number; readonly definition: ClusterDefinition }
   /** The overlay for that definition; null for none. */
   readonly network?: OverlayNetwork | null
+  readonly vmAgent?: VmAgentRelease | undefined
   readonly admissions?: readonly Admission[]
   readonly administrators?: readonly Administrator[]
   /** Starts a deployment, or changes the current one. */
@@ -73,7 +75,7 @@ export async function signCluster(
   const { signer } = client.party
   const content = change.definition ?? (active && { version: active.signed.version, definition: active.definition })
   if (content === undefined) throw new DeployError('not-deployed', `${name} has no signed definition`)
-  const { admissions, administrators, network } = change
+  const { admissions, administrators, network, vmAgent } = change
   const keys = await keyringsFor(client, current, signal)
   const { signed, document } = signNextDefinition(
     {
@@ -86,6 +88,7 @@ export async function signCluster(
       lastSerial,
       admissions,
       network,
+      vmAgent,
       administrators,
       now,
     },

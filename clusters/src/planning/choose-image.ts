@@ -98,8 +98,8 @@ export function isPreferredStockImage(images: readonly CatalogImage[], image: Ca
 }
 
 /** What a deployment records about its image, besides the ID. */
-export function toResolvedImage({ name, os, architecture, isStock }: CatalogImage): ResolvedImage {
-  return { name, ...withoutUndefined({ os, architecture, isStock }) }
+export function toResolvedImage({ name, os, architecture, isStock, createdAt }: CatalogImage): ResolvedImage {
+  return { name, ...withoutUndefined({ os, architecture, isStock, createdAt }) }
 }
 
 /**

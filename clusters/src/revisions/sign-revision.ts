@@ -21,6 +21,7 @@ import type {
   DeployedAgent,
   DeploymentClaims,
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { signedDocumentOf } from '../definition/signed-document.ts'
 import { volumeNamesOf } from '../definition/volumes.ts'
@@ -45,6 +46,8 @@ export interface DefinitionInput {
   readonly admissions?: readonly Admission[] | undefined
   /** The overlay; null for none. @default that of `previous` */
   readonly network?: OverlayNetwork | null | undefined
+  /** @default that of `previous` */
+  readonly vmAgent?: VmAgentRelease | undefined
   /** Only the owner can change them. @default those of `previous` */
   readonly administrators?: readonly Administrator[] | undefined
   /** Epoch milliseconds. */
@@ -74,7 +77,7 @@ export function signNextDefinition(
     coordinator,
     clouds: definedCloudsOf(definition),
     services: definedServicesOf(definition),
-    ...withoutUndefined({ network }),
+    ...withoutUndefined({ network, vmAgent: input.vmAgent ?? previous?.vmAgent }),
     admissions: (input.admissions ?? previous?.admissions ?? []).filter(isDefined),
     document: digestText(document),
   }

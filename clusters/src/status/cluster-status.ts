@@ -34,6 +34,7 @@ import {
 } from './machine-status.ts'
 import { type NextSteps, nextStepsFor } from './next-steps.ts'
 import { countStates } from './state-counts.ts'
+import { findWarnings } from './warnings.ts'
 
 /** Everything that is known about a cluster. */
 export interface StatusInput extends Stretchable {
@@ -118,6 +119,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
         ? headline.state === 'stopped' && !advice.has('wait')
         : advice.has('give-up') || !advice.has('wait'),
     otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
+    warnings: input.deployment?.state === 'running' ? findWarnings(input.deployment.clouds, endOf(input), facts) : [],
     ...withoutUndefined({ end: endOf(input) }),
     services,
     machines: machines.map(({ outlook: _outlook, isPoweringOff: _isPoweringOff, ...machine }) => machine),
@@ -149,7 +151,7 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
         const defined = deployment.state === 'running' ? services.get(service) : undefined
         return {
           ...{ name, service, cloud: cloud.name, slot, generation, addresses, isManual: false },
-          ...withoutUndefined({ peer }),
+          ...withoutUndefined({ peer, version: machine.upkeep?.version }),
           ...assessMachine(machine, { service: defined, cloud, deployment, steps, now, timeoutFactor }),
         }
       }),

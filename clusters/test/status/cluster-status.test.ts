@@ -7,6 +7,7 @@ import { Value } from 'typebox/value'
 import { describe, expect, test } from 'vitest'
 import { clusterStatus, type StatusInput } from '../../src/status/cluster-status.ts'
 import type { ManualMachine } from '../../src/status/machine-status.ts'
+import { formatNotices } from '../../src/status/warnings.ts'
 
 const AT = '2026-01-31T12:00:00Z'
 const LATER = '2026-01-31T12:00:10Z'
@@ -389,4 +390,28 @@ test('a sleeping cluster has no problem, whatever its head reported as it shut d
   }
   const status = statusOf([head({ condition: { type: 'stopped', stopReason: 'asleep', since: AT } })], { north })
   expect(status).toMatchObject({ state: 'asleep', isSettled: true, otherProblems: [], counts: { asleep: 1 } })
+})
+
+test('warnings leave a cluster ready, and name the command that helps', () => {
+  const old = { upkeep: { version: '0.2.0', warnings: [] } }
+  const status = statusOf(
+    [
+      head({ upkeep: { version: '0.3.0', warnings: [{ type: 'reboot-pending', message: 'pending' }] } }),
+      machine('worker', 0, old),
+      worker(old),
+    ],
+    {
+      north: {
+        hasGateway: true,
+        upkeep: { version: '0.3.0', warnings: [{ type: 'credential-expiring', message: 'soon' }] },
+      },
+    },
+  )
+  expect(status.state).toBe('ready')
+  expect(status.warnings.map(({ message, nextStep }) => [message, nextStep.command])).toEqual([
+    ['the gateway of north: soon', 'muster up'],
+    ['head-0: pending', 'muster machine restart lab/head-0'],
+    ['worker-north-0 and 1 more: it still runs Muster 0.2.0', 'muster up'],
+  ])
+  expect(formatNotices(status)).toHaveLength(2)
 })

@@ -1,7 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { type Stretchable, stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { JOIN_FILE } from '../join/join-section.ts'
-import { folderOf, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
+import { folderOf, LAUNCH_FILE, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
 import { IS_PRESENT, type PinnedFile, renderProgram } from './program.ts'
 import { RUN_DIRECTLY, writeLines, writeProgram } from './script.ts'
 import { quoteShell } from './shell-quote.ts'
@@ -27,8 +27,6 @@ export interface LaunchScriptInput extends Stretchable {
  * `runcmd`, it does not replace the commands in a cloud's vendor data, and it does not wait for the end of the boot.
  */
 export const BOOTHOOK = '#cloud-boothook\n'
-/** Names the launch whose join settings were written, so that a reboot does not undo later changes to them. */
-const LAUNCH_FILE = '/etc/muster/launch'
 /** Time after which ssh responds even without the setup, so that a failed machine can be inspected. */
 const MAX_SSH_DELAY_SECONDS = 600
 

@@ -38,3 +38,6 @@ export function folderOf(path: string): string {
 
 /** The transient unit that keeps a new machine's ssh port silent until it is stopped. */
 export const SSH_DELAY_UNIT = 'muster-ssh-delay'
+
+/** Names the launch whose join settings were written, so that a reboot does not undo later changes to them. */
+export const LAUNCH_FILE = '/etc/muster/launch'

@@ -1,7 +1,8 @@
 import { budgetLevel, budgetUsed, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
 import { PATIENCE_MS } from '@muster/clusters/status/machine-status.ts'
+import { END_WARNING_MS } from '@muster/clusters/status/warnings.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -59,7 +60,6 @@ export interface ClusterFacts {
 const PENDING_MS = MINUTE_MS
 /** Longer, because every agent appears silent until it has reconnected to a restarted coordinator. */
 const SILENT_PENDING_MS = 3 * MINUTE_MS
-const END_WARNING_MS = 3 * DAY_MS
 const END_CRITICAL_MS = 3 * HOUR_MS
 const MAX_DETAILS = 3
 

@@ -64,6 +64,14 @@ export const SLEEP_PROTOCOL: FrameProtocol = {
   maxPerPeer: 2,
 }
 
+/** Protocol with which machines report to their cloud agent; see `protocol/src/wire/clusters/upkeep.ts`. */
+export const UPKEEP_PROTOCOL: FrameProtocol = {
+  name: '/muster/upkeep/1',
+  maxFrameBytes: 128 * 1024,
+  deadlineMs: 15_000,
+  maxPerPeer: 2,
+}
+
 /** Request/response calls between the programs of two members, separate from the mesh's own traffic. */
 export interface ProgramRequests {
   /**

@@ -79,6 +79,11 @@ export async function executableDigest(path: string): Promise<string> {
   return digest.digest('hex')
 }
 
+/** The size of the whole executable, in bytes. */
+export function executableSize({ nodeBytes, content }: Delta): number {
+  return nodeBytes + gunzipSync(content).length - HEADER_BYTES
+}
+
 /**
  * Yields the whole executable. The caller verifies it.
  *

@@ -38,6 +38,8 @@ import { createHomeAddresses } from '../storage/home-addresses.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
 import { isVolumeInUse } from '../storage/volume-use.ts'
+import { createPatching } from '../update/patching.ts'
+import { createUpkeep, type MachineUpkeep } from '../update/upkeep-service.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import { createSleepService } from './sleep-service.ts'
 
@@ -47,6 +49,7 @@ export interface AgentCluster {
   readonly replanning: Replanning
   readonly assignments: Assignments
   readonly network: NetworkService
+  readonly upkeep: MachineUpkeep
   /** Every apply of this agent goes through the gate, so replanning never overlaps another apply. */
   readonly gate: ApplyGate
   /** Apply dependencies that resolve placeholders from the cluster. */
@@ -165,6 +168,8 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     release,
   })
   assignments.onChange(drainChanged.notify)
+  const patch = root === '/' ? createPatching({ ...batchDeps, isApplying: gate.isApplying }) : undefined
+  const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch })
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, membership, isApplying: gate.isApplying })
   const sleep = createSleepService({ ...batchDeps, setup, isApplying: gate.isApplying }, membership)
@@ -177,6 +182,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     replanning,
     assignments,
     network,
+    upkeep,
     gate,
     applyDeps,
     services: [...services, requeue, demand, sleep, lease],

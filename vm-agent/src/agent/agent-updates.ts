@@ -1,4 +1,7 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { LAUNCH_FILE } from '@muster/contexts/bootstrap/layout.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { readHolder } from '@muster/runtime/lifecycle/state-lock.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
@@ -42,18 +45,27 @@ export interface AgentUpdates {
   service(body: () => ConsoleBody): UpdateService
 }
 
+/** Duration of a trial on a machine that a cloud agent has launched. The launcher allows 240 s there. */
+const LAUNCHED_TRIAL_MS = 180_000
+
 /** @throws {AgentError} state-unusable */
 export async function createAgentUpdates(deps: AgentUpdatesDeps, options: AgentUpdatesOptions): Promise<AgentUpdates> {
   const { cluster, reachability } = deps
   const { settings, runs, signal } = options
   const again = new AbortController()
-  const updates = await openUpdates({ ...deps, fetch: createFetch() }, { ...settings, runs })
+  const isLaunched = existsSync(join(settings.root, LAUNCH_FILE))
+  const trialMs = isLaunched ? stretched(deps.clock, LAUNCHED_TRIAL_MS) : settings.updates.trialMs
+  const updates = await openUpdates(
+    { ...deps, fetch: createFetch() },
+    { ...settings, updates: { ...settings.updates, trialMs }, runs },
+  )
   return {
     notices: updates.notices,
     signal: AbortSignal.any([signal, again.signal]),
     shouldRestart: () => again.signal.aborted,
     service: (body) =>
       updates.service({
+        clusterRelease: cluster.upkeep.release,
         busyReason: async () => {
           if (cluster.gate.isApplying()) return 'a context is being applied'
           if ((await readHolder(join(settings.stateDir, APPLY_LOCK))) !== undefined)
@@ -62,7 +74,7 @@ export async function createAgentUpdates(deps: AgentUpdatesDeps, options: AgentU
         },
         reached: () => ({
           coordinator: reachability.hasResponded(),
-          mesh: cluster.membership.view()?.phase === 'member',
+          mesh: cluster.membership.view()?.phase === 'member' && cluster.upkeep.hasReachedAgent(),
         }),
         restart: () => again.abort(new DOMException('restarting to switch versions', 'AbortError')),
       }),

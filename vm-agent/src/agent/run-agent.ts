@@ -105,7 +105,7 @@ export async function runAgent(deps: AgentDeps, options: AgentOptions): Promise<
     ...frontend.services,
     createResumeService(cluster, frontend.refresh),
     control,
-    ...(updates === undefined ? [] : [updates]),
+    ...(updates === undefined ? [] : [updates, cluster.upkeep.service(updates)]),
     createNotifyService({
       clock: deps.clock,
       notifier: createSystemdNotifier({ log: deps.log, environment: deps.notify }),

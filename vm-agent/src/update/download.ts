@@ -13,7 +13,7 @@ const RESERVE_BYTES = 64 * 1024 * 1024
 
 /** Dependencies of a download. */
 export interface DownloadDeps {
-  readonly source: ReleaseSource
+  readonly source: Pick<ReleaseSource, 'file'>
   /** Returns the free bytes at a path. @default statfs */
   readonly freeBytes?: (path: string) => Promise<number>
 }
@@ -47,7 +47,11 @@ interface Rest {
   readonly signal: AbortSignal
 }
 
-async function fetchRest(source: ReleaseSource, file: ReleaseFile, { path, from, signal }: Rest): Promise<void> {
+async function fetchRest(
+  source: DownloadDeps['source'],
+  file: ReleaseFile,
+  { path, from, signal }: Rest,
+): Promise<void> {
   const part = await source.file(file.sha256, from, signal)
   const handle = await open(path, part.from === 0 ? 'w' : 'a', 0o600)
   try {

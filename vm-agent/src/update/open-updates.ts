@@ -9,7 +9,7 @@ import { createHttpSource } from './http-source.ts'
 import type { CheckEnd, UpdateState } from './next-update.ts'
 import { type BusyReason, createUpdatePerformer } from './perform-update.ts'
 import { lastFailed, noticeOf, recoverUpdates } from './recover.ts'
-import type { ReleaseSource } from './release-source.ts'
+import type { ClusterRelease, ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'
 import {
   type FailedVersion,
@@ -43,6 +43,7 @@ export interface OpenUpdatesOptions {
 
 /** Hooks into the running agent that decide when it can restart, and restart it. */
 export interface UpdateHooks {
+  readonly clusterRelease: () => ClusterRelease | undefined
   readonly busyReason: BusyReason
   readonly reached: () => TrialRecord['reached']
   readonly restart: () => void

@@ -2,12 +2,12 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { download } from './download.ts'
-import { folderOf, type ReleaseFacts } from './evaluate-release.ts'
+import { evaluateRelease, folderOf, type ReleaseFacts, type Verdict } from './evaluate-release.ts'
 import type { Candidate, UpdateEffect, UpdateEvent } from './next-update.ts'
-import type { ReleaseSource } from './release-source.ts'
+import type { ClusterRelease, ReleaseSource } from './release-source.ts'
 import { selfCheck } from './self-check.ts'
 import { UpdateError } from './update-error.ts'
-import { saveUpdateHistory, type TrialRecord, type UpdateHistory, withFailed } from './update-history.ts'
+import { saveUpdateHistory, type TrialRecord, type UpdateHistory, withFailed, withSeen } from './update-history.ts'
 import type { VersionStore } from './version-store.ts'
 
 /** Describes the activity that a restart would interrupt; undefined if the machine is idle. */
@@ -19,6 +19,7 @@ export interface UpdateDeps {
   readonly store: VersionStore
   /** Undefined if no update source is configured. */
   readonly source: ReleaseSource | undefined
+  readonly clusterRelease?: () => ClusterRelease | undefined
   readonly busyReason: BusyReason
   /** Peers that this version has reached by now. */
   readonly reached: () => TrialRecord['reached']
@@ -44,6 +45,8 @@ export interface UpdatePerformer {
   perform(effect: UpdateEffect, signal: AbortSignal): Promise<UpdateEvent | undefined>
 }
 
+/** Stands for the cluster in the update history. No channel can have this name. */
+const CLUSTER_CHANNEL = '(cluster)'
 /** Interval for checking whether the machine is idle. */
 const POLL_INTERVAL_MS = 1_000
 
@@ -51,6 +54,8 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
   const { clock, store } = deps
   const { stateDir } = facts
   let history = start
+  /** Set if the last check was about the cluster's release. */
+  let signed: ClusterRelease | undefined
 
   async function save(changed: UpdateHistory): Promise<void> {
     if (changed === history) return
@@ -59,6 +64,22 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
   }
 
   async function check(signal: AbortSignal): Promise<UpdateEvent> {
+    signed = deps.clusterRelease?.()
+    const verdict = await (signed === undefined ? judgeChannel(signal) : judgeSigned(signed.release))
+    const folder = verdict.verdict === 'newer' ? folderOf(verdict.release, verdict.file) : ''
+    return { type: 'judged', verdict, folder, blockedBy: facts.blockedBy() }
+  }
+
+  async function judgeSigned({ version, requestedAt, files }: ClusterRelease['release']): Promise<Verdict> {
+    const seen = { channel: CLUSTER_CHANNEL, version, publishedAt: requestedAt }
+    // Each request of the owner gets a trial, because the last one may have failed only through power cuts.
+    if (!history.seen.some(({ channel, publishedAt }) => channel === CLUSTER_CHANNEL && publishedAt === requestedAt))
+      await save(withSeen({ ...history, failed: [] }, seen))
+    const known = { ...facts.judge, now: clock.now(), seen: undefined, failed: history.failed }
+    return evaluateRelease({ ...seen, commit: '', files }, known)
+  }
+
+  async function judgeChannel(signal: AbortSignal): Promise<Verdict> {
     const { channel, root, judge } = facts
     const judgeFacts = { ...judge, now: clock.now() }
     const source = sourceOf(deps)
@@ -73,15 +94,14 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
       signal,
     })
     await save(after)
-    const folder = verdict.verdict === 'newer' ? folderOf(verdict.release, verdict.file) : ''
-    return { type: 'judged', verdict, folder, blockedBy: facts.blockedBy() }
+    return verdict
   }
 
   async function fetchFile({ file, folder }: Candidate, signal: AbortSignal): Promise<UpdateEvent> {
     await tidy([folder], file.sha256)
     if (await store.isInstalled(folder)) return { type: 'fetched' }
     const { freeBytes } = deps
-    const downloadDeps = { source: sourceOf(deps), ...(freeBytes === undefined ? {} : { freeBytes }) }
+    const downloadDeps = { source: signed?.source ?? sourceOf(deps), ...(freeBytes === undefined ? {} : { freeBytes }) }
     await download(downloadDeps, file, { path: store.downloadOf(file.sha256), signal })
     await store.install(file.sha256, folder)
     return { type: 'fetched' }

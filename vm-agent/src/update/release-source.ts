@@ -1,3 +1,5 @@
+import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
+
 /** A source of releases. Everything it returns is untrusted until verified. */
 export interface ReleaseSource {
   /** Display name, such as a URL. */
@@ -14,6 +16,12 @@ export interface ReleaseSource {
    * @throws {UpdateError} unreachable
    */
   file(sha256: string, from: number, signal: AbortSignal): Promise<FilePart>
+}
+
+/** A release from the cluster's definition, whose signature the mesh has verified. It takes precedence over the channel. */
+export interface ClusterRelease {
+  readonly release: VmAgentRelease
+  readonly source: Pick<ReleaseSource, 'file'>
 }
 
 /** The rest of a file. */

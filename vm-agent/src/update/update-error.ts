@@ -2,7 +2,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why an update failed.
- * - `no-source`: no update source is configured
+ * - `no-source`: no update source is configured, or the cloud agent lacks the version
  * - `no-keys`: no release key is pinned
  * - `unreachable`: the channel or file could not be fetched
  * - `no-channel`: the channel does not exist

@@ -40,6 +40,7 @@ export interface UpdateServiceOptions {
 /** Keeps the agent up to date. */
 export interface UpdateService extends Service {
   status(): UpdateStatus
+  state(): UpdateState
   /** Calls the listener when the status has changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
   /**
@@ -131,6 +132,7 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
         if (!signal.aborted) throw error
       }
     },
+    state: () => state,
     status: () => updateStatusOf(state, { ...facts, checkedAt }),
     onChange(listener) {
       listeners.add(listener)

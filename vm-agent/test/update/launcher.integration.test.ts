@@ -33,6 +33,8 @@ beforeEach(() => {
     .replace('/var/lib/muster/versions', versions)
     .replace('/usr/lib/muster/muster-agent', join(folder, 'baked'))
     .replace('limit=900', 'limit=1')
+    .replace('/etc/muster/launch', join(folder, 'launch'))
+    .replace('240 *', '1 *')
     .replace('grace=100', 'grace=0')
     .replace('step=2', 'step=1')
   writeFileSync(launcher, text)
@@ -114,6 +116,14 @@ describe.each(SHELLS)('under %s', (shell) => {
     point('trial.3', 'new\n')
     expect(runService()).toBe('')
     expect(files()).toContain('trial.2')
+  })
+
+  test('gives a version that hangs only one start on a machine of a cloud agent', () => {
+    writeFileSync(join(folder, 'launch'), '')
+    install('new', 'while :; do sleep 0.2; done')
+    point('trial.3', 'new\n')
+    expect(runService()).toBe('')
+    expect(runService()).toBe('baked baked: run --issue a b')
   })
 
   test('leaves a version alone that was confirmed meanwhile', () => {

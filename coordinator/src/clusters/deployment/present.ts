@@ -106,6 +106,7 @@ function presentPart(
       problem,
       conditions: report.conditions,
       network: report.network,
+      upkeep: report.upkeep,
       volumes: report.volumes,
     }),
     ...(part.state === 'serving' ? {} : { ending: endingOf(part) }),

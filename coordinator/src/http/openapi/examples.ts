@@ -79,6 +79,7 @@ const status = {
   ...summary,
   isSettled: true,
   otherProblems: [],
+  warnings: [],
   services: [{ ...workers, desired: 1, counts: summary.counts }],
   machines,
 }
@@ -182,7 +183,7 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   ClusterOverview: {
     clusterId: id('clu'),
     name: 'lab',
-    status: { ...summary, isSettled: true, otherProblems: [] },
+    status: { ...summary, isSettled: true, otherProblems: [], warnings: [] },
     isActive: true,
     hasQueue: true,
     jobs: { running: 4, pending: 12 },

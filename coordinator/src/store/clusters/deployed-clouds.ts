@@ -3,6 +3,7 @@ import type { CloudNetwork } from '@muster/protocol/wire/clusters/network-report
 import type { CloudPhase, ReportedQueue } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
+import type { Upkeep } from '@muster/protocol/wire/clusters/upkeep.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import type { VolumeReport } from '@muster/protocol/wire/clusters/volumes.ts'
 import type { Selectable } from 'kysely'
@@ -20,6 +21,7 @@ export interface ClusterCloudReport {
   readonly use?: ClusterUse
   readonly queue?: ReportedQueue
   readonly network?: CloudNetwork
+  readonly upkeep?: Upkeep
   readonly problem?: string
   readonly isEnding?: boolean
 }

@@ -1,4 +1,4 @@
-import { Divider, Group, Paper, Stack, Text } from '@mantine/core'
+import { Code, Divider, Group, Paper, Stack, Text } from '@mantine/core'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Fragment } from 'react'
@@ -33,6 +33,14 @@ export function ClusterStatusPanel({
           <Fragment key={problem.reason}>
             <Divider />
             <StatusView status={problem} showsNextSteps />
+          </Fragment>
+        ))}
+        {status.warnings.map(({ message, nextStep }) => (
+          <Fragment key={message}>
+            <Divider />
+            <Text size="sm">
+              <b>Warning:</b> {message}. {nextStep.text} {nextStep.command && <Code>{nextStep.command}</Code>}
+            </Text>
           </Fragment>
         ))}
         {status.end && (

@@ -14,6 +14,7 @@ import { CloudNetwork } from './network-report.ts'
 import { CloudPhase, ReportedQueue } from './scaling.ts'
 import { DeploymentRequest, Digest } from './signed-clusters.ts'
 import { CloudCondition, MAX_CONDITIONS } from './status.ts'
+import { Upkeep } from './upkeep.ts'
 import { ClusterUse } from './usage.ts'
 import { VolumeReports } from './volumes.ts'
 
@@ -195,6 +196,8 @@ export const ClusterReport = Type.Object({
   queue: Type.Optional(ReportedQueue),
   /** Absent if the cluster has no overlay network. */
   network: Type.Optional(CloudNetwork),
+  /** Of the cloud agent. */
+  upkeep: Type.Optional(Upkeep),
   /** Why the deployment is blocked, fully or in part. */
   problem: Type.Optional(Message),
   conditions: Type.Optional(Type.Array(CloudCondition, { maxItems: MAX_CONDITIONS })),

@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { Timestamp } from '../common.ts'
 import { Gpus } from './gpus.ts'
 
 const Text = (maxLength: number) => Type.String({ minLength: 1, maxLength })
@@ -61,6 +62,7 @@ export const CatalogImage = Type.Object({
   isThirdParty: Type.Optional(Type.Boolean()),
   /** True if only the cloud's owner may use it. Guests do not see it. */
   isOwnerOnly: Type.Optional(Type.Boolean()),
+  createdAt: Type.Optional(Timestamp),
   minDiskGiB: Type.Optional(Amount),
   minMemoryMiB: Type.Optional(Amount),
 })

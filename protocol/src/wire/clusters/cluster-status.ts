@@ -4,6 +4,7 @@ import { ClusterId, ClusterSlot } from './clusters.ts'
 import { Deployment } from './deployments.ts'
 import { MachineName } from './labels.ts'
 import { StateCounts, Status, StatusSummary } from './status.ts'
+import { ClusterWarning } from './upkeep.ts'
 
 /** A cluster machine, whether launched by an agent or joined manually. */
 export const ClusterMachine = Type.Object({
@@ -16,6 +17,8 @@ export const ClusterMachine = Type.Object({
   addresses: Type.Array(Type.String()),
   /** Absent until it has joined. */
   peer: Type.Optional(Type.String()),
+  /** Of its VM agent. Absent until it has reported that. */
+  version: Type.Optional(Type.String()),
 })
 export type ClusterMachine = Static<typeof ClusterMachine>
 
@@ -36,6 +39,7 @@ export const ClusterStatus = Type.Object({
   isSettled: Type.Boolean(),
   /** What else is wrong besides `reason`, worst first. */
   otherProblems: Type.Array(Status),
+  warnings: Type.Array(ClusterWarning),
   /** What the deployed `endsAt` will do. Absent if there is none, or if the cluster is not running. */
   end: Type.Optional(
     Type.Object({

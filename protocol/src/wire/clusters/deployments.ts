@@ -7,6 +7,7 @@ import { MachineName } from './labels.ts'
 import { CloudNetwork, ForwardedEndpoint } from './network-report.ts'
 import { CloudPhase, Reasons, ReportedQueue } from './scaling.ts'
 import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
+import { Upkeep } from './upkeep.ts'
 import { ClusterUse } from './usage.ts'
 import { Roster } from './users.ts'
 import { VolumeReports } from './volumes.ts'
@@ -22,7 +23,7 @@ const CloudText = Type.String({ minLength: 1, maxLength: 255 })
 const Revision = Type.Integer({ minimum: 1 })
 
 /** What the catalog said about an image when it was pinned. */
-export const ResolvedImage = Type.Pick(CatalogImage, ['name', 'os', 'architecture', 'isStock'])
+export const ResolvedImage = Type.Pick(CatalogImage, ['name', 'os', 'architecture', 'isStock', 'createdAt'])
 export type ResolvedImage = Static<typeof ResolvedImage>
 
 /** Maximum number of fallback flavors of a service in one cloud. */
@@ -228,6 +229,7 @@ export const MachineReport = Type.Object({
   /** Present while a gateway relays ssh to it. */
   bastion: Type.Optional(BastionRoute),
   peer: Type.Optional(PeerId),
+  upkeep: Type.Optional(Upkeep),
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(
     Type.Object({
@@ -295,6 +297,8 @@ export const DeployedCloud = Type.Object({
   conditions: Type.Optional(Type.Array(CloudCondition)),
   /** Absent if the cluster has no overlay network. */
   network: Type.Optional(CloudNetwork),
+  /** Of the cloud agent. */
+  upkeep: Type.Optional(Upkeep),
   /** Teardown progress, if the cluster is being removed from this cloud. */
   ending: Type.Optional(CloudEnding),
 })

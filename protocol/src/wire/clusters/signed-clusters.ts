@@ -6,6 +6,7 @@ import { SealedText } from '../machines/orders.ts'
 import { ClusterAgent, ClusterId, ClusterLabel, ClusterSlot, PeerId, ProvidedPort, ServiceKind } from './clusters.ts'
 import { DesiredState } from './deployments.ts'
 import { OverlayNetwork } from './network.ts'
+import { VmAgentRelease } from './upkeep.ts'
 import { VolumeName } from './volumes.ts'
 
 /** A co-administrator of a cluster, with their clients' keys. */
@@ -105,6 +106,8 @@ export const DefinitionClaims = Type.Object({
   services: Type.Array(DefinedService, { maxItems: 64 }),
   /** Absent if the machines use their clouds' own networks. */
   network: Type.Optional(OverlayNetwork),
+  /** Absent until the first upgrade. */
+  vmAgent: Type.Optional(VmAgentRelease),
   admissions: Type.Array(Admission, { maxItems: MAX_ADMISSIONS }),
   /** Hash of the full definition as JSON, which few members need. */
   document: Digest,

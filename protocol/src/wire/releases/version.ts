@@ -34,6 +34,11 @@ export function compareVersions(a: string, b: string): number {
   return comparePrereleases(left.prerelease, right.prerelease)
 }
 
+/** Whether `target` is a later version than `running`, or another build of the same one. */
+export function isUpgrade(running: string, target: string): boolean {
+  return running !== target && compareVersions(target, running) >= 0
+}
+
 function partsOf(version: string) {
   const [comparable = ''] = version.split('+')
   const dash = comparable.indexOf('-')

@@ -1,0 +1,131 @@
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { formatNotices } from '@muster/clusters/status/warnings.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { decodeJson, encodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { type HostWarning, Upkeep, type UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import { readDiskWarnings, readUpdateWarnings } from '@muster/runtime/upkeep/host-warnings.ts'
+import { VERSION } from '../config/agent-version.ts'
+import { localClusterStatus } from '../coordinator-sync/status-lookup.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import { IDLE_FILE } from '../gateway/layout.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { AgentComponents, AgentDeps } from './agent-components.ts'
+
+/** Watches the agent's own host, and exchanges versions and warnings with its machines. */
+export interface AgentUpkeep {
+  readonly service: Service
+  report(): Upkeep
+  /** Handles a request of `UPKEEP_PROTOCOL`. @throws {MeshError} malformed, refused */
+  handle(cluster: string, request: Uint8Array, peer: string): Promise<Uint8Array>
+}
+
+const INTERVAL_MS = 30_000
+
+/** @param getComponents - is not called until all components exist */
+export function createAgentUpkeep(
+  { clock, log, settings }: AgentDeps,
+  getComponents: () => AgentComponents,
+): AgentUpkeep {
+  const isGateway = settings.bastion !== undefined
+  let warnings: HostWarning[] = []
+  /** By cluster, for one interval, because a status is expensive to compute. */
+  const notices = new Map<string, string[]>()
+
+  const isFixed = ({ cluster, slot }: InstanceRecord) => {
+    const { services = [] } = getComponents().deployments.all().get(cluster)?.definition ?? {}
+    return services.some(({ name, kind }) => name === slot.service && kind !== 'scalable')
+  }
+
+  function noticesOf(deployment: Deployment): string[] {
+    const sources = { ...getComponents(), now: () => clock.now() }
+    const lines =
+      notices.get(deployment.cluster) ??
+      formatNotices(localClusterStatus(deployment, sources)).map((line) => shorten(line, MAX_MESSAGE_LENGTH))
+    notices.set(deployment.cluster, lines)
+    return lines
+  }
+
+  /** Workers in other clouds count too, because their traffic may pass through this gateway. */
+  function isIdle(): boolean {
+    const { reconciler, deployments, clusterNodes } = getComponents()
+    const members = [...deployments.all().keys()].flatMap(
+      (cluster) => clusterNodes.nodeOf(cluster)?.mesh.members() ?? [],
+    )
+    return (
+      [...reconciler.state().records.values()].every((record) => isFixed(record) && record.phase === 'joined') &&
+      !members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
+    )
+  }
+
+  async function checkGateway(): Promise<readonly HostWarning[]> {
+    const path = join(settings.stateFolder, IDLE_FILE)
+    await (isIdle() ? writeFile(path, '') : rm(path, { force: true })).catch((error: unknown) =>
+      log.warn({ error }, 'cannot record whether the gateway is idle'),
+    )
+    return [
+      ...(await readDiskWarnings('root disk', '/')),
+      ...(await readDiskWarnings('state volume', settings.stateFolder)),
+      ...(await readUpdateWarnings('/')),
+    ]
+  }
+
+  return {
+    report: () => ({ version: VERSION, warnings }),
+    async handle(cluster, request, peer) {
+      const { reconciler, deployments, versions, bootstrap, changeNotifier } = getComponents()
+      const report = decodeJson(Upkeep, request)
+      if (report === undefined) throw new MeshError('malformed', 'The request is malformed')
+      const record = recordsOf(reconciler.state(), cluster).find((one) => one.peer === peer)
+      const deployment = deployments.all().get(cluster)
+      if (record === undefined || deployment === undefined)
+        throw new MeshError('refused', 'This agent has no instance record for this member')
+      if (versions.update(record.name, sanitize(report))) {
+        notices.delete(cluster)
+        changeNotifier.notify()
+      }
+      if (report.version === VERSION && report.isOnTrial !== true) await bootstrap?.confirm(cluster)
+      const release = versions.upgradeOf(record)
+      const downloads = release && {
+        requestedAt: release.requestedAt,
+        files: (await bootstrap?.downloadsFor(record.name, release)) ?? [],
+      }
+      const response: UpkeepResponse = {
+        notices: isFixed(record) ? noticesOf(deployment) : [],
+        ...withoutUndefined({ downloads }),
+      }
+      return encodeJson(response)
+    },
+    service: {
+      name: 'upkeep',
+      async run({ signal, ready }) {
+        const { versions, reconciler, changeNotifier } = getComponents()
+        ready()
+        while (!signal.aborted) {
+          const before = warnings
+          warnings = isGateway ? [...(await checkGateway())] : []
+          if (!isSameJson(before, warnings)) changeNotifier.notify()
+          notices.clear()
+          versions.prune(reconciler.state().records)
+          await clock.sleep(INTERVAL_MS, signal).catch(() => undefined)
+        }
+      },
+    },
+  }
+}
+
+/** A machine's messages end up on terminals. */
+function sanitize({ version, isOnTrial, upgrade, warnings }: Upkeep): Upkeep {
+  const clean = (text: string) => shorten(printable(text), MAX_REASON_LENGTH)
+  const outcome = upgrade && { requestedAt: upgrade.requestedAt, state: upgrade.state, reason: clean(upgrade.reason) }
+  return {
+    version,
+    warnings: warnings.map(({ type, message }) => ({ type, message: clean(message) })),
+    ...withoutUndefined({ isOnTrial, upgrade: outcome }),
+  }
+}

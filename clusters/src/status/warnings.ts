@@ -1,0 +1,87 @@
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { DeployedCloud, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { NextStep } from '@muster/protocol/wire/clusters/status.ts'
+import { type ClusterWarning, type HostWarning, MAX_WARNINGS } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
+import type { NextSteps } from './next-steps.ts'
+
+/** How long before its `endsAt` a cluster's end is announced. */
+export const END_WARNING_MS = 3 * DAY_MS
+
+const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
+
+const GATEWAY_STEPS: Readonly<Record<HostWarning['type'], NextStep>> = {
+  'reboot-pending': { text: 'It reboots by itself once it has no connection and no workers.' },
+  'updates-failing': { text: UPDATES_LOG },
+  'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
+  'credential-expiring': {
+    text: "The cloud's owner has to replace it. For a gateway, put a new credential on her computer.",
+    command: 'muster up',
+  },
+}
+
+/** Lists what will need the owner of a running cluster. Machines with the same warning share one entry. */
+export function findWarnings(
+  clouds: readonly DeployedCloud[],
+  end: ClusterStatus['end'],
+  { steps, now }: { readonly steps: NextSteps; readonly now: number },
+): ClusterWarning[] {
+  const active = clouds.filter(({ ending }) => ending === undefined)
+  const warnings: ClusterWarning[] = active.flatMap(({ name, hasGateway, upkeep }) =>
+    (upkeep?.warnings ?? []).map(({ type, message }) => ({
+      type,
+      message: `the ${hasGateway ? 'gateway' : 'agent'} of ${name}: ${message}`,
+      nextStep: GATEWAY_STEPS[type],
+    })),
+  )
+  if (end !== undefined && Date.parse(end.at) - now <= END_WARNING_MS) {
+    const text = `${end.outcome} To keep the cluster, deploy it with a later "endsAt".`
+    warnings.push({ type: 'end-near', message: `the cluster ends on ${formatTime(end.at)}`, nextStep: { text } })
+  }
+  const ofMachines = active.flatMap((cloud) =>
+    cloud.machines
+      .filter(({ phase }) => phase === 'joined')
+      .flatMap((machine) => machineWarnings(machine, cloud, steps).map((warning) => ({ name: machine.name, warning }))),
+  )
+  for (const [message, [first, ...others]] of Map.groupBy(ofMachines, ({ warning }) => warning.message)) {
+    const more = others.length === 0 ? '' : ` and ${others.length} more`
+    if (first !== undefined) warnings.push({ ...first.warning, message: `${first.name}${more}: ${message}` })
+  }
+  return warnings.slice(0, MAX_WARNINGS)
+}
+
+function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: NextSteps): readonly ClusterWarning[] {
+  const { upkeep, conditions = [] } = machine
+  const stepFor = (type: HostWarning['type']): NextStep => {
+    if (type === 'reboot-pending')
+      return { ...steps.restart(machine), text: 'It reboots by itself once it is idle, or you can restart it now.' }
+    return { text: type === 'disk-low' ? 'Delete files there, for example in /scratch and /var/tmp.' : UPDATES_LOG }
+  }
+  const warnings: ClusterWarning[] = (upkeep?.warnings ?? []).map((one) => ({ ...one, nextStep: stepFor(one.type) }))
+  for (const { message } of conditions.filter(({ type }) => type === 'storage-low')) {
+    const nextStep = { text: 'Delete files, or raise "sizeGiB" of the volume and deploy again.' }
+    warnings.push({ type: 'volume-low', message, nextStep })
+  }
+  const latest = cloud.upkeep?.version
+  if (upkeep !== undefined && latest !== undefined && compareVersions(upkeep.version, latest) < 0) {
+    const cause = upkeep.upgrade === undefined ? '' : ` (${upkeep.upgrade.reason})`
+    const nextStep = { text: `Upgrade it from a computer that has Muster ${latest}.`, command: 'muster up' }
+    warnings.push({ type: 'outdated', message: `it still runs Muster ${upkeep.version}${cause}`, nextStep })
+  }
+  return warnings
+}
+
+/** Formats a cluster's problems and warnings as one line each, for somebody who is doing something else. */
+export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines'>): readonly string[] {
+  const problems = [status, ...status.otherProblems]
+    .filter(({ state }) => state === 'degraded' || state === 'failed')
+    .map(({ reason, nextSteps }) => ({ message: reason, nextStep: nextSteps[0] }))
+  // A reboot needs nobody.
+  return [...status.warnings.filter(({ type }) => type !== 'reboot-pending'), ...problems]
+    .slice(0, MAX_WARNINGS)
+    .map(({ message, nextStep }) =>
+      [`${message}.`, nextStep?.text, nextStep?.command && `Run: ${nextStep.command}`].filter(Boolean).join(' '),
+    )
+}

@@ -1,0 +1,48 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { MemberView } from '@muster/mesh/mesh.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import {
+  REBOOT_REQUIRED,
+  securityUpdateFiles,
+  UPDATES_RUNNING,
+  UPDATES_UNIT,
+} from '@muster/runtime/upkeep/security-updates.ts'
+import { createUseCheck, type UseDeps } from '../sleep/machine-use.ts'
+
+/** Keeps a fixed machine patched. Call it about once a minute. */
+export type Patch = (members: readonly Pick<MemberView, 'role' | 'status'>[], signal: AbortSignal) => Promise<void>
+
+/** How long a machine must have been idle before it reboots, so that a pause between two commands does not count. */
+const IDLE_MS = 10 * MINUTE_MS
+/** Below /run, so that the units always come from the running agent, and an administrator can mask them. */
+const UNITS_FOLDER = '/run/systemd/system'
+
+/** Schedules security updates, and reboots for them when the machine is idle. */
+export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
+  const { clock, log, root, run } = deps
+  const checkUse = createUseCheck(deps)
+  const exists = (path: string) => existsSync(join(root, path))
+  let isScheduled = false
+  let usedAt = clock.monotonic()
+
+  return async (members, signal) => {
+    if (!exists(UNITS_FOLDER)) return
+    if (!isScheduled) {
+      for (const [path, text] of securityUpdateFiles(UNITS_FOLDER, `/run/${UPDATES_UNIT}.sh`))
+        await replacePublicFile(join(root, path), text)
+      isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
+    }
+    // Workers may depend on this machine in ways that it cannot see, as on a file server.
+    const hasWorkers = members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
+    const isDue = exists(REBOOT_REQUIRED) && !exists(UPDATES_RUNNING) && !hasWorkers
+    // What is only scheduled survives a reboot.
+    const isIdle = isDue && ((await checkUse(signal))?.kind ?? 'scheduled') === 'scheduled'
+    if (!isIdle) usedAt = clock.monotonic()
+    if (clock.monotonic() - usedAt < IDLE_MS) return
+    log.info({}, 'rebooting for security updates')
+    await run(['systemctl', 'reboot'], signal)
+  }
+}

@@ -1,0 +1,42 @@
+import { mkdirSync, mkdtempDisposableSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, test } from 'vitest'
+import { createPatching, type Patch } from '../../src/update/patching.ts'
+
+test('schedules updates once, and reboots for them only after ten idle minutes', async () => {
+  using root = mkdtempDisposableSync(join(tmpdir(), 'muster-patching-'))
+  const put = (path: string, text = '') => {
+    mkdirSync(dirname(join(root.path, path)), { recursive: true })
+    writeFileSync(join(root.path, path), text)
+    return () => rmSync(join(root.path, path))
+  }
+  const commands: string[] = []
+  let now = 0
+  const patch = createPatching({
+    clock: { ...systemClock, monotonic: () => now },
+    log: silentLog,
+    root: root.path,
+    isApplying: () => false,
+    run: async (argv) => String(commands.push(argv.join(' '))),
+  })
+  const pass = async (minutes: number, members: Parameters<Patch>[0] = []) => {
+    for (const end = now + minutes * 60_000; now < end; now += 60_000)
+      await patch(members, new AbortController().signal)
+  }
+  put('run/systemd/system/other.service')
+  await pass(15)
+  put('run/reboot-required')
+  await pass(15, [{ role: 'worker', status: 'suspect' }])
+  for (const busy of ['run/muster-updates', 'proc/7/status']) {
+    const remove = put(busy, 'Name:\ttmux\nUid:\t2000\n')
+    await pass(15)
+    remove()
+  }
+  await pass(9)
+  expect(commands).toEqual(['systemctl --no-block start muster-updates.timer'])
+  await pass(1)
+  expect(commands.at(-1)).toBe('systemctl reboot')
+})
