@@ -49,6 +49,8 @@ describe.skipIf(isMissing).concurrent.each(['bookworm', 'trixie'] as const)('a g
     expect(await as('emmy', 'sbatch --wrap true')).toContain('Submitted')
     await head.must('systemctl unmask --runtime slurmdbd')
     await apply('ada', 'emmy', 'lise')
+    // slurmctld reloads the users once it has sent the database its next record.
+    await as('emmy', 'scancel --user=emmy')
     await untilTrue(head, 'sshare --all | grep -w lise')
 
     const sizes = await head.must(`findmnt --bytes --noheadings --output=SIZE /dev/shm

@@ -101,7 +101,8 @@ chmod 700 "$state"
 # The account may have had another ID on the previous machine.
 chown -R slurm: "$state"
 # Slurm 24.11 ties a queue to one database by an ID in this file. A queue from a backup meets a new database.
-rm -f "$state/clustername"
+# Without the file, however, it takes no job until the database responds.
+${hasOwnDatabase(ownLines) ? '! systemctl --quiet is-active slurmdbd || ' : ''}rm -f "$state/clustername"
 {
 ${DETECT_PMIX}
 ${setsAny(ownLines, 'DefMemPerNode') ? '' : `echo "DefMemPerCPU=$(grep -sxE '[0-9]+' "$state/muster-memory" || echo ${FALLBACK_MEMORY_PER_CPU_MIB})"`}
