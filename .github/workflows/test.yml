@@ -30,6 +30,15 @@ jobs:
       - run: npm test
       - run: npm run test:system -- tour
 
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm audit --omit=dev --audit-level=high
+
   macos:
     runs-on: macos-15
     timeout-minutes: 30

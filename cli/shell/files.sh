@@ -201,4 +201,5 @@ release() {
   keep_results "$@"
   rm files
   remove tree results tasks staging attempts current collected runtime session data-versions
+  touch fetched
 }

@@ -12,6 +12,8 @@ has_batch=yes
 batch_is_available || has_batch=
 
 MAX_LISTED_RUNS=500
+# How long a run's output is kept after its results were fetched.
+FETCHED_RUN_DAYS=90
 # Output bytes per report.
 CHUNK_BYTES=196608
 # How far input may be ahead of the job that reads it.
@@ -48,6 +50,17 @@ prepare() {
   prepare_upload "$1"
   if batch_is_managed; then report managed && batch_report_sizes; fi
   delete_old_secrets
+  delete_old_runs
+  # Only an interactive login shows the cluster's warnings by itself.
+  sed -n 's/^Muster: /muster\tnotice\t/p' /run/motd.d/muster 2>/dev/null || true
+}
+
+# Deletes a few at a time, so that no submission waits long.
+delete_old_runs() {
+  local file
+  # shellcheck disable=SC2016
+  printf '%s\0' "$index"/[0-9]*/fetched | xargs -0 sh -c 'find "$@" -mtime "+$0"' $FETCHED_RUN_DAYS 2>/dev/null | head -n 20 |
+    while IFS= read -r file; do remove "$(readlink -f "${file%/*}")" "${file%/*}"; done || true
 }
 
 # Starts a submission, which the CLI continues with put_file, copy_input and link_data, and ends with submit.

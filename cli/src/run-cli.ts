@@ -13,6 +13,7 @@ import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
+import { printAlerts, renewSignIn } from './gateway/upkeep.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
@@ -38,9 +39,17 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
       })
       const clock = withTimeoutFactor(inputs, terminal)
       using routes = openCoordinatorRoutes({ ...inputs, clock })
-      const deps = { ...inputs, clock, fetch: inputs.fetch ?? routes.fetch, terminal, server: options.server }
+      let isOnline = false
+      const fetch: Fetch = async (...request) => {
+        const response = await (inputs.fetch ?? routes.fetch)(...request)
+        isOnline = true
+        return response
+      }
+      const deps = { ...inputs, clock, fetch, terminal, server: options.server }
       try {
+        await renewSignIn(deps, topLevelName(command))
         exitCode = await work(deps)
+        if (isOnline && !options.json && !options.quiet) await printAlerts(deps, topLevelName(command))
       } catch (error) {
         reportError(terminal, error)
         if (exitCodeOf(error) === EXIT.unavailable) await noteStoppedProcesses(gatewayDeps(deps))
@@ -68,6 +77,10 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
+}
+
+function topLevelName(command: Command): string {
+  return command.parent?.parent ? topLevelName(command.parent) : command.name()
 }
 
 /** Converts commander's own output (help, version or a usage error) to JSON. */

@@ -113,10 +113,10 @@ async function runMigrate(
 }
 
 async function runBackup(world: CommandEnvironment, file: string, options: CommandOptions): Promise<void> {
-  const { mesh } = await readConfig(options, world.facts)
+  const { keyFile } = await readConfig(options, world.facts)
   const { backup, keyBeside } = await import('./operator/backup.ts')
   await withStore(world, { ...options, mustExist: true }, async (store) => {
-    const { sizeBytes, sha256, meshKeySha256 } = await backup(store, file, systemClock.now(), mesh?.keyFile)
+    const { sizeBytes, sha256, meshKeySha256 } = await backup(store, file, systemClock.now(), keyFile)
     world.print(`${file}: ${sizeBytes} bytes, sha256 ${sha256}`)
     if (meshKeySha256 !== undefined)
       world.print(`${keyBeside(file)}: this key signs for every cluster; store it separately`)
@@ -129,7 +129,7 @@ async function runRestore(world: CommandEnvironment, file: string, options: Rest
   const { restore } = await import('./operator/backup.ts')
   const { createdAt, program } = await restore(file, folder, {
     isKeyLeftOut: options.withoutMeshKey === true,
-    ...(config.mesh === undefined ? {} : { keyFile: config.mesh.keyFile }),
+    ...(config.keyFile === undefined ? {} : { keyFile: config.keyFile }),
   })
   world.print(`${folder}: restored the backup from ${createdAt}, created by ${program}`)
 }

@@ -11,7 +11,7 @@ import {
   text,
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
-import { decodeMesh, type MeshConfig, multiaddrs } from './clusters/mesh/config.ts'
+import { decodeMesh, MESH_KEY_FILE, type MeshConfig, multiaddrs } from './clusters/mesh/config.ts'
 import { decodeNotifications, NOTIFICATION_FIELDS, type NotificationConfig } from './notifications/config.ts'
 import { type ProviderConfig, providerFields, providersIn } from './providers/config.ts'
 import type { ListenAddress } from './service.ts'
@@ -85,6 +85,8 @@ export interface CoordinatorConfig {
   readonly hasProcessMetrics: boolean
   /** Undefined if the mesh is off. */
   readonly mesh: MeshConfig | undefined
+  /** Where the mesh key is, even if the mesh is off. It also encrypts webhooks. */
+  readonly keyFile: string | undefined
   readonly notifications: NotificationConfig
 }
 
@@ -162,6 +164,10 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     stopTimeoutMs: file['stop-timeout-seconds'] * 1000,
     hasProcessMetrics: file['process-metrics'],
     mesh: meshOf(file, store, options, facts),
+    keyFile:
+      file['mesh-key-file'] ||
+      facts.meshKeyFile ||
+      (store.kind === 'sqlite' ? join(store.folder, MESH_KEY_FILE) : undefined),
     notifications: decodeNotifications(file),
   }
 }

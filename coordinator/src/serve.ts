@@ -4,7 +4,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { ensureSetupToken, revokeSetupToken } from './administration/setup-token.ts'
 import { buildApp } from './app.ts'
-import { openKeyFile } from './clusters/mesh/key-file.ts'
+import { openKeyFile, readKeyFile } from './clusters/mesh/key-file.ts'
 import { openMeshes } from './clusters/mesh/open-meshes.ts'
 import type { CoordinatorConfig } from './config.ts'
 import { openTlsIdentity } from './http/tls.ts'
@@ -38,6 +38,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       ? undefined
       : openMeshes(await openKeyFile(config.mesh.keyFile, random), config.mesh, { store, clock, random, log })
   if (mesh === undefined) log.info({}, 'mesh disabled')
+  const seed = config.keyFile === undefined ? undefined : await readKeyFile(config.keyFile)
   const releases = config.releases === undefined ? undefined : await openReleases(config.releases)
   const tls = config.tls && { listen: config.tls.listen, identity: await openTlsIdentity(config.tls.file) }
   const app = await buildApp(
@@ -56,7 +57,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       isRegistrationOpen: config.isRegistrationOpen,
       isMarketPublic: config.isMarketPublic,
       providers: config.providers,
-      notifications: config.notifications,
+      notifications: { ...config.notifications, seed },
       hasProcessMetrics: config.hasProcessMetrics,
       ...(config.publicUrl === undefined ? {} : { publicUrl: config.publicUrl }),
       ...(config.trustedProxies.length === 0 ? {} : { trustedProxies: config.trustedProxies }),

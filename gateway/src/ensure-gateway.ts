@@ -13,10 +13,9 @@ import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
 import type { Enrollment, GatewayHost } from './host.ts'
 import { type LocalGatewayJob, openLocalHost } from './local/local-host.ts'
 import { withRemoteHost } from './remote/remote-host.ts'
+import { RENEW_WITHIN_MS } from './renew-token.ts'
 import { isTransient, waitFor, withRetries } from './retries.ts'
 
-/** A token that expires sooner than this is replaced. */
-const RENEW_WITHIN_MS = 30 * 86_400_000
 const CATALOG_TIMEOUT_MS = 180_000
 
 /** What to do so that a gateway's agent serves a cloud. */

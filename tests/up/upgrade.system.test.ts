@@ -81,6 +81,16 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       expect(await laptop.run('ssh lab squeue --noheader --format=%T')).toBe('RUNNING\nRUNNING')
     })
 
+    test('any command renews an expired token over ssh, and up replaces an expiring cloud credential', async () => {
+      const file = '~/.config/muster/credentials.json'
+      await laptop.run(`sed -i -E 's/("expiresAt": ?")[0-9]{4}/\\12020/; s/("token": ?")/\\1x/' ${file}`)
+      expect(await laptop.run('muster cluster list')).toContain('lab')
+      const [gateway = ''] = await instances()
+      await inInstance(gateway, 'touch ~muster-cloud-agent/credential-expiring')
+      expect(await laptop.run('muster up --yes 2>&1')).toContain('replaces its cloud credential')
+      await inInstance(gateway, 'test ! -e ~muster-cloud-agent/credential-expiring')
+    })
+
     test('gateway and head run their updates, and do not reboot under a job', async () => {
       const [gateway = '', head = ''] = await instances()
       for (const name of [gateway, head])

@@ -39,6 +39,12 @@ export async function saveSignIn(configFolder: string, server: string, signIn: S
   await writePrivateFile(credentialsPath(configFolder), { ...stored, server, signIns })
 }
 
+/** Replaces the credentials for a server, without changing the default. */
+export async function updateSignIn(configFolder: string, server: string, signIn: StoredSignIn): Promise<void> {
+  const stored = await loadCredentials(configFolder)
+  await writePrivateFile(credentialsPath(configFolder), { ...stored, signIns: { ...stored.signIns, [server]: signIn } })
+}
+
 /** Removes the credentials for a server. Returns true if there were any. */
 export async function removeSignIn(configFolder: string, server: string): Promise<boolean> {
   const stored = await loadCredentials(configFolder)

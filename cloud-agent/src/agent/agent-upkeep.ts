@@ -4,7 +4,7 @@ import { formatNotices } from '@muster/clusters/status/warnings.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { decodeJson, encodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
-import { type HostWarning, Upkeep, type UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { type HostWarning, MAX_WARNINGS, Upkeep, type UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -12,9 +12,10 @@ import { readDiskWarnings, readUpdateWarnings } from '@muster/runtime/upkeep/hos
 import { VERSION } from '../config/agent-version.ts'
 import { localClusterStatus } from '../coordinator-sync/status-lookup.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
-import { IDLE_FILE } from '../gateway/layout.ts'
+import { EXPIRING_FILE, IDLE_FILE } from '../gateway/layout.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import { createCredentialCheck } from '../upkeep/credential-check.ts'
 import type { AgentComponents, AgentDeps } from './agent-components.ts'
 
 /** Watches the agent's own host, and exchanges versions and warnings with its machines. */
@@ -29,10 +30,11 @@ const INTERVAL_MS = 30_000
 
 /** @param getComponents - is not called until all components exist */
 export function createAgentUpkeep(
-  { clock, log, settings }: AgentDeps,
+  { cloud, clock, log, settings }: AgentDeps,
   getComponents: () => AgentComponents,
 ): AgentUpkeep {
   const isGateway = settings.bastion !== undefined
+  const checkCredential = createCredentialCheck({ cloud, clock, log }, join(settings.stateFolder, EXPIRING_FILE))
   let warnings: HostWarning[] = []
   /** By cluster, for one interval, because a status is expensive to compute. */
   const notices = new Map<string, string[]>()
@@ -46,7 +48,9 @@ export function createAgentUpkeep(
     const sources = { ...getComponents(), now: () => clock.now() }
     const lines =
       notices.get(deployment.cluster) ??
-      formatNotices(localClusterStatus(deployment, sources)).map((line) => shorten(line, MAX_MESSAGE_LENGTH))
+      [...sources.budgets.noticesOf(deployment), ...formatNotices(localClusterStatus(deployment, sources))]
+        .slice(0, MAX_WARNINGS)
+        .map((line) => shorten(line, MAX_MESSAGE_LENGTH))
     notices.set(deployment.cluster, lines)
     return lines
   }
@@ -108,7 +112,7 @@ export function createAgentUpkeep(
         ready()
         while (!signal.aborted) {
           const before = warnings
-          warnings = isGateway ? [...(await checkGateway())] : []
+          warnings = [...(isGateway ? await checkGateway() : []), ...(await checkCredential(signal))]
           if (!isSameJson(before, warnings)) changeNotifier.notify()
           notices.clear()
           versions.prune(reconciler.state().records)

@@ -28,6 +28,8 @@ export interface BudgetController {
   readonly service: Service
   /** Why the budget blocks further workers at this price, or undefined if it does not. */
   whyOverBudget(deployment: Deployment, price: Price | undefined): string | undefined
+  /** A line for those who log in, once most of the budget is used. */
+  noticesOf(deployment: Deployment): readonly string[]
 }
 
 /** Dependencies of `createBudgetController`. */
@@ -126,6 +128,13 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
       const used = budgetUsed(budget, daysOf(deployment, now), now)
       if (budgetLevel(budget, used) === 'spent') return formatBudgetStatus(budget, used, now)
       return budgetMismatch(budget, price)
+    },
+    noticesOf(deployment) {
+      const { budget } = deployment.definition
+      if (budget === undefined) return []
+      const now = clock.now()
+      const used = budgetUsed(budget, daysOf(deployment, now), now)
+      return budgetLevel(budget, used) === 'open' ? [] : [formatBudgetStatus(budget, used, now)]
     },
     service: {
       name: 'budgets',

@@ -6,7 +6,7 @@ import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
 import { ENROLLMENT_FILE, Enrollment } from '../enrollment/enrollment.ts'
 import { type GatewayService, servicesOf } from './gateway-files.ts'
 import { readText, tryTool } from './host.ts'
-import { INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
+import { EXPIRING_FILE, INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
 import { readHostKey } from './ssh-keys.ts'
 
 const MAX_ENROLLMENT_BYTES = 64 * 1024
@@ -20,6 +20,7 @@ export async function readGatewayStatus(): Promise<GatewayStatus> {
   return {
     hasCoordinator: existsSync(ON_VOLUME.coordinator),
     isRunning: setup !== undefined && (await Promise.all(servicesOf(setup).map(isActive))).every(Boolean),
+    ...(existsSync(join(ON_VOLUME.agent, EXPIRING_FILE)) && { isCredentialExpiring: true }),
     ...(version && { version }),
     ...(hostKey && { hostKey }),
     ...(setup && { setup }),

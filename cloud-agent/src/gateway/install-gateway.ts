@@ -37,7 +37,7 @@ import {
 import { isActive, readAgentEnrollment, readGatewayStatus } from './gateway-status.ts'
 import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
 import { openHostFirewall } from './host-firewall.ts'
-import { INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
+import { EXPIRING_FILE, INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
 import { configureSshd, readHostKey } from './ssh-keys.ts'
 import { withDatabaseSnapshot } from './state-backup.ts'
 import { isStateMounted } from './state-volume.ts'
@@ -146,6 +146,7 @@ async function storeCredential(files: Readonly<Record<string, string>>, use: Cre
   for (const [name, content] of Object.entries(files))
     await replaceFile(join(GATEWAY_CREDENTIALS_FOLDER, name), content)
   await replaceFile(ON_VOLUME.credentialUse, JSON.stringify(use))
+  await removeFile(join(ON_VOLUME.agent, EXPIRING_FILE))
 }
 
 async function ownCredentials(): Promise<void> {

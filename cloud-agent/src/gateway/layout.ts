@@ -18,3 +18,6 @@ export const WORKING_SETUP = '/etc/muster/gateway-working.json'
 
 /** A file in the agent's state folder that it keeps touching while a reboot would disturb no machine. */
 export const IDLE_FILE = 'idle'
+
+/** A file in the agent's state folder that exists while its cloud credential is about to expire. */
+export const EXPIRING_FILE = 'credential-expiring'

@@ -17,6 +17,8 @@ export interface Cloud {
   readonly volumes: CloudVolumes
   /** Identifies the account that the credentials belong to. The agent stops launching if the account changes. */
   account(signal: AbortSignal): Promise<CloudAccount>
+  /** When the credential expires, in epoch milliseconds. Undefined if it never does, or the cloud does not reveal it. */
+  credentialExpiry?(signal: AbortSignal): Promise<number | undefined>
   /** Returns the available flavors and images, and the remaining quota. */
   catalog(signal: AbortSignal): Promise<CloudCatalog>
   /** Compares the driver's settings with the account, without changing anything. Returns those that cannot work. */

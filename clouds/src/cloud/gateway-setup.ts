@@ -161,6 +161,7 @@ export const GatewayStatus = Type.Object({
   setup: Type.Optional(GatewaySetup),
   /** Whether all services of that setup are running. */
   isRunning: Type.Boolean(),
+  isCredentialExpiring: Type.Optional(Type.Boolean()),
   /** Absent if the agent has never enrolled, or has been replaced. */
   enrollment: Type.Optional(Type.Object({ coordinatorUrl: Text, cloudId: Text, peer: Type.Optional(Text) })),
 })

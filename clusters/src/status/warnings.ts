@@ -9,6 +9,8 @@ import type { NextSteps } from './next-steps.ts'
 
 /** How long before its `endsAt` a cluster's end is announced. */
 export const END_WARNING_MS = 3 * DAY_MS
+/** How long before a token or a cloud credential expires that is announced. */
+export const EXPIRY_WARNING_MS = 14 * DAY_MS
 
 const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
 
@@ -17,7 +19,7 @@ const GATEWAY_STEPS: Readonly<Record<HostWarning['type'], NextStep>> = {
   'updates-failing': { text: UPDATES_LOG },
   'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
   'credential-expiring': {
-    text: "The cloud's owner has to replace it. For a gateway, put a new credential on her computer.",
+    text: "The cloud's owner has to replace it. If it is a copy of her own, she needs a new one first.",
     command: 'muster up',
   },
 }

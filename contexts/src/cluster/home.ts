@@ -61,6 +61,19 @@ const WITHOUT_RPCBIND: readonly Resource[] = [
   },
 ]
 
+const SCRATCH_RULES = '/etc/muster/scratch.conf'
+/** Caches evict their own entries, and break if single files vanish. Runs may have results that were not fetched. */
+const KEPT_IN_SCRATCH = ['muster-*', '*/muster-runs-*', 'cvmfs']
+
+/** Deletes what has not been used for 30 days. The rules are not in tmpfiles.d, which would also clean a volume or a share. */
+const SCRATCH_CLEANUP: readonly Resource[] = [
+  textFile(SCRATCH_RULES, `e /scratch - - - 30d\n${KEPT_IN_SCRATCH.map((name) => `x /scratch/${name}\n`).join('')}`),
+  textFile(
+    '/etc/systemd/system/systemd-tmpfiles-clean.service.d/muster-scratch.conf',
+    `[Service]\nExecStart=-/bin/sh -c 'test -L /scratch || mountpoint -q /scratch || systemd-tmpfiles --clean ${SCRATCH_RULES}'\n`,
+  ),
+]
+
 /** Plans the shared home and the local scratch folder. */
 export function planHome(setup: MachineSetup, facts: InstanceFacts): readonly Resource[] {
   const { home } = setup
@@ -70,6 +83,7 @@ export function planHome(setup: MachineSetup, facts: InstanceFacts): readonly Re
     ...(volume === undefined ? planRemoteHome(home, setup, facts) : planVolumeHome(volume, setup, facts)),
     ...(exported === undefined ? [] : planServer(exported, setup, facts)),
     { kind: 'directory', path: '/scratch', mode: 0o1777, owner: {}, origin },
+    ...SCRATCH_CLEANUP,
   ]
 }
 

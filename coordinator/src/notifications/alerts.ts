@@ -1,6 +1,6 @@
 import { budgetLevel, budgetUsed, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
 import { PATIENCE_MS } from '@muster/clusters/status/machine-status.ts'
-import { END_WARNING_MS } from '@muster/clusters/status/warnings.ts'
+import { END_WARNING_MS, EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -9,6 +9,13 @@ import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Condition, NextStep } from '@muster/protocol/wire/clusters/status.ts'
+
+/** The warnings of a cluster's status that need its owner. */
+const ANNOUNCED_WARNINGS = [
+  { type: 'credential-expiring', noun: 'A cloud credential', predicate: 'expires soon' },
+  { type: 'disk-low', noun: 'A disk', predicate: 'is nearly full' },
+  { type: 'updates-failing', noun: 'Security updates', predicate: 'are failing' },
+] as const
 
 /** What an alert is about. Webhooks receive these names. */
 export type AlertType =
@@ -19,13 +26,15 @@ export type AlertType =
   | 'end-near'
   | 'volume-full'
   | 'backup-failed'
+  | 'token-expiring'
+  | (typeof ANNOUNCED_WARNINGS)[number]['type']
 
 /** A problem that is true now and that a user should be notified of. */
 export interface Alert {
   /** Identifies the problem for as long as it lasts, whatever its wording. */
   readonly key: string
   readonly type: AlertType
-  readonly subject: { readonly kind: 'cluster' | 'cloud'; readonly id: string; readonly name: string }
+  readonly subject: { readonly kind: 'cluster' | 'cloud' | 'token'; readonly id: string; readonly name: string }
   /** A warning is announced a second time if it becomes critical. */
   readonly severity: 'warning' | 'critical'
   readonly title: string
@@ -66,7 +75,7 @@ const MAX_DETAILS = 3
 /** Derives a cluster's alerts. The rules are documented in docs/guides/clusters/notifications.md. */
 export function observeCluster(facts: ClusterFacts): Observation {
   const { status, deployment, name } = facts
-  const specific = [...conditionAlerts(facts), ...budgetAlerts(facts), ...endAlerts(facts)]
+  const specific = [...conditionAlerts(facts), ...budgetAlerts(facts), ...endAlerts(facts), ...warningAlerts(facts)]
   const explained = specific.flatMap(({ details }) => details)
   const problems = (isBroken(facts) ? [status, ...status.otherProblems] : []).filter(
     ({ reason }) => !explained.some((detail) => reason.endsWith(detail)),
@@ -88,10 +97,11 @@ export function observeCluster(facts: ClusterFacts): Observation {
 /** The alerts whose absence proves nothing now. */
 function undecidedTypes(facts: ClusterFacts): readonly AlertType[] {
   const { state } = facts.status
+  const ofMachines = ['volume-full', 'disk-low', 'updates-failing'] as const
   if (state === 'degraded') return ['cluster-degraded']
-  if (state === 'asleep') return ['volume-full']
+  if (state === 'asleep') return ofMachines
   // A machine that fails again and again is `starting` in between, and one that is down reports nothing on its volumes.
-  return state === 'starting' || isBroken(facts) ? ['cluster-degraded', 'volume-full', 'backup-failed'] : []
+  return state === 'starting' || isBroken(facts) ? ['cluster-degraded', 'backup-failed', ...ofMachines] : []
 }
 
 function isBroken({ status, deployment }: ClusterFacts): boolean {
@@ -183,6 +193,52 @@ function endAlerts(facts: ClusterFacts): readonly Alert[] {
       pendingMs: PENDING_MS,
     },
   ]
+}
+
+function warningAlerts(facts: ClusterFacts): readonly Alert[] {
+  return ANNOUNCED_WARNINGS.flatMap(({ type, noun, predicate }): Alert | [] => {
+    const warnings = facts.status.warnings.filter((warning) => warning.type === type)
+    if (warnings[0] === undefined) return []
+    return {
+      ...identify(facts, type),
+      severity: 'warning',
+      title: `${noun} of cluster ${facts.name} ${predicate}`,
+      details: warnings.slice(0, MAX_DETAILS).map(({ message }) => message),
+      nextStep: warnings[0].nextStep,
+      pendingMs: PENDING_MS,
+    }
+  })
+}
+
+interface TokenFacts {
+  readonly id: string
+  readonly name: string
+  readonly createdAt: number
+  readonly expiresAt: number
+}
+
+/** Announces expiring API tokens, except short-lived ones and those that have a successor of the same name. */
+export function observeTokens(tokens: readonly TokenFacts[], now: number): Observation {
+  const alerts = tokens
+    .filter(({ expiresAt }) => expiresAt > now && expiresAt - now <= EXPIRY_WARNING_MS)
+    .filter(({ createdAt, expiresAt }) => expiresAt - createdAt > EXPIRY_WARNING_MS)
+    .filter(({ name, expiresAt }) => !tokens.some((other) => other.name === name && other.expiresAt > expiresAt))
+    .map(
+      ({ id, name, expiresAt }): Alert => ({
+        key: `${id}/token-expiring`,
+        type: 'token-expiring',
+        subject: { kind: 'token', id, name },
+        severity: 'warning',
+        title: `An API token expires on ${formatTime(new Date(expiresAt).toISOString())}`,
+        details: [`Its name is "${name}".`],
+        nextStep: {
+          text: 'Sign in again where it is used, or create a new one. A computer with ssh access to the gateway renews its own.',
+          command: 'muster token list',
+        },
+        pendingMs: PENDING_MS,
+      }),
+    )
+  return { alerts, undecided: [] }
 }
 
 /** Derives the alerts for a cloud's owner, who also pays for the machines of her guests. */

@@ -16,6 +16,8 @@ export interface NotificationConfig {
   readonly smtp: SmtpConfig | undefined
   /** `HOST` or `HOST:PORT`, in lower case. These may be internal, and may use plain HTTP. */
   readonly allowedWebhookHosts: readonly string[]
+  /** The seed of the mesh key, with which webhooks are stored encrypted. */
+  readonly seed?: Uint8Array | undefined
 }
 
 /** Timeout for one whole attempt. It is below the API clients' timeout, because they wait for a test. */

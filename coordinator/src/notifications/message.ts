@@ -34,7 +34,8 @@ const MAX_CHAT_LENGTH = 16_000
 /** @param origin - of the web pages; undefined on a gateway, whose pages are reached through ssh */
 export function digestContent({ firing, resolved }: Digest, origin: string | undefined): MessageContent {
   const clean = (text: string) => shorten(printable(text.replaceAll(/\s+/g, ' ')), MAX_DETAIL_LENGTH).toWellFormed()
-  const urlOf = ({ kind, id }: Alert['subject']) => origin && `${origin}/${kind}s/${id}`
+  const urlOf = ({ kind, id }: Alert['subject']) =>
+    origin && (kind === 'token' ? `${origin}/settings` : `${origin}/${kind}s/${id}`)
   const alerts = [
     ...firing.map(
       ({ type, subject, severity, title, details, nextStep }): MessageItem => ({

@@ -29,7 +29,7 @@ const RESOLVE_AFTER_MS = 5 * MINUTE_MS
  */
 const FORGET_AFTER_MS = 20_000
 /** Reminders, whose end is no cause for a message. */
-const NEVER_RESOLVED: readonly AlertType[] = ['budget', 'end-near']
+const NEVER_RESOLVED: readonly AlertType[] = ['budget', 'end-near', 'token-expiring']
 
 /**
  * Advances a channel's alerts by one observation. Repeating an observation announces nothing twice.

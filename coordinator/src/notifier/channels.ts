@@ -12,6 +12,7 @@ import type { StoredChannel } from '../store/accounts/notification-channels.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
+import { decryptChannel, encryptChannel } from './channel-secrets.ts'
 import { createMessage, deliver, linkOrigin } from './deliver.ts'
 
 /** A channel, and the account that claims to own it. */
@@ -44,14 +45,14 @@ export async function addChannel(
   await parts.store.write(async (tx) => {
     const existing = await tx.notificationChannels.ofAccount(accountId)
     if (existing.length >= parts.limits.channelsPerAccount) throw new ApiError('too-many')
-    if (existing.some(({ target }) => target.equals(channel.target))) {
+    if (existing.some((other) => decryptChannel(parts, other)?.target.equals(channel.target))) {
       throw new ApiError('invalid-channel', 'You have already added this channel.', {
         hint: 'Use it, or remove it first.',
       })
     }
     await countRequest(parts, tx, accountId)
     if (!channel.isConfirmed) await parts.rateLimits.check(tx, codeBuckets(parts, channel))
-    await tx.notificationChannels.insert(channel)
+    await tx.notificationChannels.insert(encryptChannel(parts, channel))
     await recordChange(parts, tx, channel, 'added')
   })
   return channel.isConfirmed ? channel : await sendCode(parts, channel)

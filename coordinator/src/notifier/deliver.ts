@@ -9,6 +9,7 @@ import { postWebhook } from '../notifications/webhook.ts'
 import type { Parts } from '../parts.ts'
 import type { Attempt, StoredChannel } from '../store/accounts/notification-channels.ts'
 import { wireTime } from '../wire-time.ts'
+import { decryptChannel } from './channel-secrets.ts'
 
 /** Gives a message its id and time. */
 export function createMessage({ ids, clock }: Parts, content: MessageContent): Message {
@@ -23,9 +24,17 @@ export function linkOrigin({ tlsPin, publicUrl }: Parts): string | undefined {
 /** Makes one attempt to send a message, and returns its outcome. Never call it within a transaction. */
 export async function deliver(parts: Parts, channel: StoredChannel, message: Message): Promise<Attempt> {
   const { clock, log, notifications } = parts
-  const { id, kind, target, signingSecret } = channel
+  const { id, kind } = channel
   const { signal, cancel } = timeoutSignal(clock, DELIVERY_TIMEOUT_MS, parts.stopping)
   try {
+    const secrets = decryptChannel(parts, channel)
+    if (secrets === undefined) {
+      throw new DeliveryError(
+        'forbidden',
+        'This coordinator lacks the mesh key that the URL was encrypted with. Add the channel again, or contact the operator.',
+      )
+    }
+    const { target, signingSecret } = secrets
     if (kind !== 'email') {
       const body = formatPayload(kind, message)
       const allowedHosts = notifications.allowedWebhookHosts

@@ -5,12 +5,13 @@ import { yieldToEventLoop } from '@muster/runtime/async/yield-to-event-loop.ts'
 import { presentCloud } from '../clouds/present.ts'
 import { readDeployment } from '../clusters/deployment/present.ts'
 import { readStatus } from '../clusters/read-status.ts'
-import { type Observation, observeCloud, observeCluster } from '../notifications/alerts.ts'
+import { type Observation, observeCloud, observeCluster, observeTokens } from '../notifications/alerts.ts'
 import { digestContent } from '../notifications/message.ts'
 import { trackAlerts } from '../notifications/track-alerts.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredChannel } from '../store/accounts/notification-channels.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
+import { encryptChannel } from './channel-secrets.ts'
 import { createMessage, linkOrigin } from './deliver.ts'
 
 /** Minimum time between two messages to one channel. */
@@ -26,7 +27,11 @@ export async function evaluateAccount(parts: Parts, accountId: string): Promise<
   const { store } = parts
   const observation = await observeAccount(parts, accountId)
   const changesOf = (channels: readonly StoredChannel[]) =>
-    channels.flatMap((channel) => advance(parts, channel, observation) ?? [])
+    channels.flatMap((stored) => {
+      // It may have been added while there was no key.
+      const channel = encryptChannel(parts, stored)
+      return advance(parts, channel, observation) ?? (channel === stored ? [] : channel)
+    })
   // Most rounds change nothing, and need no transaction.
   if (changesOf(await store.read.notificationChannels.ofAccount(accountId)).length === 0) return
   await store.write(async ({ notificationChannels }) => {
@@ -49,10 +54,14 @@ function advance(parts: Parts, channel: StoredChannel, observation: Observation)
   return { ...channel, tracked, queuedAt: now, outbox: { message, attempts: 0, dueAt: now } }
 }
 
-async function observeAccount(parts: Parts, accountId: string): Promise<Observation> {
+/** Derives the current alerts of an account's clouds, tokens and clusters. */
+export async function observeAccount(parts: Parts, accountId: string): Promise<Observation> {
   const { read } = parts.store
   const clouds = await read.clouds.ofOwner(accountId)
   const all = clouds.map((cloud) => observeCloud(presentCloud(cloud, parts.clock.now())))
+  all.push(
+    observeTokens(await read.apiTokens.list(accountId, { limit: parts.limits.tokensPerAccount }), parts.clock.now()),
+  )
   for (const cluster of await read.clusters.listAdministered(accountId, { limit: MAX_CLUSTERS })) {
     all.push(await readClusterAlerts(parts, cluster, accountId))
     // SQLite's reads are synchronous, so requests would otherwise wait for the whole round.

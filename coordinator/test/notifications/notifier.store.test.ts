@@ -63,6 +63,34 @@ async function start(definition: Record<string, unknown> = {}, overrides: TestAp
 }
 
 describe('alerts', () => {
+  test('a root disk that fills up is announced', async () => {
+    const { pass, subjects } = await start()
+    await pass(2, { upkeep: { version: '0.2.0', warnings: [{ type: 'disk-low', message: 'it is 95% full' }] } })
+    expect(subjects()).toEqual(['A disk of cluster lab is nearly full'])
+  })
+
+  test('an expiring token is listed for an account without a channel, unless it is short-lived or replaced', async () => {
+    const testApp = await createTestApp()
+    const bob = await testApp.signUp('bob')
+    for (const [name, expiresInDays] of [
+      ['cron', 15],
+      ['brief', 7],
+      ['ci', 15],
+      ['ci', 90],
+    ]) {
+      await bob.call('POST', '/api/v2/tokens', { body: { name, expiresInDays, scopes: ['clusters:read'] } })
+    }
+    expect(listAt(await bob.call('GET', PATH), 'alerts')).toEqual([])
+    for (let hour = 0; hour < 24; hour++) {
+      await testApp.clock.advance(HOUR_MS)
+      // Keeps the session alive.
+      await bob.call('GET', PATH)
+    }
+    expect(listAt(await bob.call('GET', PATH), 'alerts')).toMatchObject([
+      { type: 'token-expiring', details: ['Its name is "cron".', expect.any(String)] },
+    ])
+  })
+
   test('a blip sends nothing, and a flapping cluster sends one mail and one resolution', async () => {
     const { pass, subjects, mail, cluster } = await start()
     await pass(1, BROKEN)
@@ -274,4 +302,19 @@ describe('strangers', () => {
     for (let index = 0; index < 9; index++) expect((await add('slack', `https://x.org/${index}`)).status).toBe(201)
     expect(pick(await add('slack', 'https://x.org/'), 'code')).toBe('too-many')
   })
+})
+
+test('a webhook is stored encrypted, and works only with the same key', async () => {
+  const hook = await startWebhookServer()
+  const seed = new Uint8Array(32)
+  const testApp = await createTestApp({ notifications: { smtp: undefined, allowedWebhookHosts: ['127.0.0.1'], seed } })
+  const bob = await testApp.signUp('bob')
+  const add = () => bob.call('POST', PATH, { body: { kind: 'webhook', target: `${hook.url}?private-part` } })
+  const id = textAt(await add(), 'channel.id')
+  const stored = await testApp.store.read.notificationChannels.byId(id)
+  expect([stored?.target.reveal(), stored?.signingSecret]).toEqual([new URL(hook.url).origin, undefined])
+  expect((await add()).status).toBeGreaterThanOrEqual(400)
+  expect(textAt(await bob.call('POST', `${PATH}/${id}/test`), 'state')).toBe('working')
+  seed.fill(1)
+  expect(textAt(await bob.call('POST', `${PATH}/${id}/test`), 'lastAttempt.error')).toContain('lacks the mesh key')
 })

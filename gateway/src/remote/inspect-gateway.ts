@@ -53,6 +53,7 @@ export async function inspectGateway(
       if (!isDeepStrictEqual(local.digests, status.setup.programs))
         return result('upgrade', describeBuild(status.version, deps.version))
     }
+    if (status.isCredentialExpiring) return result('update', 'replaces its cloud credential, which expires soon')
     return status.isRunning ? result('keep') : result('resume', 'one of its services is not running')
   } catch (error) {
     if (!(error instanceof GatewayError)) throw error

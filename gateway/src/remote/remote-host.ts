@@ -241,6 +241,7 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     run.record().version !== undefined &&
     run.record().launch?.hostKey === undefined &&
     found?.isRunning === true &&
+    found.isCredentialExpiring !== true &&
     found.enrollment?.coordinatorUrl === coordinatorUrl &&
     isDeepStrictEqual(found.setup, JSON.parse(JSON.stringify(setup)))
   return {
@@ -333,17 +334,21 @@ async function install(
     const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
     return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
   }
+  const isExpiring = found?.isCredentialExpiring === true
+  const issueIfAllowed = () =>
+    issueCredential().catch((error: unknown) => {
+      if (!(error instanceof CloudError && error.code === 'denied')) throw error
+      const message = `the gateway's cloud credential was not replaced. ${error.message}. ${error.hint ?? ''}`
+      if (isExpiring) deps.emit({ type: 'warning', message })
+      return undefined
+    })
   const { launch } = run.record()
   const isOwnBuild = setup.programs === programs.digests
   const prepareInCloud = async () => {
     const access = await attachVolume(run, cloud, volume.id, instance)
     if (launch?.hostKey === undefined) return { access, credential: undefined }
     // A new instance gets a new credential, which also revokes its predecessor's. If that is denied, the stored one may do.
-    const credential = await issueCredential().catch((error: unknown) => {
-      if (!(error instanceof CloudError && error.code === 'denied')) throw error
-      return undefined
-    })
-    return { access, credential }
+    return { access, credential: await issueIfAllowed() }
   }
   const [{ access, credential }] = await Promise.all([prepareInCloud(), isOwnBuild && copyPrograms(run, programs)])
 
@@ -372,7 +377,9 @@ async function install(
 
   const send = (request: InstallRequest) =>
     callGateway(deps, run.record(), [agent, 'gateway', 'install'], InstallResult, request)
-  if ((await send({ setup, ...(credential && { credential }) })).needsCredential) {
+  // Replaced only now, because that revokes the one that the running agent uses.
+  const issued = credential ?? (isExpiring ? await issueIfAllowed() : undefined)
+  if ((await send({ setup, ...withoutUndefined({ credential: issued }) })).needsCredential) {
     run.step('Issuing a credential for the gateway')
     await send({ setup, credential: await issueCredential() })
   }

@@ -283,3 +283,9 @@ test("stock images are the operator's or the project's uploads, by properties or
   expect(await chosenImage(cloud, { names: { here: 'Debian 12' } })).toBe('new')
   expect(await chosenImage(cloud, { names: { here: 'Debian 13' } })).toContain('belongs to another account')
 })
+
+test('the expiry of an application credential is read as UTC', async () => {
+  const server = await startOpenstackServer()
+  onTestFinished(() => server.close())
+  expect(await openCloud(credentialVariables(server)).credentialExpiry?.(signal)).toBe(Date.UTC(2099, 0, 2, 3, 4, 5))
+})

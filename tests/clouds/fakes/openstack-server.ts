@@ -136,6 +136,10 @@ function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
     if (request.headers['x-auth-token'] !== world.token) {
       throw new Refusal(401, 'error', 'The request you have made requires authentication.')
     }
+    if (path.endsWith('/application_credentials') && request.method === 'GET') {
+      const own = { id: OPENSTACK_CREDENTIAL.id, name: 'own', expires_at: '2099-01-02T03:04:05.000000' }
+      return json({ status: 200, body: { application_credentials: [{ id: 'x', name: 'x', expires_at: null }, own] } })
+    }
     if (path === '/identity/v3/auth/projects') {
       return json({ status: 200, body: { links: {}, projects: [{ id: PROJECT_ID, name: OPENSTACK_USER.project }] } })
     }

@@ -113,6 +113,7 @@ async function prepare(deps: CliDeps, connection: Connection, { flags }: JobPlan
   const project = projectOf(deps, deps.environment.workingFolder)
   const reports = await connection.run(headScript(['prepare', project, flags.runsFolder ?? '']), deps.signal)
   const found = new Map(reports.map(([tag, text = '']) => [tag, printable(text)]))
+  for (const [tag, text = ''] of reports) if (tag === 'notice') deps.terminal.warn(printable(text))
   const missing = found.get('missing')
   if (missing !== undefined) {
     throw new CliError('job-rejected', `${host} has no ${missing}`, {

@@ -7,6 +7,7 @@ import { powerOperations } from '../../cloud/power.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import type { DriverContext } from '../driver.ts'
+import { readExpiry } from './application-credentials.ts'
 import { createImageList, readCatalog } from './catalog.ts'
 import { checkVolumeSettings, createCinderVolumes } from './cinder-volumes.ts'
 import { connectOpenstack, createKeystone } from './keystone.ts'
@@ -86,6 +87,7 @@ export function createOpenstackCloud(
       }
       return { id: project.id, name: project.name, region }
     },
+    credentialExpiry: (signal) => readExpiry(client, credentials.login, signal),
     catalog: (signal) => readCatalog(client, images, settings, signal),
     checkSettings: async (signal) => [
       ...(await ports.checkSettings(signal)),

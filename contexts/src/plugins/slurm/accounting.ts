@@ -49,6 +49,9 @@ export function planAccounting(folder: string, cluster: MachineSetup | undefined
     'StorageType=accounting_storage/mysql',
     'StorageHost=localhost',
     'StorageUser=slurm',
+    // Jobs stay long enough for a yearly report. Workers that come and go cause many events.
+    ...['Event', 'Resv', 'Step', 'Suspend'].map((records) => `Purge${records}After=3months`),
+    ...['Job', 'TXN', 'Usage'].map((records) => `Purge${records}After=24months`),
   ]
   const dropIn = [
     '[Unit]',

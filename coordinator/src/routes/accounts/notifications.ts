@@ -3,6 +3,7 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { createRouter } from '../../http/router.ts'
 import { addChannel, confirmChannel, presentChannel, removeChannel, testChannel } from '../../notifier/channels.ts'
+import { observeAccount } from '../../notifier/evaluate.ts'
 import type { App, Parts } from '../../parts.ts'
 
 /** Registers the routes for notification channels. */
@@ -12,8 +13,16 @@ export function registerNotificationRoutes(app: App, parts: Parts): void {
   route(NOTIFICATION_ENDPOINTS.list, {
     response: 'Oldest first.',
     handler: async (request) => {
-      const channels = await parts.store.read.notificationChannels.ofAccount(accountOf(request).accountId)
-      return { items: channels.map(presentChannel), canSendEmail: parts.notifications.smtp !== undefined }
+      const { accountId } = accountOf(request)
+      const items = (await parts.store.read.notificationChannels.ofAccount(accountId)).map(presentChannel)
+      const channels = { items, canSendEmail: parts.notifications.smtp !== undefined }
+      if (items.some(({ state }) => state === 'working')) return channels
+      const alerts = (await observeAccount(parts, accountId)).alerts.map(({ type, title, details, nextStep }) => ({
+        type,
+        title,
+        details: [...details, nextStep.command ? `${nextStep.text} Run: ${nextStep.command}` : nextStep.text],
+      }))
+      return { ...channels, alerts }
     },
   })
 

@@ -15,6 +15,8 @@ export interface Attempt {
 /** The part of a channel that changes. Times are epoch milliseconds. */
 interface ChannelState {
   readonly isConfirmed: boolean
+  /** A webhook's URL and signing secret. If it is set, `target` is only the URL's origin. */
+  readonly encrypted?: string
   /** The latest confirmation code of an email address. */
   readonly code?: { readonly hash: string; readonly expiresAt: number } | undefined
   readonly tracked: readonly TrackedAlert[]
@@ -47,8 +49,12 @@ export function createNotificationChannelStore(db: Db) {
       await db.insertInto('notification_channels').values(toRow(channel)).execute()
     },
     async update(channel: StoredChannel): Promise<void> {
-      const { id, state, due_at } = toRow(channel)
-      await db.updateTable('notification_channels').set({ state, due_at }).where('id', '=', id).execute()
+      const { id, target, signing_secret, state, due_at } = toRow(channel)
+      await db
+        .updateTable('notification_channels')
+        .set({ target, signing_secret, state, due_at })
+        .where('id', '=', id)
+        .execute()
     },
     async remove(id: string): Promise<void> {
       await db.deleteFrom('notification_channels').where('id', '=', id).execute()

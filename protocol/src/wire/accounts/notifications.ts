@@ -29,6 +29,11 @@ export type NotificationChannel = Static<typeof NotificationChannel>
 export const NotificationChannels = Type.Object({
   items: Type.Array(NotificationChannel),
   canSendEmail: Type.Boolean({ description: 'Whether the operator has configured a mail server.' }),
+  alerts: Type.Optional(
+    Type.Array(Type.Object({ type: Type.String(), title: Type.String(), details: Type.Array(Type.String()) }), {
+      description: 'The current alerts, if no channel is known to work. The details end with the next step.',
+    }),
+  ),
 })
 export type NotificationChannels = Static<typeof NotificationChannels>
 

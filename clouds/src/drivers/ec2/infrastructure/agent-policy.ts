@@ -3,6 +3,7 @@ import { AGENT_TAG } from '../decode.ts'
 /** What a gateway's agent may use. IDs may contain IAM's wildcards. */
 export interface PolicyScope {
   readonly partition: string
+  readonly account: string
   readonly region: string
   readonly gateway: string
   readonly subnets: readonly string[]
@@ -38,7 +39,7 @@ const CHANGES = [
  * The policy of a gateway's role. It can change only instances and volumes that have the gateway's tag, which excludes
  * the gateway's own. It can neither tag existing resources nor pass a role.
  */
-export function agentPolicy({ partition, region, gateway, subnets, groups }: PolicyScope): object {
+export function agentPolicy({ partition, account, region, gateway, subnets, groups }: PolicyScope): object {
   const arn = (resource: string) => `arn:${partition}:ec2:${region}:*:${resource}`
   const allow = (Action: readonly string[], Resource: readonly string[], like?: object) => ({
     Effect: 'Allow',
@@ -55,11 +56,16 @@ export function agentPolicy({ partition, region, gateway, subnets, groups }: Pol
     Statement: [
       allow([...ec2(READS, 'Describe'), 'pricing:GetProducts', 'freetier:GetAccountPlanState'], ['*']),
       allow(ec2(['RunInstances']), [
-        ...['image', 'snapshot'].map((type) => `arn:${partition}:ec2:${region}::${type}/*`),
+        `arn:${partition}:ec2:${region}::image/*`,
         ...parts,
         ...subnets.map((id) => arn(`subnet/${id}`)),
         ...groups.map((id) => arn(`security-group/${id}`)),
       ]),
+      // A launch that names one of the account's own snapshots could read a colleague's disk.
+      {
+        ...allow(ec2(['RunInstances']), [`arn:${partition}:ec2:${region}::snapshot/*`]),
+        Condition: { StringNotEquals: { 'ec2:Owner': account } },
+      },
       allow(ec2(creates), owned, { [`aws:RequestTag/${AGENT_TAG}`]: gateway }),
       allow(ec2(['CreateTags']), [...owned, ...parts], { 'ec2:CreateAction': creates }),
       allow(ec2(CHANGES), owned, { [`ec2:ResourceTag/${AGENT_TAG}`]: gateway }),

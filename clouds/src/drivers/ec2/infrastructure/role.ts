@@ -125,9 +125,12 @@ export async function ensureRole(session: Session, gateway: string): Promise<voi
 }
 
 /** Sets the role's permissions, replacing earlier ones. */
-export async function putPolicy(session: Session, scope: Omit<PolicyScope, 'partition' | 'region'>): Promise<void> {
-  const { partition } = await readCaller(session.services, session.signal)
-  const PolicyDocument = JSON.stringify(agentPolicy({ ...scope, partition, region: session.settings.region }))
+export async function putPolicy(
+  session: Session,
+  scope: Omit<PolicyScope, 'partition' | 'account' | 'region'>,
+): Promise<void> {
+  const { partition, account } = await readCaller(session.services, session.signal)
+  const PolicyDocument = JSON.stringify(agentPolicy({ ...scope, partition, account, region: session.settings.region }))
   const input = { RoleName: profileName(session, scope.gateway), PolicyName, PolicyDocument }
   await whenVisible(session, () => iam(session, 'PutRolePolicy', input))
 }

@@ -1,4 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { gatewayInName, resourceName } from '../../../cloud/gateway-names.ts'
@@ -10,8 +12,9 @@ import type {
 } from '../../../cloud/infrastructure.ts'
 import type { CloudHttp } from '../../../http/cloud-http.ts'
 import { decodeResponse } from '../../../http/decode-response.ts'
+import { callCredentials, readCredentials, UNSUPPORTED } from '../application-credentials.ts'
 import { createKeystone } from '../keystone.ts'
-import type { OpenstackClient, OpenstackRequest } from '../openstack-client.ts'
+import type { OpenstackClient } from '../openstack-client.ts'
 import { agentCredentialOf, type Login, type OpenstackCredentials } from '../openstack-credentials.ts'
 import { hintIfDenied } from '../openstack-error.ts'
 
@@ -25,16 +28,10 @@ export interface Access {
   readonly http: CloudHttp
 }
 
-const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
-const Listed = Type.Object({
-  application_credentials: Type.Array(
-    Type.Object({ id: Type.String(), name: Type.String(), project_id: nullableText, description: nullableText }),
-  ),
-})
 const Created = Type.Object({ application_credential: Type.Object({ id: Type.String(), secret: Type.String() }) })
 
-/** The login's access rules or Keystone's policy forbid it, or Keystone or its proxy does not have the feature. */
-const UNSUPPORTED = [401, 403, 404, 405, 501]
+/** Bounds the use of a leaked or forgotten credential. It is long, because no worker is deleted once it has expired. */
+const LIFETIME_MS = 730 * DAY_MS
 const MEMBER = /^_?member_?$/i
 const NOT_PERMITTED = 'You may not create an application credential (identity:create_application_credential)'
 const USE_LASTING_LOGIN =
@@ -45,17 +42,13 @@ const LASTING: Readonly<Partial<Record<Login['type'], string>>> = {
   'application-credential': CREDENTIAL_KIND,
 }
 
-async function send(client: OpenstackClient, request: Partial<OpenstackRequest>, signal: AbortSignal) {
-  const { user } = await client.session(signal)
-  const path = `/users/${encodeURIComponent(user.id)}/application_credentials${request.path ?? ''}`
-  return await client.call({ ...request, service: 'identity', path }, signal)
-}
-
 /** Keystone has no dry run, but it checks the permission before it rejects an expiry in the past. */
 async function mayIssue(client: OpenstackClient, signal: AbortSignal): Promise<boolean> {
   const body = { application_credential: { name: 'muster-permission-check', expires_at: '2000-01-01T00:00:00' } }
   try {
-    return (await send(client, { method: 'POST', body, toleratedStatuses: UNSUPPORTED }, signal)) !== undefined
+    return (
+      (await callCredentials(client, { method: 'POST', body, toleratedStatuses: UNSUPPORTED }, signal)) !== undefined
+    )
   } catch (error) {
     if (error instanceof CloudError && error.code === 'invalid') return true
     throw error
@@ -118,9 +111,10 @@ async function replaceCredential(
     name: resourceName(gateway),
     description: descriptionIn(region),
     unrestricted: false,
+    expires_at: new Date(systemClock.now() + LIFETIME_MS).toISOString().replace(/\..*/, ''),
     roles: chooseRoles(roles).map((name) => ({ name })),
   }
-  const response = await send(client, { method: 'POST', body: { application_credential: fields } }, signal)
+  const response = await callCredentials(client, { method: 'POST', body: { application_credential: fields } }, signal)
   const { id, secret } = decodeResponse(Created, response, 'keystone').application_credential
   const issued = { ...credentials, login: { type: 'application-credential', id, secret: new Secret(secret) } } as const
   // Keystone creates them even where its operators have not enabled this way to sign in.
@@ -146,9 +140,7 @@ export async function listCredentials(
   signal: AbortSignal,
 ): Promise<readonly InfrastructureResource[]> {
   const { project, region } = await client.session(signal)
-  const response = await send(client, { toleratedStatuses: UNSUPPORTED }, signal)
-  const all = response === undefined ? [] : decodeResponse(Listed, response, 'keystone').application_credentials
-  return all.flatMap(({ id, name, project_id, description }) => {
+  return (await readCredentials(client, signal)).flatMap(({ id, name, project_id, description }) => {
     const gateway = gatewayInName(name)
     const isHere = project_id === project.id && description === descriptionIn(region)
     return gateway !== undefined && isHere ? { kind: CREDENTIAL_KIND, id, name, gateway } : []
@@ -162,7 +154,11 @@ export async function deleteCredential(
   signal: AbortSignal,
 ): Promise<void> {
   const path = `/${encodeURIComponent(id)}`
-  await send(client, { method: 'DELETE', path, notFound: /Could not find Application Credential/i }, signal).catch(
+  await callCredentials(
+    client,
+    { method: 'DELETE', path, notFound: /Could not find Application Credential/i },
+    signal,
+  ).catch(
     hintIfDenied(`Delete ${name} in the dashboard (Identity > Application Credentials), and run this command again.`),
   )
 }
