@@ -47,12 +47,12 @@ const VERSIONS: Readonly<Record<string, string>> = {
 
 /** Creates the clients, without sending a request. @throws {ConfigError} if credentials or certificates are unreadable */
 export async function connectAws(settings: Ec2Settings, context: Context): Promise<AwsConnection> {
-  const { region, endpoint, certificates } = settings
+  const { region, endpoint, certificates, tags, launches_per_second: launchesPerSecond } = settings
   const { clock } = context
   const ca = certificates === undefined ? {} : { ca: await readCertificates(certificates) }
   const http = createCloudHttp({ ...context, ...ca })
   const credentials = await openCredentials(settings, context, http)
-  const call = await createEc2Client({ region, endpoint, credentials, tags: settings.tags }, http, clock)
+  const call = await createEc2Client({ region, endpoint, credentials, tags, launchesPerSecond }, http, clock)
   return { call, credentials, services: createAwsServices(settings, credentials, http, context) }
 }
 

@@ -1,9 +1,11 @@
 import { EC2, type EC2ClientConfig, type Tag, type TagSpecification } from '@aws-sdk/client-ec2'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { createPace } from '@muster/runtime/async/token-bucket.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
 import { toCloudError } from './ec2-error.ts'
+import { foreignEndpointOf } from './ec2-settings.ts'
 
 /** Endpoint and credentials. */
 export interface Ec2Access {
@@ -11,6 +13,8 @@ export interface Ec2Access {
   readonly endpoint: string | undefined
   /** Added to every resource that a request tags. */
   readonly tags?: readonly Tag[]
+  /** @default AWS's own default */
+  readonly launchesPerSecond?: number | undefined
   readonly credentials: NonNullable<EC2ClientConfig['credentials']>
 }
 
@@ -46,10 +50,11 @@ export function urlOf({ protocol, hostname, port, path, query }: SignedRequest):
  * EC2 driver imports this file.
  */
 export async function createEc2Client(
-  { region, credentials, endpoint, tags = [] }: Ec2Access,
+  { region, credentials, endpoint, tags = [], launchesPerSecond }: Ec2Access,
   http: CloudHttp,
   clock: Clock,
 ): Promise<SendEc2Request> {
+  const paces = foreignEndpointOf({ endpoint }) === undefined ? createPaces(clock, launchesPerSecond) : undefined
   const client = new EC2({
     region,
     credentials,
@@ -57,7 +62,7 @@ export async function createEc2Client(
     maxAttempts: 1,
     // Surface clock skew instead of hiding it, because it also breaks the cluster's certificates and tokens.
     disableClockSkewCorrection: true,
-    requestHandler: createHandler(http, clock),
+    requestHandler: createHandler(http, clock, paces),
   })
   client.middlewareStack.add((next) => (args) => next({ ...args, input: withTags(args.input, tags) }), {
     step: 'initialize',
@@ -90,12 +95,26 @@ function fromSdkError(error: unknown): CloudError {
   })
 }
 
-function createHandler(http: CloudHttp, clock: Clock): Handler {
+/**
+ * Keeps the requests that a cluster sends for each worker within AWS's rate limits, because a throttled one backs off
+ * for much longer. The bursts are a fifth smaller than AWS's, as requests may arrive closer together than they left.
+ *
+ * @see https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html
+ */
+function createPaces(clock: Clock, launchesPerSecond = 2) {
+  return new Map([
+    ['RunInstances', createPace(clock, { burst: 4, perSecond: launchesPerSecond })],
+    ['TerminateInstances', createPace(clock, { burst: 80, perSecond: 5 })],
+  ])
+}
+
+function createHandler(http: CloudHttp, clock: Clock, paces: ReturnType<typeof createPaces> | undefined): Handler {
   return {
     async handle(request: SignedRequest, { abortSignal: signal }: { readonly abortSignal: AbortSignal }) {
       const { headers, body = '' } = request
       const action = new URLSearchParams(body).get('Action') ?? ''
       const isRepeatable = !/^(Run|Create|Allocate)/.test(action)
+      await paces?.get(action)?.(signal)
       const response = await http({
         method: 'POST',
         url: urlOf(request),

@@ -94,6 +94,8 @@ export const EC2_FIELDS = {
     'gp2' | 'gp3' | 'st1' | 'sc1' | 'standard'
   >,
   volume_price: volumePrice,
+  /** The account's refill rate for `RunInstances`, if AWS has raised it. */
+  launches_per_second: { decode: integer(1, 1000), default: undefined } as Field<number | undefined>,
   /** Maximum hourly spot price. Defaults to the on-demand price. */
   spot_price: { decode: money, default: undefined } as Field<number | undefined>,
 } as const
