@@ -14,7 +14,7 @@ import {
   formatSize,
   formatSpot,
 } from '@muster/clusters/planning/format-catalog.ts'
-import { plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
+import { homeBandwidthNotes, plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
 import { type DeploymentPlan, isDeployable, type PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatAccessReview } from '@muster/clusters/review/review-access.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -56,6 +56,7 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
         .filter(({ quota }) => Object.keys(quota).length > 0)
         .map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`),
       ...volumeNotes(volumes, definition),
+      ...homeBandwidthNotes(plan, definition),
       ...formatAccessReview(draft),
       ...adviceLines(plan),
     ]),
@@ -147,6 +148,7 @@ export function draftJson({
     flavor: flavor?.name,
     fallbackFlavors: one.fallbackFlavors?.map(({ name }) => name),
     gpus: flavor?.gpus,
+    networkMbps: flavor?.networkMbps,
     image: image?.name,
     imageId: image?.id,
     os: image?.os,

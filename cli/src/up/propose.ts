@@ -3,6 +3,7 @@ import { volumeNamesOf } from '@muster/clusters/definition/volumes.ts'
 import { fitQuota } from '@muster/clusters/planning/fit-quota.ts'
 import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
+import { sizeGateway, sizeHead } from '@muster/clusters/planning/plan-size.ts'
 import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { formatGateway, nameOfVolume } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
@@ -103,10 +104,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
     { ...defaults, ...pinSharedImage(flags, catalog) },
     found.isNew,
   )
-  const secrets =
-    flags.secret.length === 0
-      ? undefined
-      : [...new Set([...(draft.secrets ?? []), ...flags.secret.map((one) => parseSecretFlag(one).name)])]
+  const secrets = secretNames(draft, flags)
   const requested = editClusterFile(withClouds, { services, home: flags.home, sleepAfter: flags.sleepAfter, secrets })
   const survey = surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey
   // The local cloud has defaults of its own.
@@ -116,17 +114,27 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
     flags: formatSizeFlags(sizes),
     isApplied: found.isNew && !Object.keys(sizes).some((key) => key in flags),
   }
-  const text =
+  const fitted =
     fit.isApplied && fit.flags !== ''
       ? editClusterFile(requested, { services: chooseServiceEdits(draft, { cloud }, sizes, false) })
       : requested
+  const head = catalog && sizeHead(parseDefinition(fitted), { ...survey, cloud, catalog })
+  const text = found.isNew ? editClusterFile(fitted, { services: head }) : fitted
   const cluster = parseDefinition(text)
   const clouds = surveyed.map(({ target, survey }) => ({
     target,
-    survey: { ...survey, problems: [...survey.problems, ...findOtherVolumes(target, cluster)] },
+    survey: {
+      ...(target.cloud === focus.cloud && flags.gatewayFlavor !== undefined ? survey : sizeGateway(cluster, survey)),
+      problems: [...survey.problems, ...findOtherVolumes(target, cluster)],
+    },
   }))
   const saved = flags.cluster === undefined ? entryOf(state.clusters, name) : undefined
   return { definition: { ...found, text }, cluster, coordinator, clouds, saved, ...(fit.flags !== '' && { fit }) }
+}
+
+/** The definition's secrets and those of the flags. Undefined if the flags have none. */
+function secretNames({ secrets = [] }: NewCluster, { secret }: UpFlags): readonly string[] | undefined {
+  return secret.length === 0 ? undefined : [...new Set([...secrets, ...secret.map((one) => parseSecretFlag(one).name)])]
 }
 
 /** The coordinator's URL, if it can be used. */

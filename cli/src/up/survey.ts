@@ -109,6 +109,7 @@ export async function surveyCloud(
       ...findUnknownImage(catalog.images, flags.image),
     ],
     cpuQuotas,
+    networkSize: infrastructure.networkSize,
     credential,
     gateway: {
       ...inspection,

@@ -1,9 +1,11 @@
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
+import { maxWorkers } from '@muster/clusters/definition/cluster-size.ts'
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CloudMachinesRequest, CloudMachinesResponse } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { MAX_SSH_RELAYS } from '@muster/protocol/wire/clusters/machine-setup.ts'
+import { batchChanges } from '@muster/runtime/async/batch-changes.ts'
 import { createNotifier, type Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -44,7 +46,7 @@ import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
 import { type MachineSize, machineNameOf, type StatusLookup } from '../lifecycle/instance-record.ts'
-import { type CloudLimits, guestAccountOf, whyOverSpendingLimit } from '../lifecycle/limits.ts'
+import { type CloudLimits, guestAccountOf, launchRateFor, whyOverSpendingLimit } from '../lifecycle/limits.ts'
 import { evictionEvent } from '../lifecycle/spot-eviction.ts'
 import { usageOf } from '../lifecycle/usage.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -137,7 +139,8 @@ export interface AgentComponents {
 /** Wires up all components from the journal, without starting them. @throws {JournalError} damaged */
 export async function createAgentComponents(deps: AgentDeps): Promise<AgentComponents> {
   const { clock, log, journal, enrollment } = deps
-  const changeNotifier = createNotifier()
+  const { next, notify } = createNotifier()
+  const changeNotifier: Notifier = { next, notify: batchChanges(clock, () => reconciler.state().records.size, notify) }
   const instanceCache = createInstanceCache(deps.cloud, changeNotifier.notify)
   const onFault = (error: unknown) => log.error({ error }, 'failed to write an event to the journal')
   const eventLog = openEventLog(journal.events, onFault, clock.now())
@@ -171,14 +174,21 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     const deployment = deployments.all().get(record.cluster)
     return deployment && awaitedVolume(components.volumes.records(), deployment, record)
   }
-  const launchPolicy = openLaunchPolicy(journal, {
+  // A guest's `max` must not raise the load on the owner's account.
+  const countOwnWorkers = (): number =>
+    deployments
+      .all()
+      .values()
+      .reduce((sum, one) => sum + (one.owner === owner ? maxWorkers(one.definition, one.cloud) : 0), 0)
+  const launchPolicy = openLaunchPolicy(journal, () => ({
     ...deps.settings.limits,
+    ...launchRateFor(countOwnWorkers(), deps.settings.limits),
     userOf,
     suspensionOf,
     whyNotInCatalog,
     fallbackSizesOf,
     awaitedVolumeOf,
-  })
+  }))
   const agentTag = agentTagOf(deps.settings, enrollment.agent)
   const coordinator = createCoordinatorMesh(deps.api, journal, log)
   const scaling = openScalingTargets(journal)

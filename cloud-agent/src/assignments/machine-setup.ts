@@ -1,3 +1,4 @@
+import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
@@ -29,6 +30,7 @@ export function machineSetup(
     cloud: slot.cloud,
     ...userSetup(deployment, slot.service),
     ...withoutUndefined({
+      sizedFor: sizeClassesFor(maxWorkers(definition))[0]?.upTo,
       gpus: gpusOfService(service?.flavor, size.gpus),
       network:
         network && address !== undefined ? { range: network.range, port: network.port, address, ...access } : undefined,

@@ -24,7 +24,7 @@ import {
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { PriceTable } from '../catalog/catalog-poller.ts'
 import { refuseOldState } from '../journal/state-format.ts'
-import { type CloudLimits, DEFAULT_LIMITS } from '../lifecycle/limits.ts'
+import type { Allowance } from '../lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
   ALLOWANCE_FIELDS,
@@ -46,8 +46,8 @@ export interface AgentSettings {
   readonly defaultImage: string | undefined
   /** IDs, names or patterns with `*` of the images that guests may use besides the default image and public ones. */
   readonly guestImages: readonly string[]
-  /** Limits on the total across all accounts. */
-  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf' | 'whyNotInCatalog'>
+  /** Limits on the total across all accounts. Rates that are undefined follow from the clusters' sizes. */
+  readonly limits: Allowance & { readonly maxConcurrentRequests: number | undefined }
   /** Accounts other than the owner that may use the cloud. */
   readonly users: readonly AllowedAccount[]
   /** Whether the owner may also grant access from the web UI and the CLI. */
@@ -160,7 +160,7 @@ const FIELDS = {
   prices: { decode: flavorPrices, default: new Map() } as Field<FlavorPrices>,
   gpus: { decode: flavorGpus, default: new Map() } as Field<FlavorGpus>,
   currency: { decode: currency, default: 'EUR' } as Field<string>,
-  requests_at_once: { decode: integer(1, 100), default: DEFAULT_LIMITS.maxConcurrentRequests } as Field<number>,
+  requests_at_once: { decode: integer(1, 100), default: undefined } as Field<number | undefined>,
   list_every_seconds: { decode: integer(1, 3600), default: 60 } as Field<number>,
   silent_seconds: { decode: integer(30, 86_400), default: DEFAULT_LIVENESS_TIMEOUT_MS / 1000 } as Field<number>,
   boot_timeout_seconds: { decode: integer(60, 86_400), default: MIN_BOOT_TIMEOUT_MS / 1000 } as Field<number>,
@@ -209,7 +209,6 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
     guestImages: file.guest_images,
     limits: {
       ...toAllowance(file),
-      launchesPerMinute: file.launches_per_minute ?? DEFAULT_LIMITS.launchesPerMinute,
       maxConcurrentRequests: file.requests_at_once,
     },
     users: allowedAccounts(file.users, values),

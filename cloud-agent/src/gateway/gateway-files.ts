@@ -9,6 +9,8 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import { MEASURED_WORKERS } from '@muster/clusters/definition/cluster-size.ts'
+import { kernelLimitsFor } from '@muster/contexts/cluster/kernel-limits.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import {
   REBOOT_REQUIRED,
@@ -36,6 +38,8 @@ export const UNITS_FOLDER = '/etc/systemd/system'
 export const START_TIMEOUT_SECONDS = 500
 /** The timers that keep a gateway patched. */
 export const GATEWAY_TIMERS = [`${UPDATES_UNIT}.timer`, 'muster-reboot.timer'] as const
+/** The gateway's kernel limits. They cost nothing until they are used, so they suit the largest cluster from the start. */
+export const KERNEL_LIMITS_FILE = '/etc/sysctl.d/60-muster-gateway.conf'
 const GUARD_RULES = '/etc/muster/metadata-guard.nft'
 const HEADER = '# Written by "muster up", which overwrites any changes.\n'
 
@@ -60,7 +64,9 @@ export function gatewayFiles(
   hostKey: string,
   packagedUnits: Readonly<Record<GatewayProgram, string>>,
 ): ReadonlyMap<string, string> {
+  const limits = kernelLimitsFor(MEASURED_WORKERS).map(({ key, value }) => `${key} = ${value}\n`)
   const files = new Map([
+    [KERNEL_LIMITS_FILE, HEADER + limits.join('')],
     ...securityUpdateFiles(UNITS_FOLDER, `/usr/local/libexec/${UPDATES_UNIT}`),
     [`${UNITS_FOLDER}/muster-reboot.service`, REBOOT_UNIT],
     [`${UNITS_FOLDER}/muster-reboot.timer`, REBOOT_TIMER],

@@ -31,6 +31,7 @@ import {
   GATEWAY_TIMERS,
   type GatewayService,
   gatewayFiles,
+  KERNEL_LIMITS_FILE,
   START_TIMEOUT_SECONDS,
   servicesOf,
 } from './gateway-files.ts'
@@ -102,6 +103,8 @@ async function install({ setup, credential }: InstallRequest, isUpgrade: boolean
   await linkPrograms(setup)
   for (const [path, content] of files) await writePublicFile(path, content)
   await runTool(['systemctl', 'daemon-reload'])
+  // A container has its host's limits.
+  await tryTool(['/usr/lib/systemd/systemd-sysctl', KERNEL_LIMITS_FILE])
   await configureSshd()
 
   const steps = [checkCredential(setup, credential !== undefined), startServices(setup, use)] as const

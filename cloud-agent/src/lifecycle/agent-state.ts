@@ -377,6 +377,7 @@ function launchUpdates(state: AgentState, inputs: StateInputs): readonly RecordU
   // The owner goes first, so that guests cannot use up the launch rate or the last capacity ahead of her.
   const byGuest = Map.groupBy(pending, ({ cluster }) => inputs.limits.userOf(cluster).isGuest === true)
   for (const item of [...(byGuest.get(false) ?? []), ...(byGuest.get(true) ?? [])]) {
+    if (usage.requestsInFlight >= inputs.limits.maxConcurrentRequests) break
     if (whyPending(state, usage, item, inputs) !== undefined) continue
     const record = withFallback(item, state.backoffs, usage, inputs)
     usage = withLaunch(usage, record, inputs.limits.userOf(record.cluster).account)

@@ -1,4 +1,5 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { MEASURED_WORKERS } from '@muster/clusters/definition/cluster-size.ts'
 import { whyUncountable } from '@muster/clusters/planning/countable-flavors.ts'
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -62,10 +63,21 @@ export const NO_LIMIT: Allowance = {
   moneyPerMonth: undefined,
 }
 
+/** The launch rate for clusters of this many workers: all of them in two minutes, unless the owner has set her own. */
+export function launchRateFor(
+  workers: number,
+  configured: Partial<Record<'launchesPerMinute' | 'maxConcurrentRequests', number | undefined>> = {},
+): Pick<CloudLimits, 'launchesPerMinute' | 'maxConcurrentRequests'> {
+  const size = Math.min(workers, MEASURED_WORKERS)
+  return {
+    launchesPerMinute: configured.launchesPerMinute ?? Math.max(60, Math.ceil(size / 2)),
+    maxConcurrentRequests: configured.maxConcurrentRequests ?? Math.max(5, Math.ceil(size / 125)),
+  }
+}
+
 export const DEFAULT_LIMITS: CloudLimits = {
   ...NO_LIMIT,
-  launchesPerMinute: 60,
-  maxConcurrentRequests: 5,
+  ...launchRateFor(0),
   userOf: () => ({ account: '', allowance: NO_LIMIT }),
   suspensionOf: () => undefined,
   whyNotInCatalog: () => undefined,

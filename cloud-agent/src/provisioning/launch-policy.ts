@@ -17,7 +17,10 @@ export interface LaunchPolicy {
 }
 
 /** Loads the enabled flag from the journal. @param limits - the limits that apply while the cloud is enabled */
-export function openLaunchPolicy(journal: Pick<Journal, 'getEntry' | 'setEntry'>, limits: CloudLimits): LaunchPolicy {
+export function openLaunchPolicy(
+  journal: Pick<Journal, 'getEntry' | 'setEntry'>,
+  limits: () => CloudLimits,
+): LaunchPolicy {
   let isEnabled = IS_ENABLED.get(journal) !== false
   return {
     isEnabled: () => isEnabled,
@@ -25,6 +28,6 @@ export function openLaunchPolicy(journal: Pick<Journal, 'getEntry' | 'setEntry'>
       if (next !== isEnabled) IS_ENABLED.set(journal, next)
       isEnabled = next
     },
-    limits: () => (isEnabled ? limits : { ...limits, machines: 0 }),
+    limits: () => (isEnabled ? limits() : { ...limits(), machines: 0 }),
   }
 }

@@ -12,7 +12,7 @@ credentials = /etc/muster/clouds.yaml
 network = private
 `)
   expect(settings.driver).toMatchObject({ name: 'openstack', settings: { network: 'private', interface: undefined } })
-  expect(settings.limits).toMatchObject({ machines: 20, cpus: undefined, launchesPerMinute: 60 })
+  expect(settings.limits).toMatchObject({ machines: 20, cpus: undefined, launchesPerMinute: undefined })
   expect(settings.announce).toHaveLength(2)
 })
 

@@ -208,6 +208,8 @@ export interface Flavor {
   readonly memoryMiB: number
   /** Undefined if the root disk is sized at launch. The driver must then honor `CreateRequest.diskGiB`. */
   readonly diskGiB: number | undefined
+  /** The outbound bandwidth that it can sustain, in whole Mbit/s. Undefined if the cloud does not publish it. */
+  readonly networkMbps?: number | undefined
   /** Undefined if it has none. See `identifyGpus`. */
   readonly gpus?: Gpus | undefined
   readonly tags: readonly string[]

@@ -110,6 +110,8 @@ export interface InfrastructurePlan {
   /** Whether the gateway's agent will give every machine a public address. */
   readonly isAlwaysPublic?: boolean
   readonly cpuQuotas?: readonly CpuQuota[]
+  /** The number of IPv4 addresses in the machines' network, if it is known. */
+  readonly networkSize?: number | undefined
 }
 
 /** One line of a plan. */

@@ -49,6 +49,7 @@ function toFlavor({
   cpus,
   memoryMiB,
   diskGiB,
+  networkMbps,
   gpus,
   tags,
   architecture,
@@ -61,7 +62,7 @@ function toFlavor({
     cpus,
     memoryMiB,
     tags: toTags(tags),
-    ...withoutUndefined({ diskGiB, gpus, architecture, price, spotPrice }),
+    ...withoutUndefined({ diskGiB, networkMbps, gpus, architecture, price, spotPrice }),
   }
 }
 

@@ -1,6 +1,9 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { formatPrice } from '../costs/format-costs.ts'
+import { maxWorkers } from '../definition/cluster-size.ts'
 import { isStateful } from '../definition/stateful.ts'
+import { findHomeVolume } from '../definition/volumes.ts'
+import type { DeploymentPlan } from './plan-deployment.ts'
 import type { PlannedVolume } from './plan-volumes.ts'
 
 /** Formats what a deployment does with a volume: `attached to head with its data, grown from 20 GiB`. */
@@ -52,4 +55,20 @@ export function volumeNotes(
     ]
   })
   return ['Volumes are kept when the cluster is deleted.', ...ofServices]
+}
+
+/** States the bandwidth of the machine that serves the home, if its cloud publishes it. */
+export function homeBandwidthNotes(
+  { machines }: Pick<DeploymentPlan, 'machines'>,
+  definition: ClusterDefinition,
+): readonly string[] {
+  const server = findHomeVolume(definition)?.service.name
+  const mbps = machines.find(({ service, count }) => service === server && count > 0)?.flavor?.networkMbps
+  if (mbps === undefined) return []
+  const workers = maxWorkers(definition)
+  const format = (shares: number) => `${Number((mbps / 8 / shares).toPrecision(2))} MB/s`
+  const each = workers > 1 ? `, or ${format(workers)} for each of ${workers} workers` : ''
+  return [
+    `Home bandwidth: the network of ${server} sustains ${format(1)} (${mbps} Mbit/s)${each}. The volume may be slower.`,
+  ]
 }

@@ -9,6 +9,7 @@ import { type CatalogResult, type DeploymentPlan, type PlanOptions, planDeployme
 import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, openPortsHint, planGateway } from './plan-gateways.ts'
 import { planHome } from './plan-home.ts'
 import type { PlanProblem } from './plan-problem.ts'
+import { checkSizes } from './plan-size.ts'
 import { createVolumePlanner, type VolumeInputs } from './plan-volumes.ts'
 import { findProcessCloudProblems } from './process-clouds.ts'
 import { withRunningWorkers } from './running-workers.ts'
@@ -54,10 +55,12 @@ export function planCluster(inputs: ClusterInputs): ClusterPlan {
     surveys.get(cloud.name)?.driver ?? resolveCloud(cloud, clouds)?.report?.driver
   const isInOwnAccount = definition.clouds.length === 1 && gateways.some(({ cloud }) => ownClouds.includes(cloud))
   const placement = { machines: placed.machines, running, driverOf, isInOwnAccount }
+  const sized = { definition, plan, steps, catalogs, surveys, isRunning: running !== undefined }
   const problems = [
     ...gateways.flatMap((gateway) => gateway.problems),
     ...plan.problems,
-    ...checkQuotas({ definition, plan, steps, catalogs, surveys, isRunning: running !== undefined }),
+    ...checkQuotas(sized),
+    ...checkSizes(sized),
     ...findProcessCloudProblems(definition, software, placement),
     ...planHome(definition, placement),
     ...missingSlurmWarnings(inputs),

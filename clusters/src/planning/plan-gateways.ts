@@ -23,6 +23,8 @@ export interface CloudSurvey {
   readonly resources: readonly Omit<GatewayResource, 'isBilled'>[]
   readonly problems: readonly PlanProblem[]
   readonly cpuQuotas: readonly CpuQuota[]
+  /** The number of IPv4 addresses in the machines' network, if it is known. */
+  readonly networkSize?: number | undefined
   /** Undefined for the user's computer, which needs no gateway machine and costs nothing. */
   readonly gateway: GatewayMachine | undefined
 }

@@ -30,7 +30,9 @@ const LEASE_SECONDS = 30
  * need a minute for the overlay's link, and then a lease for its next connection attempt.
  */
 const GRACE_SECONDS = 90
-const NFS_THREADS = 32
+const MIN_NFS_THREADS = 32
+/** Many kernels drop NFS connections beyond about 20 for each thread. */
+const WORKERS_PER_NFS_THREAD = 8
 /** With `hard`, a job waits for the server instead of getting an error. */
 const MOUNT_OPTIONS = 'hard,nosuid,nodev'
 /** Timeout for steps that visit every file of a home. */
@@ -211,7 +213,7 @@ function planServer(volume: AttachedVolume, setup: MachineSetup, facts: Instance
     ...WITHOUT_RPCBIND,
     { kind: 'directory', path: state, mode: 0o700, owner: {}, needs, origin },
     ...label.map((one) => ({ ...one, needs })),
-    textFile(NFS_CONFIG, renderNfsConfig(state, network?.address), needs),
+    textFile(NFS_CONFIG, renderNfsConfig(state, setup), needs),
     // Only members can send from the overlay's range. On a native network, the agent lists them one by one.
     network === undefined
       ? { kind: 'link', path: EXPORTS, target: HOME_EXPORTS_FILE, needs, origin }
@@ -241,9 +243,10 @@ function renderReplyRules(network: MachineSetup['network']): string {
  *
  * @see nfs.conf(5)
  */
-function renderNfsConfig(state: string, address: string | undefined): string {
+function renderNfsConfig(state: string, { network, sizedFor = 0 }: MachineSetup): string {
+  const threads = Math.max(MIN_NFS_THREADS, Math.ceil(sizedFor / WORKERS_PER_NFS_THREAD))
   return `[nfsd]
-${address === undefined ? '' : `host=${address}\n`}threads=${NFS_THREADS}
+${network === undefined ? '' : `host=${network.address}\n`}threads=${threads}
 lease-time=${LEASE_SECONDS}
 grace-time=${GRACE_SECONDS}
 udp=n

@@ -7,6 +7,7 @@ import { planBackups } from './backups.ts'
 import { planGpuDriver } from './gpu-driver.ts'
 import { planHome } from './home.ts'
 import { planHostName } from './host-name.ts'
+import { planKernelLimits } from './kernel-limits.ts'
 import { planNetwork } from './network.ts'
 import { planSsh } from './ssh.ts'
 import { planUsers } from './users.ts'
@@ -15,9 +16,10 @@ import { planVolumes } from './volumes.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, network, volumes, home, users, ssh, backups, packages, mirrors, GPU driver. */
+/** In apply order: host name, kernel limits, network, volumes, home, users, ssh, backups, packages, mirrors, GPU driver. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
+  planKernelLimits,
   planNetwork,
   planVolumes,
   planHome,

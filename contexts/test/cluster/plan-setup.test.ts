@@ -15,3 +15,16 @@ test("a plugin's package brings what it recommends only if the owner names it to
   const packages = planText(text, { cluster: { ...CLUSTER, packages: ['munge', 'gcc'] } }).of('package')
   expect(packages.filter(({ isMinimal }) => !isMinimal).map(({ name }) => name)).toEqual(['munge', 'gcc'])
 })
+
+test('only a large cluster gets higher limits for neighbors, NFS and MUNGE', () => {
+  const text = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\n'
+  const source = { type: 'folder', path: '/mnt/home' } as const
+  const volumes = [{ name: 'home', id: 'home', mount: '/srv/home', sizeGiB: 1, source, isNew: false }]
+  const cluster = { ...CLUSTER, volumes, home: { type: 'server', volume: 'home' } } as const
+  const [small, large] = [planText(text, { cluster }), planText(text, { cluster: { ...cluster, sizedFor: 2048 } })]
+  expect(small.of('sysctl')).toEqual([])
+  expect(small.file('/etc/nfs.conf.d/muster.conf')).toContain('threads=32\n')
+  expect(large.of('sysctl')[1]).toMatchObject({ key: 'net.ipv4.neigh.default.gc_thresh3', value: '32768' })
+  expect(large.file('/etc/nfs.conf.d/muster.conf')).toContain('threads=256\n')
+  expect(large.file('/etc/systemd/system/munge.service.d/muster.conf')).toContain('--num-threads=10')
+})

@@ -35,9 +35,10 @@ function viewMembers(node: NodeState): readonly MemberView[] {
   const peers = new Set([self, ...named, ...roster.members(deps.clock.now()).map(({ peer }) => peer)])
   const connections = new Map(deps.host.connections().map((one) => [one.peer, one]))
   const views = [...peers].flatMap((peer) => viewMember(node, peer, connections) ?? [])
-  return views.toSorted(
-    (left, right) => Number(right.isSelf) - Number(left.isSelf) || compareStrings(sortKey(left), sortKey(right)),
-  )
+  return views
+    .map((view) => ({ view, key: view.isSelf ? '' : sortKey(view) }))
+    .sort((left, right) => compareStrings(left.key, right.key))
+    .map(({ view }) => view)
 }
 
 type Connections = ReadonlyMap<PeerId, NonNullable<MemberView['connection']>>

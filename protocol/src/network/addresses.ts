@@ -36,6 +36,11 @@ export function parseRange(text: string): Range | undefined {
   return { first: address - (address % size), size }
 }
 
+/** The number of addresses in ranges in CIDR notation. Undefined if none of them is an IPv4 range. */
+export function countAddresses(ranges: readonly (string | undefined)[]): number | undefined {
+  return ranges.reduce((sum, range) => sum + (parseRange(range ?? '')?.size ?? 0), 0) || undefined
+}
+
 /** Whether two ranges have an address in common. */
 export function rangesOverlap(left: Range, right: Range): boolean {
   return left.first < right.first + right.size && right.first < left.first + left.size

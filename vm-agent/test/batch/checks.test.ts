@@ -190,3 +190,18 @@ test.each([
   await check(signal)
   expect(deps.commands.filter((command) => command.includes('kill -HUP 10'))).toHaveLength(count)
 })
+
+test('draining hundreds of unreachable nodes does not hold up the queue report', async () => {
+  const clock = createVirtualClock()
+  const nodes = Array.from({ length: 250 }, (_, at) => `w${at}|idle|0/2/0/2|1.2.3.${at}|900|0|(null)|6818|none\n`)
+  const { readQueue } = createQueueClient({
+    ...{ clock, log: silentLog },
+    connect: async () => 'timed out',
+    async run([program]) {
+      if (program === 'scontrol') await clock.advance(1000)
+      return program === 'sinfo' ? nodes.join('') : ''
+    },
+  })
+  expect((await readQueue({ source: 'slurm' }, signal)).unavailable).toHaveLength(250)
+  expect(clock.monotonic()).toBeLessThan(15_000)
+})

@@ -107,7 +107,15 @@ export function decodeFlavors(
   listPrices?: ReadonlyMap<string, number>,
 ): readonly Flavor[] {
   return types.flatMap(
-    ({ InstanceType: id, VCpuInfo, MemoryInfo, ProcessorInfo, GpuInfo, BurstablePerformanceSupported }) => {
+    ({
+      InstanceType: id,
+      VCpuInfo,
+      MemoryInfo,
+      ProcessorInfo,
+      GpuInfo,
+      NetworkInfo,
+      BurstablePerformanceSupported,
+    }) => {
       const cpus = VCpuInfo?.DefaultVCpus
       const memoryMiB = MemoryInfo?.SizeInMiB
       if (id === undefined || cpus === undefined || memoryMiB === undefined) return []
@@ -125,7 +133,8 @@ export function decodeFlavors(
       // A fraction of a GPU has the count 0, and appears in the instance as one device.
       const count = GpuInfo?.Gpus?.reduce((sum, { Count }) => sum + (Count || 1), 0) ?? 0
       const gpus = identifyGpus(count, GpuInfo?.Gpus?.[0]?.Name)
-      return [{ id, name: id, cpus, memoryMiB, diskGiB, gpus, tags, architecture, price, spotPrice }]
+      const networkMbps = Math.round(1000 * (NetworkInfo?.NetworkCards?.[0]?.BaselineBandwidthInGbps ?? 0)) || undefined
+      return [{ id, name: id, cpus, memoryMiB, diskGiB, networkMbps, gpus, tags, architecture, price, spotPrice }]
     },
   )
 }

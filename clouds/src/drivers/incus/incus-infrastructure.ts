@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
+import { countAddresses } from '@muster/protocol/network/addresses.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { gatewayInName, isGatewayId, resourceName } from '../../cloud/gateway-names.ts'
@@ -37,6 +38,8 @@ const LOCAL_SETTINGS = new Set([
   ...['credentials', 'client_certificate', 'check_permissions', 'fingerprint', 'certificates'],
   ...['host_address', 'host_port'],
 ])
+/** The server gives a new bridge a /24. */
+const NEW_BRIDGE_SIZE = 256
 const ADDRESS_TIMEOUT_MS = 300_000
 const ADDRESS_POLL_MS = 500
 
@@ -123,7 +126,7 @@ function configOf({ published }: GatewayLayout): Readonly<Record<string, string>
 }
 
 function planOf(
-  { server }: Survey,
+  { server, networks }: Survey,
   { network, isOwnBridge, published, problems }: GatewayLayout,
   { project, credentials }: IncusSettings,
   { gateway, isOpen, existing }: InfrastructureSpec & { readonly existing: readonly InfrastructureResource[] },
@@ -135,6 +138,7 @@ function planOf(
     published === undefined
       ? "the gateway's network interface"
       : `${formatPorts(portsFrom(published.firstPort), isOpen)} of ${published.address}`
+  const range = networks.find(({ name }) => name === network)?.config?.['ipv4.address']
   const isCopy = !isAdministrator(server)
   const noCertificate = {
     message: 'This user can neither add a certificate for the gateway nor give it one',
@@ -148,6 +152,7 @@ function planOf(
       planned('profile', resourceName(gateway), access),
       ...(isCopy ? [] : [planned(CERTIFICATE, resourceName(gateway), `restricted to project ${project}`)]),
     ],
+    networkSize: countAddresses([range]) ?? (isOwnBridge ? NEW_BRIDGE_SIZE : undefined),
     problems: problems.length === 0 && isCopy && credentials === undefined ? [noCertificate] : problems,
     credential: {
       description: isCopy ? 'a copy of your client certificate' : `a new client certificate for project ${project}`,

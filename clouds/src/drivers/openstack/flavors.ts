@@ -49,6 +49,7 @@ export function usableFlavors(rows: readonly Row[], settings: FlavorSettings, ha
       cpus: row.vcpus,
       memoryMiB: row.ram,
       diskGiB: needsVolume ? undefined : row.disk,
+      networkMbps: bandwidthOf(row),
       gpus: gpusOfSpecs(row.extra_specs) ?? (GPU_NAME.test(name) ? { count: 1 } : undefined),
       architecture: architectureOfFlavor(row),
       tags: hasVirtualGpus(row.extra_specs) ? [VGPU_TAG] : [],
@@ -65,6 +66,12 @@ export function matchesFlavor(entry: string, { id, name }: Row): boolean {
 /** By its default policy, Nova refuses a flavor with 0 GB unless the server boots from a volume. */
 export function bootsFromVolume({ disk }: Row, { boot_volume }: Pick<FlavorSettings, 'boot_volume'>): boolean {
   return boot_volume || disk === 0
+}
+
+/** Nova's limit is in kilobytes a second. */
+function bandwidthOf({ extra_specs = {} }: Row): number | undefined {
+  const mbps = Math.round((Number(extra_specs['quota:vif_outbound_average']) * 8) / 1000)
+  return Number.isSafeInteger(mbps) && mbps > 0 ? mbps : undefined
 }
 
 /** Flavors with a Windows license, and bare-metal ones, which request no virtual CPUs. */

@@ -25,7 +25,7 @@ export const slurmPlugin = defineContextPlugin<SlurmSettings>({
     ...(findLayout(facts.os)?.hasSlurmAccount === false ? SLURM_ACCOUNT : []),
     ...withSoftware(`slurm-${settings.role}`, facts, ORIGIN, [
       ...((settings.hasBuildTools ?? facts.cluster?.users !== undefined) ? planBuildTools(facts) : []),
-      ...planMunge(settings),
+      ...planMunge(settings, facts),
       ...planPorts(facts.cluster, ORIGIN, { port: PORTS[settings.role] }, SRUN_PORTS),
       ...(settings.role === 'head' ? planHead(settings, facts) : planWorker(settings, facts)),
     ]),

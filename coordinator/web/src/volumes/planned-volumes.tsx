@@ -1,15 +1,16 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
-import { formatVolumeAction, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
-import type { PlannedVolume } from '@muster/clusters/planning/plan-volumes.ts'
+import { formatVolumeAction, homeBandwidthNotes, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
+import type { DeploymentPlan } from '@muster/clusters/planning/plan-deployment.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
 interface PlannedVolumesProps {
-  readonly volumes: readonly PlannedVolume[]
+  readonly plan: DeploymentPlan
   readonly definition: ClusterDefinition
 }
 
 /** Shows what a deployment does with each volume, and what they cost. Renders nothing if there are none. */
-export function PlannedVolumes({ volumes, definition }: PlannedVolumesProps) {
+export function PlannedVolumes({ plan, definition }: PlannedVolumesProps) {
+  const { volumes = [] } = plan
   if (volumes.length === 0) return null
   return (
     <Paper component="section" withBorder p="md" aria-label="Planned volumes">
@@ -21,7 +22,7 @@ export function PlannedVolumes({ volumes, definition }: PlannedVolumesProps) {
           </Text>
         ))}
         <Text size="sm" c="dimmed" className="breakable">
-          {volumeNotes(volumes, definition).join(' ')}
+          {[...volumeNotes(volumes, definition), ...homeBandwidthNotes(plan, definition)].join(' ')}
         </Text>
       </Stack>
     </Paper>

@@ -40,6 +40,8 @@ export const MachineSetup = Type.Object({
       isPublic: Type.Optional(Type.Boolean()),
     }),
   ),
+  /** The number of workers to set limits for. It changes in large steps, and is absent if the defaults are enough. */
+  sizedFor: Type.Optional(Type.Integer({ minimum: 128, maximum: 65_536 })),
   /** The GPUs that the machine should have. Absent unless its service requests any. */
   gpus: Type.Optional(Gpus),
   volumes: Type.Optional(Type.Array(AttachedVolume, { maxItems: MAX_MACHINE_VOLUMES })),

@@ -15,6 +15,8 @@ interface Node extends TcpTarget {
 
 /** States of a node that is neither drained nor down. Other suffixes than `*` mean that it is not meant to be running. */
 const IN_SERVICE = /^(idle|mix|alloc|comp|plnd)[a-z]*[*-]?$/
+/** Each update starts a program, so hundreds would delay the queue report. The rest follow with the next poll. */
+const UPDATE_BUDGET_MS = 10_000
 
 /**
  * Keeps jobs away from nodes that the head cannot connect to. Slurm shows such a node as idle, sends it jobs, and then
@@ -24,7 +26,7 @@ const IN_SERVICE = /^(idle|mix|alloc|comp|plnd)[a-z]*[*-]?$/
  * @returns a function that takes a report and the output of `SLURM_NODES`, and returns the corrected report
  */
 export function createUnreachableNodeGuard(deps: QueueDeps) {
-  const { log, run } = deps
+  const { clock, log, run } = deps
   const probeWorkers = createWorkerProbes('slurmd', deps)
 
   const update = async ({ name }: Node, state: string, reason: string | undefined, signal: AbortSignal) => {
@@ -50,7 +52,9 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
       ),
     )
     const results = await probeWorkers(probed, signal)
+    const deadline = clock.monotonic() + UPDATE_BUDGET_MS
     for (const node of probed.values()) {
+      if (clock.monotonic() > deadline) break
       const failure = results.get(node.name)
       if (failure === undefined) continue
       await reconcile(node, failure, signal).catch((error: unknown) => {

@@ -1,3 +1,4 @@
+import { countAddresses } from '@muster/protocol/network/addresses.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { type GroupPart, planSecurityGroups } from '../../../cloud/gateway-groups.ts'
@@ -112,7 +113,9 @@ async function plan(session: Session, spec: InfrastructureSpec): Promise<Infrast
     checkKey(session),
     isCopy ? checkCopy(session, role) : checkGivenProfile(session, gateway),
   ])
-  return { ...common, resources, problems: problems.flat(), cpuQuotas: await readCpuQuotas(session) }
+  const subnets = inventory.subnets.filter(({ SubnetId = '' }) => network?.subnets.includes(SubnetId))
+  const networkSize = countAddresses(subnets.map(({ CidrBlock }) => CidrBlock))
+  return { ...common, resources, networkSize, problems: problems.flat(), cpuQuotas: await readCpuQuotas(session) }
 }
 
 /** Refuses security groups that machines cannot have, and settings that would have no effect. @throws {CloudError} invalid */

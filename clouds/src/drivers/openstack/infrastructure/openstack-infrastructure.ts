@@ -85,6 +85,7 @@ export async function openOpenstackInfrastructure(
         resources: [...networking.resources, ...identity.resources],
         problems: [...invalid, ...networking.problems, ...identity.problems],
         credential: identity.credential,
+        networkSize: networking.networkSize,
       }
     },
     create: async (spec, report, signal) => create(await begin(spec, signal), spec, portable, report),

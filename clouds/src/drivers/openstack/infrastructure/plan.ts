@@ -1,3 +1,4 @@
+import { countAddresses } from '@muster/protocol/network/addresses.ts'
 import { CloudError, sanitizeCloudMessage } from '../../../cloud/cloud-error.ts'
 import { resourceName } from '../../../cloud/gateway-names.ts'
 import type { InfrastructurePlan, InfrastructureSpec, PlannedResource } from '../../../cloud/infrastructure.ts'
@@ -14,6 +15,7 @@ import {
   networkInUse,
   requireSubnetSettings,
   type Situation,
+  subnetsOf,
   type Topology,
 } from './topology.ts'
 
@@ -51,7 +53,7 @@ type Needs = readonly (readonly [kind: NeutronKind, count: number])[]
 export function planNetworking(
   situation: Situation,
   spec: InfrastructureSpec,
-): Pick<InfrastructurePlan, 'resources' | 'problems'> {
+): Pick<InfrastructurePlan, 'resources' | 'problems' | 'networkSize'> {
   const { inventory } = situation
   try {
     const topology = chooseTopology(situation)
@@ -65,7 +67,13 @@ export function planNetworking(
       ...(firewall === 'own' ? groupNeeds(inventory, spec) : []),
       ['port', networkInUse(situation) === undefined ? MIN_PORTS : 0],
     ]
-    return { resources: [...parts, ...groupLines(situation, firewall, spec)], problems: checkQuotas(inventory, needs) }
+    const subnets =
+      topology.type === 'own' ? [topology.subnet ?? chooseSubnet(situation)] : subnetsOf(inventory, topology.network)
+    return {
+      networkSize: countAddresses(subnets.map(({ cidr }) => cidr)),
+      resources: [...parts, ...groupLines(situation, firewall, spec)],
+      problems: checkQuotas(inventory, needs),
+    }
   } catch (error) {
     if (!(error instanceof CloudError)) throw error
     return { resources: [], problems: [{ message: error.message, hint: `${error.hint} Use --set KEY=VALUE.` }] }

@@ -123,7 +123,8 @@ function canGetAddress(situation: Situation): boolean {
   return hasPool(situation) && (hasQuota(situation.inventory, 'floatingip') || chooseAddress(situation) !== undefined)
 }
 
-function subnetsOf({ subnets }: Inventory, { id }: Network): readonly Resource<'subnet'>[] {
+/** The IPv4 subnets of a network. */
+export function subnetsOf({ subnets }: Inventory, { id }: Network): readonly Resource<'subnet'>[] {
   return subnets.filter(({ network_id, cidr }) => network_id === id && parseRange(cidr) !== undefined)
 }
 

@@ -212,7 +212,7 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onBack, onDeployed
         </Text>
       ))}
       <PlanView plan={draft.plan} definition={draft.definition} />
-      <PlannedVolumes volumes={draft.plan.volumes ?? []} definition={draft.definition} />
+      <PlannedVolumes plan={draft.plan} definition={draft.definition} />
       {!isSame && <ClusterReview review={review} />}
       {endsAt !== undefined && services.some(isStateful) && (
         <Checkbox

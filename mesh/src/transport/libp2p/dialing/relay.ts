@@ -15,8 +15,8 @@ import type { Session } from '../sessions/session.ts'
 import type { Sessions } from '../sessions/sessions.ts'
 import type { Dialer } from './dialer.ts'
 
-/** Maximum number of reservations per relay. */
-const MAX_RESERVATIONS = 1_024
+/** Maximum number of reservations per relay. Every machine has one, which outlasts it by up to an hour. */
+const MAX_RESERVATIONS = 8_192
 /** Maximum number of relayed connections per peer and direction. */
 const MAX_RELAYED_PER_PEER = 256
 /** Maximum number of relayed connections for a non-member, which needs one or two to reach an issuer. */

@@ -1,0 +1,38 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+
+/** The largest cluster that was measured; see docs/guides/clusters/size.md. */
+export const MEASURED_WORKERS = 1000
+
+/** The least that a machine should have. Clouds report a little less memory than a flavor is sold with. */
+export interface MinimumSize {
+  readonly cpus: number
+  readonly memoryMiB: number
+}
+
+/** What a cluster with more than `above` workers needs. Its kernel limits are set for `upTo`. */
+export interface SizeClass extends Readonly<Record<'head' | 'gateway', MinimumSize>> {
+  readonly above: number
+  readonly upTo: number
+}
+
+/** A flavor's bandwidth grows with its size. The head serves the home, and the gateway each new worker's agent. */
+const SIZE_CLASSES: readonly SizeClass[] = [
+  { above: 512, upTo: 2048, head: { cpus: 8, memoryMiB: 15_000 }, gateway: { cpus: 2, memoryMiB: 7000 } },
+  { above: 128, upTo: 512, head: { cpus: 4, memoryMiB: 7000 }, gateway: { cpus: 2, memoryMiB: 3500 } },
+  { above: 32, upTo: 128, head: { cpus: 2, memoryMiB: 3500 }, gateway: { cpus: 1, memoryMiB: 1800 } },
+]
+
+/** The class for this many workers, followed by the smaller ones. Empty for a cluster that the defaults suit. */
+export function sizeClassesFor(workers: number): readonly SizeClass[] {
+  return SIZE_CLASSES.filter(({ above }) => workers > above)
+}
+
+/** The most workers that a definition states, in all clouds or in one. A service without `max` counts with its `min`. */
+export function maxWorkers(
+  { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
+  cloud?: string,
+): number {
+  const ofServices = services.reduce((sum, { kind, min = 0, max = min }) => sum + (kind === 'scalable' ? max : 0), 0)
+  const ofClouds = clouds.reduce((sum, { name, max = Infinity }) => sum + (name === (cloud ?? name) ? max : 0), 0)
+  return Math.min(ofServices, ofClouds)
+}
