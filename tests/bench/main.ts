@@ -28,12 +28,18 @@ import { meshSoak } from './mesh/mesh-soak.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
 import { run } from './run.ts'
+import { scaleLaunches } from './scale/launches.ts'
+import { scaleMembers } from './scale/members.ts'
+import { scaleWake } from './scale/wake.ts'
 import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
 import { up } from './up.ts'
 import { vmRun } from './vm-run.ts'
 import { waitingComputer } from './waiting-computer.ts'
+
+/** The parts of `scale`. */
+const SCALE = [scaleMembers, scaleLaunches, scaleWake]
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
@@ -68,9 +74,10 @@ const BENCHMARKS: readonly Benchmark[] = [
   vmRun,
   clusterNetwork,
   scaling,
+  ...SCALE,
 ]
 
-const HELP = `npm run bench [-- NAME… --quick --minutes N --seeds A-B --resume]
+const HELP = `npm run bench [-- NAME… --quick --minutes N --members N --seeds A-B --resume]
 
 Prints a table for each benchmark, comparing each result with another tool or a target,
 and writes the results as JSON to bench-results/. Exits with 1 if a target is missed or a
@@ -79,6 +86,7 @@ benchmark fails. Run it on an otherwise idle machine.
   --quick       use fewer repetitions, for a rough estimate
   --minutes N   soak: duration, from 1 to 10080 (a week); default 30
                 idle-workers: the same; default 10
+  --members N   scale-members, scale-launches: number of workers; default 1000
   --seeds A-B   kills: seeds to run, for example 41-50; default 1-100
                 scenarios, day-apart, mesh-scenarios: default 1-20
                 lifecycle: default 1-10000
@@ -87,6 +95,7 @@ benchmark fails. Run it on an otherwise idle machine.
                 run of the same seeds, and retry the failed ones
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
+  scale           The last three together
 `
 const MAX_MINUTES = 7 * 24 * 60
 
@@ -98,6 +107,7 @@ function decodeArguments(args: readonly string[]) {
     options: {
       quick: { type: 'boolean' },
       minutes: { type: 'string' },
+      members: { type: 'string' },
       seeds: { type: 'string' },
       resume: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -109,7 +119,11 @@ function decodeArguments(args: readonly string[]) {
   }
   const seeds = values.seeds === undefined ? undefined : decodeSeeds(values.seeds)
   const { help: isHelp = false, quick: isQuick = false, resume: isResumed = false } = values
-  return { isHelp, isQuick, isResumed, minutes, seeds, selected: positionals }
+  const members = values.members === undefined ? undefined : Number(values.members)
+  if (members !== undefined && !(Number.isInteger(members) && members > 0))
+    throw new TypeError('--members takes a count')
+  const selected = positionals.flatMap((name) => (name === 'scale' ? SCALE.map((part) => part.name) : name))
+  return { isHelp, isQuick, isResumed, minutes, members, seeds, selected }
 }
 
 function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
@@ -119,11 +133,12 @@ function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
 }
 
 function optionsOf(requested: ReturnType<typeof decodeArguments>): Omit<BenchOptions, 'signal'> {
-  const { isQuick, isResumed, minutes, seeds } = requested
+  const { isQuick, isResumed, minutes, members, seeds } = requested
   return {
     runs: isQuick ? 3 : 12,
     loadSeconds: isQuick ? 1 : 4,
     isResumed,
+    members,
     ...(minutes === undefined ? {} : { minutes }),
     ...(seeds === undefined ? {} : { seeds }),
     report: (line) => console.error(line),

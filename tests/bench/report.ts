@@ -42,6 +42,8 @@ export interface BenchOptions {
   readonly loadSeconds: number
   /** Duration of benchmarks that observe an idle system. @default chosen by the benchmark */
   readonly minutes?: number
+  /** Size of the cluster in `scale`. @default the size that the documentation states */
+  readonly members?: number | undefined
   /** Inclusive range of seeds to run. @default all */
   readonly seeds?: { readonly first: number; readonly last: number }
   /** Whether to skip seeds that passed in an earlier run of the same range. */

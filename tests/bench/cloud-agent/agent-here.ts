@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createCatalogPoller } from '@muster/cloud-agent/catalog/catalog-poller.ts'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
 import type { RecordChange } from '@muster/cloud-agent/lifecycle/agent-state.ts'
-import { DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
+import { type CloudLimits, DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '@muster/cloud-agent/lifecycle/liveness.ts'
 import { createReconciler, type Reconciler } from '@muster/cloud-agent/reconciler/reconciler.ts'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
@@ -34,7 +34,12 @@ const CLUSTER = 'clu_00000000000000000000000000'
 const FAST = { ...DEFAULT_LIMITS, launchesPerMinute: 10_000, maxConcurrentRequests: 100 }
 const LONG = { timeoutMs: 300_000 }
 
-export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image }: Order): Promise<AgentHere> {
+export async function startAgentHere(
+  cloud: Cloud,
+  clock: Clock,
+  { flavor, image }: Order,
+  limits: CloudLimits = FAST,
+): Promise<AgentHere> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-agent-here-'))
   const journal = openJournal(join(folder, 'journal.db'))
   const deps = { cloud, journal, clock, random: createSeededRandom(1), log: silentLog }
@@ -50,7 +55,7 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
     agentTag: 'bench',
     listIntervalMs: 60_000,
     livenessTimeoutMs: DEFAULT_LIVENESS_TIMEOUT_MS,
-    limits: () => FAST,
+    limits: () => limits,
     hooks: {
       launchSpecFor: async () => ({ flavor, image, userData, isPublic: false, isSpot: false }),
       notifyMachine: () => undefined,

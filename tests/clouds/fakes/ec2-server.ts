@@ -1,3 +1,4 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type AwsKey, signatureProblem } from './aws-signature.ts'
 import { describeImages, type FakeAmi, initialImages } from './ec2-images.ts'
 import {
@@ -36,6 +37,8 @@ export type Ec2Server = PlayedServer &
     readonly volumes: Ec2World['volumes']
     /** The images of all accounts. Tests can add and remove some. */
     readonly images: FakeAmi[]
+    /** Handles a request without a socket, for callers in virtual time. */
+    respond(request: PlayedRequest): FakeResponse
     /** Shuts an instance down from inside. */
     powerOff(id: string): void
     /** Denies that instances exist until they are this old. */
@@ -69,6 +72,7 @@ export async function startEc2Server(): Promise<Ec2Server> {
     spot: world.spot,
     volumes: world.volumes,
     images: world.images,
+    respond: (request: PlayedRequest) => respond(world, request, systemClock.now()),
     powerOff(id: string) {
       const machine = world.machines.require(id)
       const behavior = machine.request.parameters.get('InstanceInitiatedShutdownBehavior') ?? 'stop'

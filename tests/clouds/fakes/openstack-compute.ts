@@ -83,10 +83,14 @@ export const COMPUTE: Readonly<Record<string, Handler>> = {
     status: 200,
     body: { version: { id: 'v2.1', status: 'CURRENT', version: '2.93', min_version: '2.1' } },
   }),
-  'GET /flavors/detail': (world, { query }) => pageOf(world, 'flavors', [FLAVOR], query),
+  'GET /flavors/detail': (world, { query }) => pageOf(world, 'flavors', [FLAVOR, ...world.moreFlavors], query),
   'GET /flavors/ID': () => ({ status: 200, body: { flavor: FLAVOR } }),
-  'GET /limits': ({ machines }) => {
-    const absolute = { maxTotalInstances: 10, totalInstancesUsed: machines.machines().length, maxTotalCores: -1 }
+  'GET /limits': ({ machines, quota }) => {
+    const absolute = {
+      maxTotalInstances: quota.instances,
+      totalInstancesUsed: machines.machines().length,
+      maxTotalCores: -1,
+    }
     return { status: 200, body: { limits: { rate: [], absolute } } }
   },
   // Filters that a member may not use are ignored.

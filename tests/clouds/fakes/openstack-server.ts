@@ -36,7 +36,7 @@ export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): R
 /** Keystone, nova, neutron, glance and cinder with one project. */
 export type OpenstackServer = PlayedServer &
   PlayedMachines<ServerOrder> &
-  Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions'> & {
+  Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions' | 'moreFlavors' | 'quota'> & {
     /** Names of the existing ports and floating IPs. */
     readonly images: OpenstackWorld['images']
     /** The path and query of every request so far. */
@@ -84,6 +84,8 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     ports,
     addresses,
     images: [IMAGE],
+    moreFlavors: [],
+    quota: { instances: 10 },
     hasRouters: true,
     isSoftDeleting: false,
     softDeleted: new Set(),
@@ -98,6 +100,8 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
   })
   return Object.assign(machines, server, {
     images: world.images,
+    moreFlavors: world.moreFlavors,
+    quota: world.quota,
     targets,
     volumes: world.volumes,
     volumeZones: world.volumeZones,

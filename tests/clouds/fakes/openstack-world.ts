@@ -43,6 +43,10 @@ export interface OpenstackWorld {
   readonly addresses: Map<string, PlayedAddress>
   /** The images that Glance lists for the project: its own, public ones, and shared ones that it has accepted. */
   readonly images: { readonly id: string; readonly [property: string]: unknown }[]
+  /** The flavors that Nova lists besides the default one. */
+  readonly moreFlavors: { readonly id: string; readonly [property: string]: unknown }[]
+  /** The quota that Nova reports. */
+  readonly quota: { instances: number }
   /** Whether floating IPs are available. */
   hasRouters: boolean
   /** Whether a deletion only hides a server, as with `reclaim_instance_interval`. */

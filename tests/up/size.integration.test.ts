@@ -1,0 +1,76 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { timeLaunches } from '../bench/scale/launches.ts'
+import { createCommandLine } from '../cli/harness/command-line.ts'
+import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
+import { PROJECT_ROOT } from '../program.ts'
+
+async function startProject(instances = 5000, sizes = [2, 4, 8]) {
+  const server = await startOpenstackServer()
+  const cli = createCommandLine()
+  onTestFinished(async () => {
+    cli[Symbol.dispose]()
+    await server.close()
+  })
+  server.quota.instances = instances
+  for (const vcpus of sizes) {
+    const extra_specs = { 'quota:vif_outbound_average': `${vcpus * 125_000}` }
+    server.moreFlavors.push({ id: `c${vcpus}`, name: `c${vcpus}`, vcpus, ram: vcpus * 4096, disk: 20, extra_specs })
+  }
+  const env = { USER: 'ada', PATH: '/usr/bin:/bin', ...openstackUserVariables(server) }
+  return {
+    cli,
+    async plan(options: string) {
+      const { code, stdout, stderr } = await cli.run(`up --dry-run ${options}`.split(' '), { env })
+      expect(code, stderr).toBe(0)
+      return stdout.replaceAll(/\s+/g, ' ')
+    },
+  }
+}
+
+const flavorsIn = (plan: string) => [/ head \S+ 1 (\S+)/, /and coordinator \S+ (\S+)/].map((row) => row.exec(plan)?.[1])
+
+test('head and gateway grow with max, and the plan has the bandwidth where it is published', async () => {
+  const { plan } = await startProject()
+  const [small, large] = [await plan('--max-workers 20'), await plan('--max-workers 1000')]
+  expect(flavorsIn(small)).toEqual(['m1.small', 'm1.small'])
+  expect(small).not.toMatch(/bandwidth|is small/)
+  expect(flavorsIn(large)).toEqual(['c8', 'c2'])
+  expect(large).toContain('1000 MB/s (8000 Mbit/s), or 1 MB/s for each of 1000 workers')
+  expect(large).not.toMatch(/is small|was measured/)
+  expect(await plan('--max-workers 4500')).toMatch(/measured with up to 1000 .* addresses for about \d+ of 4500/)
+})
+
+test('a tight quota is left to the workers', async () => {
+  const plan = await (await startProject(10)).plan('--max-workers 1000')
+  expect(flavorsIn(plan)).toEqual(['m1.small', 'm1.small'])
+  expect(plan).not.toContain('is small')
+})
+
+test('a cloud without large flavors gets the closest size', async () => {
+  const plan = await (await startProject(5000, [2, 4])).plan('--max-workers 1000')
+  expect(flavorsIn(plan)).toEqual(['c4', 'c2'])
+  expect(plan).toContain('No flavor there is large enough')
+})
+
+test('named flavors win, with a warning', async () => {
+  const plan = await (await startProject()).plan('--max-workers 1000 --head-flavor c2 --gateway-flavor m1.small')
+  expect(flavorsIn(plan)).toEqual(['c2', 'm1.small'])
+  expect(plan).toMatch(/head is small for 1000 .* --head-flavor c8 .* gateway is small for 1000 .* to get c2/)
+})
+
+test('raising max in an existing definition keeps its head, and names the command that resizes it', async () => {
+  const { cli, plan } = await startProject()
+  const file = cli.file('slurm.yaml', readFileSync(join(PROJECT_ROOT, 'clusters/library/slurm.yaml'), 'utf8'))
+  const raised = await plan(`${file} --max-workers 200`)
+  expect(flavorsIn(raised)[0]).toBe('m1.small')
+  expect(raised).toContain('muster up --head-flavor c4')
+  expect(await plan(`${file} --max-workers 200 --head-flavor c4`)).not.toContain('is small')
+})
+
+test("launches use all of EC2's rate limit, and never exceed it", async () => {
+  const { seconds, ...counts } = await timeLaunches(30)
+  expect(counts).toEqual({ launched: 30, throttled: 0 })
+  expect(seconds).toBeLessThanOrEqual(15)
+})
