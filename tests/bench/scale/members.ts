@@ -22,7 +22,9 @@ import type { Benchmark } from '../report.ts'
 const BOOTS_PER_SECOND = 8
 /** No more boot while this many have not joined. They share the CPUs, so a crowd would only time out together. */
 const MAX_JOINING = 48
-const ADMISSION_MS = 210_000
+/** Nor do they while the programs use this share of all CPUs, so a small computer ends up with as many as fit. */
+const MAX_LOAD = 0.8
+const ADMISSION_MS = 225_000
 /** Longer than a worker's records last, so that all of them must be refreshed. */
 const STEADY_MS = 95_000
 
@@ -37,9 +39,14 @@ export const scaleMembers: Benchmark = {
     const { programs } = cluster
     const cpuTimes = () => Object.values(programs).map(({ pid }) => processUsage(pid).cpuMs)
     const startedAt = systemClock.monotonic()
-    for (let step = 1; cluster.step() < members && systemClock.monotonic() - startedAt < ADMISSION_MS; step++) {
-      if (step % 15 === 0) report(`scale: ${cluster.admitted().length} admitted; CPU ms ${cpuTimes().join(', ')}`)
+    const cpuMs = () => cpuTimes().reduce((sum, ms) => sum + ms)
+    for (let step = 1, load = 0; systemClock.monotonic() - startedAt < ADMISSION_MS; step++) {
+      const [usedMs, at] = [cpuMs(), systemClock.monotonic()]
+      const admitted = cluster.step(load < MAX_LOAD)
+      if (admitted >= members) break
+      if (step % 15 === 0) report(`scale: ${admitted} admitted; CPU ms ${cpuTimes().join(', ')}`)
       await systemClock.sleep(1000)
+      load = (cpuMs() - usedMs) / (systemClock.monotonic() - at) / availableParallelism()
     }
     const seconds = (systemClock.monotonic() - startedAt) / 1000
     const [before, steadyMs] = [cpuTimes(), minutes === undefined ? STEADY_MS : minutes * 60_000]
@@ -181,13 +188,13 @@ clouds: [{ agent: aws }]
     programs,
     admitted,
     /** Boots the next machines, and gives those that have joined a job. @returns how many have joined */
-    step() {
+    step(mayBoot: boolean) {
       for (const [name, { child, stderr }] of Object.entries(programs))
         if ((child.exitCode ?? child.signalCode) !== null)
           throw new Error(`${name} has exited:\n${stderr().slice(-3000)}`)
       const addresses = admitted()
       writeQueue(addresses)
-      const limit = Math.min(booted + BOOTS_PER_SECOND, addresses.length + MAX_JOINING)
+      const limit = Math.min(booted + (mayBoot ? BOOTS_PER_SECOND : 0), addresses.length + MAX_JOINING)
       for (const machine of ec2.machines().filter(({ number }) => number > booted + 1 && number <= limit + 1))
         hosts[booted++ % hosts.length]?.child.stdin?.write(`${JSON.stringify(machineOf(machine))}\n`)
       return addresses.length
