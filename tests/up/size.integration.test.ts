@@ -38,8 +38,8 @@ test('head and gateway grow with max, and the plan has the bandwidth where it is
   expect(small).not.toMatch(/bandwidth|is small/)
   expect(flavorsIn(large)).toEqual(['c8', 'c2'])
   expect(large).toContain('1000 MB/s (8000 Mbit/s), or 1 MB/s for each of 1000 workers')
-  expect(large).not.toMatch(/is small|was measured/)
-  expect(await plan('--max-workers 4500')).toMatch(/measured with up to 1000 .* addresses for about \d+ of 4500/)
+  expect(large).not.toMatch(/is small|is designed/)
+  expect(await plan('--max-workers 4500')).toMatch(/designed for up to 1000 .* addresses for about \d+ of 4500/)
 })
 
 test('a tight quota is left to the workers', async () => {

@@ -9,7 +9,7 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
 import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
-import { MEASURED_WORKERS } from '@muster/clusters/definition/cluster-size.ts'
+import { WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { kernelLimitsFor } from '@muster/contexts/cluster/kernel-limits.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import {
@@ -64,7 +64,7 @@ export function gatewayFiles(
   hostKey: string,
   packagedUnits: Readonly<Record<GatewayProgram, string>>,
 ): ReadonlyMap<string, string> {
-  const limits = kernelLimitsFor(MEASURED_WORKERS).map(({ key, value }) => `${key} = ${value}\n`)
+  const limits = kernelLimitsFor(WORKER_CEILING).map(({ key, value }) => `${key} = ${value}\n`)
   const files = new Map([
     [KERNEL_LIMITS_FILE, HEADER + limits.join('')],
     ...securityUpdateFiles(UNITS_FOLDER, `/usr/local/libexec/${UPDATES_UNIT}`),

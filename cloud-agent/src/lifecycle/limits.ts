@@ -1,5 +1,5 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
-import { MEASURED_WORKERS } from '@muster/clusters/definition/cluster-size.ts'
+import { WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { whyUncountable } from '@muster/clusters/planning/countable-flavors.ts'
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -68,7 +68,7 @@ export function launchRateFor(
   workers: number,
   configured: Partial<Record<'launchesPerMinute' | 'maxConcurrentRequests', number | undefined>> = {},
 ): Pick<CloudLimits, 'launchesPerMinute' | 'maxConcurrentRequests'> {
-  const size = Math.min(workers, MEASURED_WORKERS)
+  const size = Math.min(workers, WORKER_CEILING)
   return {
     launchesPerMinute: configured.launchesPerMinute ?? Math.max(60, Math.ceil(size / 2)),
     maxConcurrentRequests: configured.maxConcurrentRequests ?? Math.max(5, Math.ceil(size / 125)),

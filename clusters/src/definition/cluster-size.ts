@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
-/** The largest cluster that was measured; see docs/guides/clusters/size.md. */
-export const MEASURED_WORKERS = 1000
+/** The largest cluster that Muster's limits are set for. docs/benchmarks.md says what was measured. */
+export const WORKER_CEILING = 1000
 
 /** The least that a machine should have. Clouds report a little less memory than a flavor is sold with. */
 export interface MinimumSize {

@@ -1,6 +1,6 @@
 import type { CatalogFlavor } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { MEASURED_WORKERS, type MinimumSize, maxWorkers, sizeClassesFor } from '../definition/cluster-size.ts'
+import { type MinimumSize, maxWorkers, sizeClassesFor, WORKER_CEILING } from '../definition/cluster-size.ts'
 import { findQueueService } from '../definition/scalable-services.ts'
 import type { QuotaInputs } from './check-quotas.ts'
 import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
@@ -84,12 +84,12 @@ export function checkSizes(inputs: QuotaInputs): readonly PlanProblem[] {
     return { survey, count: possibleWorkers(definition, { ...survey, cloud, catalog: { ...catalog, quota } }, planned) }
   })
   const workers = Math.min(maxWorkers(definition), sumOf(clouds))
-  const unmeasured = warning(
-    `Muster was measured with up to ${MEASURED_WORKERS} workers, and this cluster can have ${workers}`,
+  const tooMany = warning(
+    `Muster is designed for up to ${WORKER_CEILING} workers, and this cluster can have ${workers}`,
     'Consider fewer and larger workers.',
   )
   return [
-    ...(workers > MEASURED_WORKERS ? unmeasured : []),
+    ...(workers > WORKER_CEILING ? tooMany : []),
     ...checkHead(inputs, workers),
     ...clouds.flatMap(({ survey, count }) =>
       survey ? [...checkGateway(survey, count), ...checkNetwork(survey, count)] : [],

@@ -4,7 +4,7 @@ import { createEc2Client } from '@muster/clouds/drivers/ec2/ec2-client.ts'
 import { createEc2Cloud } from '@muster/clouds/drivers/ec2/ec2-cloud.ts'
 import { EC2_FIELDS } from '@muster/clouds/drivers/ec2/ec2-settings.ts'
 import type { CloudHttp } from '@muster/clouds/http/cloud-http.ts'
-import { MEASURED_WORKERS } from '@muster/clusters/definition/cluster-size.ts'
+import { WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { createRateLimit } from '@muster/runtime/async/token-bucket.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { EC2_IMAGE } from '../../clouds/fakes/ec2-images.ts'
@@ -23,7 +23,7 @@ export const scaleLaunches: Benchmark = {
   name: 'scale-launches',
   title: "Launching all workers under EC2's rate limits, in virtual time",
   missing: () => undefined,
-  async run({ members = MEASURED_WORKERS }) {
+  async run({ members = WORKER_CEILING }) {
     const [standard, raised] = [await timeLaunches(members), await timeLaunches(members, RAISED_RATE)]
     return {
       name: scaleLaunches.name,

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { availableParallelism, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { writeMachineRoot } from '@muster/clouds/drivers/process/machine-root.ts'
-import { MEASURED_WORKERS, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
+import { sizeClassesFor, WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { GATEWAY_MINIMUM } from '@muster/gateway/gateway-job.ts'
 import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -33,7 +33,7 @@ export const scaleMembers: Benchmark = {
   name: 'scale-members',
   title: 'A real gateway and head admit lightweight workers',
   missing: () => undefined,
-  async run({ members = MEASURED_WORKERS, minutes, report }) {
+  async run({ members = WORKER_CEILING, minutes, report }) {
     await using stack = new AsyncDisposableStack()
     const cluster = await startCluster(stack, members)
     const { programs } = cluster
