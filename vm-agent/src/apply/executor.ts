@@ -137,7 +137,8 @@ export async function executePlan(
       run: (target) => executeResource(withPatience(resource, execution), target, planRun),
     }),
   )
-  const checks = plan.resources.filter(({ kind, stage }) => kind === 'check' || stage === 'last').length
+  // The services are checked once all have been started.
+  const checks = plan.resources.length - 1 - plan.resources.findLastIndex(({ kind }) => kind !== 'check')
   if (options.beforeChecks !== undefined) changes.splice(changes.length - checks, 0, options.beforeChecks)
   const { afterDaemons } = options
   if (afterDaemons !== undefined) {
@@ -265,8 +266,13 @@ async function inspectStep(resource: Resource, machine: RecordingMachine, planRu
   if (kept !== undefined) return kept
   const unmet = findUnmetNeed(resource, failed)
   if (unmet !== undefined) return notDoneHere(unmet.reason, false)
-  if (await staysStopped(resource, machine, planRun))
-    return notDoneHere('not started, because the setup has failed', false)
+  if (await staysStopped(resource, machine, planRun)) {
+    const cause = planRun.execution.warnings.find(isFailure)
+    return notDoneHere(
+      `not started, because ${cause === undefined ? 'the setup has failed' : `of ${cause.address}: ${cause.message}`}`,
+      false,
+    )
+  }
   const withoutPackages = skipWithoutPackages(resource, planRun.skipped)
   if (withoutPackages !== undefined) return withoutPackages
   const inspect = () =>
