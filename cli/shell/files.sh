@@ -19,6 +19,7 @@ prune() {
 
 prepare_upload() {
   mkdir -p "$runs/.uploads/$1"
+  touch "$runs/.uploads/.$1.used"
   # A sweep has write-protected the files that it shares with the upload, and rsync would undo that.
   find "$runs/.uploads/$1" -type f -links +1 ! -perm -u+w -exec sh -c '
     for file; do cp -p --reflink=auto "$file" "$0" && mv -f "$0" "$file"; done' "$runs/.uploads/$1.copy" {} +
@@ -63,6 +64,7 @@ paths_of() { cut -z -d' ' -f2- | sort -z; }
 # find_data ID VERSION COUNT [UPLOADED]: reports `present` if that version has all its entries; sites purge old files.
 find_data() {
   mkdir -p "$runs/.data/$1"
+  touch "$runs/.data/.$1.used"
   cd "$runs/.data/$1"
   if [[ -d $2 && $(find "$2" -mindepth 1 -printf . | wc -c) == "$3" ]]; then touch "$2" && report present && return; fi
   # It may have been uploaded as a part of the project before.

@@ -12,8 +12,8 @@ has_batch=yes
 batch_is_available || has_batch=
 
 MAX_LISTED_RUNS=500
-# How long a run's output is kept after its results were fetched.
-FETCHED_RUN_DAYS=90
+# How long a run's output is kept after its results were fetched, and an upload after its last use.
+KEPT_DAYS=90
 # Output bytes per report.
 CHUNK_BYTES=196608
 # How far input may be ahead of the job that reads it.
@@ -59,8 +59,22 @@ prepare() {
 delete_old_runs() {
   local file
   # shellcheck disable=SC2016
-  printf '%s\0' "$index"/[0-9]*/fetched | xargs -0 sh -c 'find "$@" -mtime "+$0"' $FETCHED_RUN_DAYS 2>/dev/null | head -n 20 |
+  printf '%s\0' "$index"/[0-9]*/fetched | xargs -0 sh -c 'find "$@" -mtime "+$0"' $KEPT_DAYS 2>/dev/null | head -n 20 |
     while IFS= read -r file; do remove "$(readlink -f "${file%/*}")" "${file%/*}"; done || true
+}
+
+# Runs after a submission, which has marked what it uses. The folders themselves have the laptop's times.
+delete_old_uploads() {
+  local mark name folder file version
+  find "$runs/.uploads" "$runs/.data" -maxdepth 1 -name '.?*.used' -mtime +$KEPT_DAYS 2>/dev/null | head -n 3 |
+    while IFS= read -r mark; do
+      name=${mark##*/.} folder=${mark%/*}/${name%.used}
+      for file in "$index"/*/data-versions; do
+        [[ -e $file && ! -e ${file%/*}/end ]] || continue
+        while read -r version; do [[ ! -e $folder/$version ]] || continue 3; done <"$file"
+      done
+      remove "$folder" && rm -f "$mark"
+    done || true
 }
 
 # Starts a submission, which the CLI continues with put_file, copy_input and link_data, and ends with submit.
@@ -110,6 +124,7 @@ submit() {
   fi
   [[ ! -s rejection ]] || report output "$(tr '\n\t' '  ' <rejection)"
   report job "$id"
+  delete_old_uploads
 }
 
 await_end() {

@@ -24,3 +24,20 @@ test.runIf(process.platform === 'linux')('only runs that were fetched long ago a
   expect(await readdir(index)).toEqual(['2', '3'])
   expect(existsSync(join(home.path, '4'))).toBe(false)
 })
+
+test.runIf(process.platform === 'linux')(
+  'only uploads and data that no run has needed for long are deleted',
+  async () => {
+    await using home = await mkdtempDisposable(join(tmpdir(), 'muster runs-'))
+    const input = `${headScript()}
+    for name in old again; do prepare_upload $name; done
+    for name in old again running; do find_data $name v-$name 0; mkdir v-$name; done
+    cd "$index"; mkdir 1 2; echo v-running >1/data-versions; echo v-old >2/data-versions; touch 2/end
+    find . -exec touch -d '92 days ago' {} +
+    prepare_upload again; (find_data again v-again 0 >/dev/null)
+    delete_old_uploads; echo .uploads/* .data/*`
+    expect(execFileSync('bash', { input, env: { ...process.env, HOME: home.path }, encoding: 'utf8' })).toContain(
+      '.uploads/again .data/again .data/running\n',
+    )
+  },
+)
