@@ -12,6 +12,7 @@ export class SimulatedSleep {
   /** Called when the head is checked, before it responds. */
   use: (isDue: boolean) => MachineUse | undefined = () => undefined
   isReady = true
+  isUpgrading = false
   hasOtherMachines = (): boolean => false
   #wasUsed = false
   #agent: { readonly crashes: number; readonly sleep: ClusterSleep } | undefined
@@ -59,6 +60,7 @@ export class SimulatedSleep {
       records: () => [...world.state.records.values()],
       hasOtherMachines: () => this.hasOtherMachines(),
       isUpToDate: () => true,
+      isUpgrading: () => this.isUpgrading,
       request: async (record, { idleMs }) => {
         const use = this.use(idleMs !== undefined)
         return world.isMember(record) ? { isReady: this.isReady, ...(use && { use }) } : undefined

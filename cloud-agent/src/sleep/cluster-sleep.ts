@@ -22,6 +22,7 @@ export interface ClusterSleepDeps {
   hasOtherMachines(): boolean
   /** Whether a machine has reported since its last start, and has finished applying its current assignment. */
   isUpToDate(record: InstanceRecord): boolean
+  isUpgrading(record: InstanceRecord): boolean
   /** Undefined if the machine does not respond. */
   request(record: InstanceRecord, request: SleepRequest): Promise<SleepResponse | undefined>
   /** Gets a machine's state and addresses from the cloud. */
@@ -134,7 +135,7 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
       reportedUse = lasting
     }
     if (!isDue || uses.length > 0 || !responses.every((response) => response?.isReady)) return
-    if (!machines.every(deps.isUpToDate)) return
+    if (!machines.every(deps.isUpToDate) || machines.some(deps.isUpgrading)) return
     await gate.set(asleepGate())
     if ((await gate.wasUsed()) || deployment !== checked || !isAtRest()) {
       usedAt = clock.monotonic()

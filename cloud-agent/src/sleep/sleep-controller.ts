@@ -16,6 +16,7 @@ import { recordsOf } from '../lifecycle/agent-state.ts'
 import type { RecordUpdate } from '../lifecycle/next-record.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
+import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import { type ClusterSleep, createClusterSleep } from './cluster-sleep.ts'
 
 /** Dependencies of `createSleepController`. */
@@ -27,6 +28,7 @@ export interface SleepDeps {
   readonly reconciler: Pick<Reconciler, 'state' | 'dispatch'>
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
+  readonly versions: Pick<MachineVersions, 'isUpgrading'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
 }
@@ -109,6 +111,7 @@ function openCluster(deployment: Deployment, deps: SleepDeps, signal: AbortSigna
       const startedAt = Math.max(record.restartedAt ?? 0, record.stoppedSince ?? 0)
       return at > startedAt && context?.state !== 'applying' && !assignments.isOutdated(record)
     },
+    isUpgrading: deps.versions.isUpgrading,
     request: ({ peer = '' }, request) =>
       attempt(async (limit) => {
         const bytes = await node()?.programs.send(peer, SLEEP_PROTOCOL, encodeJson(request), limit)

@@ -17,6 +17,8 @@ export interface MachineVersions {
   update(record: string, report: Upkeep): boolean
   /** The signed release, if the machine has yet to upgrade to it. */
   upgradeOf(record: Pick<InstanceRecord, 'name' | 'cluster'>): VmAgentRelease | undefined
+  /** Whether the machine is in a trial, or has yet to report how its upgrade has ended. */
+  isUpgrading(record: Pick<InstanceRecord, 'name' | 'cluster'>): boolean
   prove(cluster: string, files: readonly PinnedFile[]): void
   /**
    * The files for a cluster's new machines; empty for the current ones. A new machine has nothing to roll back to, so it
@@ -38,6 +40,10 @@ export function openMachineVersions(
   isUpgradedByUp: (cluster: string) => boolean,
 ): MachineVersions {
   const reports = REPORTS.all(journal)
+  const upgradeOf: MachineVersions['upgradeOf'] = ({ name, cluster }) => {
+    const [running, signed] = [reports.get(name)?.version, deploymentOf(cluster)?.vmAgent]
+    return running !== undefined && signed !== undefined && isUpgrade(running, signed.version) ? signed : undefined
+  }
   return {
     of: (record) => reports.get(record),
     update(record, report) {
@@ -46,9 +52,10 @@ export function openMachineVersions(
       reports.set(record, report)
       return true
     },
-    upgradeOf({ name, cluster }) {
-      const [running, signed] = [reports.get(name)?.version, deploymentOf(cluster)?.vmAgent]
-      return running !== undefined && signed !== undefined && isUpgrade(running, signed.version) ? signed : undefined
+    upgradeOf,
+    isUpgrading(record) {
+      const [report, signed] = [reports.get(record.name), upgradeOf(record)]
+      return report?.isOnTrial === true || (signed !== undefined && signed.requestedAt !== report?.upgrade?.requestedAt)
     },
     prove(cluster, files) {
       if (!isSameJson(PROVEN.get(journal, cluster), files)) PROVEN.set(journal, cluster, files)

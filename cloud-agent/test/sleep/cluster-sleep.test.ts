@@ -67,6 +67,7 @@ test('logins reach a head that stays broken', async () => {
 test.each<[string, (cluster: Cluster) => unknown]>([
   ['a worker', ({ world }) => world.desired(1)],
   ['a machine elsewhere', ({ sleep }) => Object.assign(sleep, { hasOtherMachines: () => true })],
+  ['an upgrade', ({ sleep }) => Object.assign(sleep, { isUpgrading: true })],
   ['a crontab', ({ sleep }) => Object.assign(sleep, { use: () => ({ kind: 'scheduled', reason: '' }) })],
   ['a queue that is down', ({ sleep }) => Object.assign(sleep, { isReady: false })],
   [

@@ -38,3 +38,18 @@ test('only a machine that is behind the signed release may download', () => {
   })
   expect(upgrades).toEqual([vmAgent, undefined, undefined])
 })
+
+test.each([
+  [{ version: '0.0.1' }, true],
+  [{ version: VERSION, isOnTrial: true }, true],
+  [{ version: VERSION }, false],
+  [{ version: '0.0.1', upgrade: { requestedAt: vmAgent.requestedAt, state: 'failed', reason: '' } }, false],
+] as const)('an upgrade lasts until it is confirmed or has failed (%#)', (report, isUpgrading) => {
+  const versions = openMachineVersions(
+    createMemoryEntries(),
+    () => ({ vmAgent }),
+    () => true,
+  )
+  versions.update('head', { ...report, warnings: [] })
+  expect(versions.isUpgrading({ name: 'head', cluster: 'lab' })).toBe(isUpgrading)
+})

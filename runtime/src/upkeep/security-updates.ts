@@ -4,7 +4,7 @@ export const UPDATES_UNIT = 'muster-updates'
 export const UPDATES_RUNNING = `/run/${UPDATES_UNIT}`
 /** Exists once an update needs a reboot. Debian's own tools use the same file. */
 export const REBOOT_REQUIRED = '/run/reboot-required'
-/** Has the reason while updates fail. */
+/** Written by every run. It has the reason while updates fail. */
 export const UPDATES_PROBLEM = `/var/lib/${UPDATES_UNIT}/problem`
 
 const SCRIPT = `#!/bin/sh

@@ -1,12 +1,14 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { LAUNCH_FILE } from '@muster/contexts/bootstrap/layout.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import {
   REBOOT_REQUIRED,
   securityUpdateFiles,
+  UPDATES_PROBLEM,
   UPDATES_RUNNING,
   UPDATES_UNIT,
 } from '@muster/runtime/upkeep/security-updates.ts'
@@ -27,6 +29,19 @@ export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
   const exists = (path: string) => existsSync(join(root, path))
   let isScheduled = false
   let usedAt = clock.monotonic()
+  const startedAt = usedAt
+  const timeOf = (path: string) => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs
+  let hasCaughtUp = false
+
+  /** A machine that sleeps soon after each use is never up long enough for the timer. Running updates keep it awake. */
+  async function catchUp(signal: AbortSignal): Promise<void> {
+    // The login that has woken the machine comes first.
+    if (hasCaughtUp || clock.monotonic() - startedAt < MINUTE_MS) return
+    const updatedAt = timeOf(UPDATES_PROBLEM) ?? timeOf(LAUNCH_FILE) ?? clock.now()
+    if (clock.now() - updatedAt < DAY_MS || (await checkUse(signal)) !== undefined) return
+    hasCaughtUp = true
+    await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.service`], signal)
+  }
 
   return async (members, signal) => {
     if (!exists(UNITS_FOLDER)) return
@@ -35,6 +50,7 @@ export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
         await replacePublicFile(join(root, path), text)
       isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
     }
+    await catchUp(signal)
     // Workers may depend on this machine in ways that it cannot see, as on a file server.
     const hasWorkers = members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
     const isDue = exists(REBOOT_REQUIRED) && !exists(UPDATES_RUNNING) && !hasWorkers

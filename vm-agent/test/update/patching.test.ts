@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { createPatching, type Patch } from '../../src/update/patching.ts'
 
-test('schedules updates once, and reboots for them only after ten idle minutes', async () => {
-  using root = mkdtempDisposableSync(join(tmpdir(), 'muster-patching-'))
+function setUp(daysLater: number) {
+  const root = mkdtempDisposableSync(join(tmpdir(), 'muster-patching-'))
+  onTestFinished(root.remove)
   const put = (path: string, text = '') => {
     mkdirSync(dirname(join(root.path, path)), { recursive: true })
     writeFileSync(join(root.path, path), text)
@@ -16,7 +17,7 @@ test('schedules updates once, and reboots for them only after ten idle minutes',
   const commands: string[] = []
   let now = 0
   const patch = createPatching({
-    clock: { ...systemClock, monotonic: () => now },
+    clock: { ...systemClock, monotonic: () => now, now: () => Date.now() + daysLater * 86_400_000 },
     log: silentLog,
     root: root.path,
     isApplying: () => false,
@@ -27,6 +28,23 @@ test('schedules updates once, and reboots for them only after ten idle minutes',
       await patch(members, new AbortController().signal)
   }
   put('run/systemd/system/other.service')
+  put('etc/muster/launch')
+  return { put, pass, commands }
+}
+
+test('a machine that has slept through its updates installs them once, after the login that has woken it', async () => {
+  const { put, pass, commands } = setUp(60)
+  await pass(1)
+  const logOut = put('proc/7/status', 'Name:\tbash\nUid:\t2000\n')
+  await pass(3)
+  expect(commands).toHaveLength(1)
+  logOut()
+  await pass(3)
+  expect(commands.slice(1)).toEqual(['systemctl --no-block start muster-updates.service'])
+})
+
+test('schedules updates once, and reboots for them only after ten idle minutes', async () => {
+  const { put, pass, commands } = setUp(0)
   await pass(15)
   put('run/reboot-required')
   await pass(15, [{ role: 'worker', status: 'suspect' }])
