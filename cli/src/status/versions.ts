@@ -40,7 +40,7 @@ export function formatImages(
     const users = services.filter((one) => entries.some(({ service }) => service === one.name))
     const workers = users.flatMap((one) => (one.kind === 'scalable' ? one.name : []))
     const isOld = days >= OLD_IMAGE_DAYS && workers.length > 0
-    const advice = isOld ? `. For a newer one, run: muster up --update-images ${workers.join(',')}` : ''
+    const advice = isOld ? `. If the cloud has a newer one, run: muster up --update-images ${workers.join(',')}` : ''
     return `${name} (${users.map((one) => one.name).join(', ')}), ${formatCount(days, 'day')} old${advice}`
   })
 }

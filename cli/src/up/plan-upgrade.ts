@@ -39,9 +39,8 @@ export async function planUpgrade(
   })
   const versions = clouds.flatMap((cloud) => cloud.machines.map(({ upkeep }) => upkeep?.version))
   const from = [...new Set(versions.filter((one) => one !== undefined))].filter((one) => isUpgrade(one, version))
-  // A machine that is booting, or that a restored gateway has not heard from, may be older too.
-  const mayBeOlder =
-    clouds.some(isOwn) && signed?.version !== version && (versions.length === 0 || versions.includes(undefined))
+  // A machine that is booting, or that a restored gateway has not heard from, may be older, unless another is current.
+  const mayBeOlder = clouds.some(isOwn) && signed?.version !== version && versions.every((one) => one === undefined)
   if (from.length === 0 && !mayBeOlder) return undefined
   const architectures = new Set(
     [...deployment.machines, ...machines].map((one) => architectureOf(one.resolvedImage ?? {})),

@@ -168,7 +168,7 @@ function cloudReport(sources: StatusSources): CloudReport {
     problems: cloudProblems(state, catalogPoller.problem(), now()),
     machines: [...state.records.values()].filter(mayExist).length,
     users: users.report(state, now(), sources.deployments(), sources.volumes.storageByUser()),
-    ...withoutUndefined({ guestNotice: users.guestNotice }),
+    ...withoutUndefined({ guestNotice: users.guestNotice, upkeep: sources.upkeep?.report() }),
     ...(volumes.length === 0 ? {} : { volumes: [...volumes] }),
     ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),
   }

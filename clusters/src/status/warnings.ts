@@ -14,14 +14,19 @@ export const EXPIRY_WARNING_MS = 14 * DAY_MS
 
 const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
 
-const GATEWAY_STEPS: Readonly<Record<HostWarning['type'], NextStep>> = {
+const GATEWAY_STEPS: Readonly<Record<Exclude<HostWarning['type'], 'credential-expiring'>, NextStep>> = {
   'reboot-pending': { text: 'It reboots by itself once it has no connection and no workers.' },
   'updates-failing': { text: UPDATES_LOG },
   'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
-  'credential-expiring': {
+}
+
+/** How to replace a cloud agent's credential. */
+export function credentialStep(hasGateway = false): NextStep {
+  if (!hasGateway) return { text: "The cloud's owner has to replace it on the agent's host, and restart the agent." }
+  return {
     text: "The cloud's owner has to replace it. If it is a copy of her own, she needs a new one first.",
     command: 'muster up',
-  },
+  }
 }
 
 /** Lists what will need the owner of a running cluster. Machines with the same warning share one entry. */
@@ -35,7 +40,7 @@ export function findWarnings(
     (upkeep?.warnings ?? []).map(({ type, message }) => ({
       type,
       message: `the ${hasGateway ? 'gateway' : 'agent'} of ${name}: ${message}`,
-      nextStep: GATEWAY_STEPS[type],
+      nextStep: type === 'credential-expiring' ? credentialStep(hasGateway) : GATEWAY_STEPS[type],
     })),
   )
   if (end !== undefined && Date.parse(end.at) - now <= END_WARNING_MS) {
@@ -61,7 +66,10 @@ function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: Ne
       return { ...steps.restart(machine), text: 'It reboots by itself once it is idle, or you can restart it now.' }
     return { text: type === 'disk-low' ? 'Delete files there, for example in /scratch and /var/tmp.' : UPDATES_LOG }
   }
-  const warnings: ClusterWarning[] = (upkeep?.warnings ?? []).map((one) => ({ ...one, nextStep: stepFor(one.type) }))
+  const warnings: ClusterWarning[] = (upkeep?.warnings ?? [])
+    // The next start is as good as a reboot.
+    .filter(({ type }) => type !== 'reboot-pending' || machine.condition?.type !== 'stopped')
+    .map((one) => ({ ...one, nextStep: stepFor(one.type) }))
   for (const { message } of conditions.filter(({ type }) => type === 'storage-low')) {
     const nextStep = { text: 'Delete files, or raise "sizeGiB" of the volume and deploy again.' }
     warnings.push({ type: 'volume-low', message, nextStep })

@@ -415,3 +415,11 @@ test('warnings leave a cluster ready, and name the command that helps', () => {
   ])
   expect(formatNotices(status)).toHaveLength(2)
 })
+
+test('a head that has fallen asleep no longer needs its reboot', () => {
+  const sleeping = head({
+    condition: { type: 'stopped', stopReason: 'asleep', since: AT },
+    upkeep: { version: '0.3.0', warnings: [{ type: 'reboot-pending', message: 'pending' }] },
+  })
+  expect(statusOf([sleeping]).warnings).toEqual([])
+})

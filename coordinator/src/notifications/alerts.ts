@@ -1,6 +1,6 @@
 import { budgetLevel, budgetUsed, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
 import { PATIENCE_MS } from '@muster/clusters/status/machine-status.ts'
-import { END_WARNING_MS, EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
+import { credentialStep, END_WARNING_MS, EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -12,7 +12,6 @@ import type { Condition, NextStep } from '@muster/protocol/wire/clusters/status.
 
 /** The warnings of a cluster's status that need its owner. */
 const ANNOUNCED_WARNINGS = [
-  { type: 'credential-expiring', noun: 'A cloud credential', predicate: 'expires soon' },
   { type: 'disk-low', noun: 'A disk', predicate: 'is nearly full' },
   { type: 'updates-failing', noun: 'Security updates', predicate: 'are failing' },
 ] as const
@@ -27,6 +26,7 @@ export type AlertType =
   | 'volume-full'
   | 'backup-failed'
   | 'token-expiring'
+  | 'credential-expiring'
   | (typeof ANNOUNCED_WARNINGS)[number]['type']
 
 /** A problem that is true now and that a user should be notified of. */
@@ -242,7 +242,7 @@ export function observeTokens(tokens: readonly TokenFacts[], now: number): Obser
 }
 
 /** Derives the alerts for a cloud's owner, who also pays for the machines of her guests. */
-export function observeCloud({ id, name, isEnabled, isOnline, seenAt, report }: Cloud): Observation {
+export function observeCloud({ id, name, isEnabled, isOnline, seenAt, report, gateway }: Cloud): Observation {
   const subject = { kind: 'cloud', id, name } as const
   const alerts: Alert[] = []
   const isRetired = !isEnabled && (report?.machines ?? 0) === 0
@@ -256,6 +256,19 @@ export function observeCloud({ id, name, isEnabled, isOnline, seenAt, report }: 
       details: [`It last reported on ${formatTime(seenAt)}. If it is down, no machines are launched or deleted there.`],
       nextStep: { text: 'Check the agent on its host.', command: 'muster-cloud-agent doctor' },
       pendingMs: SILENT_PENDING_MS,
+    })
+  }
+  const expiring = report?.upkeep?.warnings.find(({ type }) => type === 'credential-expiring')
+  if (expiring !== undefined && !isRetired) {
+    alerts.push({
+      key: `${id}/credential-expiring`,
+      type: 'credential-expiring',
+      subject,
+      severity: 'warning',
+      title: `The credential of cloud ${name} expires soon`,
+      details: [expiring.message],
+      nextStep: credentialStep(gateway !== undefined),
+      pendingMs: PENDING_MS,
     })
   }
   const failing = report?.problems.find(({ code }) => code === 'delete-failing')

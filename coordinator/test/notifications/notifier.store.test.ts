@@ -69,6 +69,13 @@ describe('alerts', () => {
     expect(subjects()).toEqual(['A disk of cluster lab is nearly full'])
   })
 
+  test("an expiring credential is announced to the cloud's owner, who may have no cluster there", async () => {
+    const { pass, subjects } = await start()
+    const upkeep = { version: '0.2.0', warnings: [{ type: 'credential-expiring', message: 'soon' }] }
+    await pass(2, {}, { report: { ...REPORT, upkeep } })
+    expect(subjects()).toEqual(['The credential of cloud north expires soon'])
+  })
+
   test('an expiring token is listed for an account without a channel, unless it is short-lived or replaced', async () => {
     const testApp = await createTestApp()
     const bob = await testApp.signUp('bob')

@@ -47,7 +47,9 @@ export const ImageRow = Type.Object({
   type: text,
   public: Type.Optional(Type.Boolean()),
   architecture: text,
+  /** From the image's own metadata, where reproducible builds put a date around 1970. */
   created_at: text,
+  uploaded_at: text,
   /** Whether the server downloaded it for an instance, as opposed to an import or a copy. */
   cached: Type.Optional(Type.Boolean()),
   update_source: Type.Optional(Type.Union([Type.Null(), Type.Object({ server: text })])),
@@ -139,7 +141,7 @@ export function decodeImage(row: Static<typeof ImageRow>, required: StockRequire
       name: candidate,
       declaredOs: `${os} ${release}`,
       architecture,
-      createdAt: row.created_at,
+      createdAt: [row.created_at, row.uploaded_at].find((time) => time?.startsWith('2')),
       source: isPlanted ? 'third-party' : isFromTrustedServer ? 'provider' : 'own',
       // The other variants have no cloud-init.
       isSpecial: variant !== 'cloud' || isForeign || (required.type ?? type) !== type,

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
@@ -49,7 +50,11 @@ export async function openIncusCloud(
 ): Promise<Cloud> {
   const { image_servers: urls, image_type: type = 'container' } = settings
   const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment }), clock)
-  return createIncusCloud(await connectIncus(settings, { clock, environment }), settings, imageServers)
+  const own = await readClientCertificate(settings)
+  return {
+    ...createIncusCloud(await connectIncus(settings, { clock, environment }), settings, imageServers),
+    credentialExpiry: async () => own && new X509Certificate(own.certificate).validToDate.getTime(),
+  }
 }
 
 /** Creates the client for the configured server and project. @throws {ConfigError} as `openIncusCloud` */

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { volumeName } from '../../../src/cloud/instance-name.ts'
@@ -86,6 +87,12 @@ test('an image is named by its alias, description or fingerprint', () => {
   expect(decodeImage({ fingerprint: image.fingerprint }).name).toBe('ce7828d32550')
 })
 
+test('an image without a real creation date is as old as its upload', () => {
+  const image = { fingerprint: 'ce78', created_at: '1970-01-01T00:00:01Z' }
+  expect(decodeImage(image).createdAt).toBeUndefined()
+  expect(decodeImage({ ...image, uploaded_at: '2026-01-01T00:00:00Z' }).createdAt).toBe(Date.UTC(2026, 0, 1))
+})
+
 test("a project's quota is its limits minus its usage", () => {
   const resources = {
     instances: { Limit: 8, Usage: 9 },
@@ -127,6 +134,15 @@ describe("the Incus driver's settings", () => {
     writeFileSync(path, '-----BEGIN CERTIFICATE-----\n', { mode: 0o600 })
     const opened = openIncusCloud(decode(`credentials = ${path}`), systemClock)
     await expect(opened).rejects.toMatchObject({ code: 'missing', message: `${path} has no PRIVATE KEY` })
+  })
+
+  test('the credential expires with its certificate, which may follow the key', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'muster-incus-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const { cert, key } = createSelfSignedCertificate('ada')
+    writeFileSync(join(folder, 'client.pem'), key.reveal() + cert, { mode: 0o600 })
+    const cloud = await openIncusCloud(decode(`credentials = ${folder}/client.pem`), systemClock)
+    expect(await cloud.credentialExpiry?.(new AbortController().signal)).toBe(Date.parse('9999-12-31T23:59:59Z'))
   })
 })
 

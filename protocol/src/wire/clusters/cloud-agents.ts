@@ -82,6 +82,7 @@ export const CloudReport = Type.Object({
   addresses: Type.Array(Address, { maxItems: 8 }),
   account: Type.Optional(CloudAccount),
   problems: Type.Array(CloudProblem, { maxItems: 20 }),
+  upkeep: Type.Optional(Upkeep),
   /** Number of machines that may exist, across all clusters. */
   machines: Type.Integer({ minimum: 0 }),
   /** The accounts other than the owner that may use the cloud. */

@@ -61,7 +61,8 @@ export function agentPolicy({ partition, account, region, gateway, subnets, grou
         ...subnets.map((id) => arn(`subnet/${id}`)),
         ...groups.map((id) => arn(`security-group/${id}`)),
       ]),
-      // A launch that names one of the account's own snapshots could read a colleague's disk.
+      // A launch that names one of the account's own snapshots could read a colleague's disk. Those behind
+      // an image need no permission, as long as the request does not name them.
       {
         ...allow(ec2(['RunInstances']), [`arn:${partition}:ec2:${region}::snapshot/*`]),
         Condition: { StringNotEquals: { 'ec2:Owner': account } },
