@@ -126,9 +126,10 @@ describe('alerts', () => {
     },
   )
 
-  test('a cluster whose machines are powered off at the provider is announced', async () => {
+  test('a cluster whose machines the provider refuses to start is announced', async () => {
     const { pass, subjects, cluster } = await start()
-    const machines = machinesOf('worker', 2).map((one) => ({ ...one, phase: 'joined', ...having('powered-off') }))
+    const condition = { type: 'restarting', since, message: 'the account is suspended' }
+    const machines = machinesOf('worker', 2).map((one) => ({ ...one, phase: 'joined', condition }))
     await pass(2, {}, { clusters: [{ cluster, revision: 1, machines }] })
     expect(subjects()).toEqual(['Cluster lab is stopped'])
   })
