@@ -461,9 +461,9 @@ function offlineFinding(cloud: DeployedCloud, deployment: DeploymentFacts, facts
 function machineFindings(facts: Facts): readonly Finding[] {
   const { definition, deployment, machines, steps } = facts
   const clouds = new Map(activeClouds(facts).map((cloud) => [cloud.name, cloud]))
-  const relevant = machines.filter(({ state, nextSteps, isManual, cloud, peer }) => {
-    // A machine that is stopped with nothing for its owner to do is not needed now.
-    if (state === 'ready' || (state === 'stopped' && nextSteps.length === 0)) return false
+  const relevant = machines.filter(({ state, outlook, nextSteps, isManual, cloud, peer }) => {
+    // A machine that is stopped with nothing for its owner to do is not needed now, unless it cannot start.
+    if (state === 'ready' || (state === 'stopped' && outlook !== 'fault' && nextSteps.length === 0)) return false
     // An offline cloud has its own finding, and a deployment does not wait for manual machines to join.
     if (!isManual) return clouds.get(cloud)?.isOnline === true
     return deployment?.state === 'running' ? peer !== undefined : deployment?.state !== 'ending'
