@@ -34,11 +34,13 @@ const TOOL_TIMEOUT_MS = 30_000
 /** Repeats `step` until the batch system has drained or resumed this machine, as `isDraining` requires. */
 export function createBatchJobs({ name, clock, isDraining, changed, step }: BatchJobsDeps): BatchJobs {
   const listeners = new Set<() => void>()
-  /** The last value of `isDraining` that was fully reconciled; undefined before the first. */
+  /** The last value of `isDraining` that was fully reconciled; undefined while that is in progress. */
   let settled: boolean | undefined
 
   const poll = async (signal: AbortSignal) => {
     const desired = isDraining()
+    // A drain that is canceled halfway has to be undone as well.
+    settled = undefined
     if (!(await step(desired, signal))) return
     settled = desired
     for (const listener of listeners) listener()
