@@ -44,6 +44,9 @@ const FIRST_PROBE_TIMEOUT_MS = MINUTE_MS
 /** How long a gateway may take to forward ports to a machine that has joined. */
 const FORWARDING_TIMEOUT_MS = MINUTE_MS
 
+/** Time in which a powered-off worker is deleted. */
+const POWERED_OFF_TIMEOUT_MS = 2 * MINUTE_MS
+
 /** Builds an assessment. */
 export function assess(
   state: State,
@@ -125,13 +128,13 @@ function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment 
 function assessPoweredOff(
   machine: MachineReport,
   { message, since }: Condition,
-  { service, steps }: MachineInputs,
+  { service, steps, now }: MachineInputs,
 ): Assessment {
   if (service?.vacuum === true) return assess('stopped', 'progress', 'it has finished and powered off', since)
   if (machine.maintenance !== undefined) {
     return assess('stopped', 'fine', 'it was drained and powered off', since, steps.resume(machine))
   }
-  if (service?.kind === 'scalable' && machine.phase === 'joined')
+  if (service?.kind === 'scalable' && machine.phase === 'joined' && now - Date.parse(since) < POWERED_OFF_TIMEOUT_MS)
     return assess('stopped', 'progress', 'it was powered off, so its jobs are requeued and it is deleted', since)
   const text = 'Power it on at the provider, or wait for Muster to replace it.'
   return assess('stopped', 'fault', message, since, { text })
