@@ -47,7 +47,8 @@ async function savedContextText(stateDirectory: string, { request, planned }: Fi
   const before = await readSavedContext(stateDirectory)
   const isAgain = before?.context.digest === context.digest
   const isWaiting = planned.waitingFor.length > 0
-  const values = isWaiting ? (isAgain ? before.values : undefined) : Object.fromEntries(planned.values)
+  // An apply that has to wait is still owed, even if the values come back unchanged, as they do after a reboot.
+  const values = isWaiting ? undefined : Object.fromEntries(planned.values)
   const isStanding = isWaiting || planned.values.size > 0
   return {
     name: SAVED_CONTEXT_FILE,

@@ -47,13 +47,13 @@ describe('a context whose cluster values are still incomplete', () => {
     expect((await readSavedContext(deps.stateDirectory))?.values).toEqual({ 'service.head.address': '10.0.0.1' })
   })
 
-  test('keeps its current configuration while a service is unavailable', async () => {
+  test('keeps its current configuration while a service is unavailable, and is applied again when that is back', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     await applyWith(deps, SQUID, headAt('10.0.0.1'))
     expect((await applyWith(deps, SQUID, cluster({}))).summary.outcome).toBe('waiting')
     expect(readTree(root, FILE)).toContain('dst 10.0.0.1\n')
-    expect((await readSavedContext(deps.stateDirectory))?.values).toEqual({ 'service.head.address': '10.0.0.1' })
+    expect((await readSavedContext(deps.stateDirectory))?.values).toBeUndefined()
   })
 
   test('is forgotten after a rollback, and when a context without placeholders follows', async () => {
