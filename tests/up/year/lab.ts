@@ -155,7 +155,7 @@ export async function checkLab(lab: Lab): Promise<void> {
     emmy,
     `echo more >>/home/shared/paper; grep -q draft /home/shared/paper; dpkg -s bash ${packages.join(' ')} >/dev/null`,
   )
-  expect(await ssh(ada, 'muster-agent --version')).toContain(lab.version)
+  expect(await ssh(ada, 'sudo muster-agent --version')).toContain(lab.version)
   await checkJobs(lab)
   // The home, and the gateway's state.
   expect((await site.inventory()).filter((line) => line.startsWith('volume '))).toHaveLength(2)

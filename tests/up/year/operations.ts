@@ -123,14 +123,14 @@ async function upgrade(lab: Lab): Promise<void> {
   lab.version = nextVersion(lab)
   await lab.ada.install({ version: lab.version })
   await up(lab)
-  expect(await ssh(lab.ada, 'srun muster-agent --version')).toContain(lab.version)
+  expect(await ssh(lab.ada, 'srun sudo muster-agent --version')).toContain(lab.version)
 }
 
 /** A version whose VM agent does not start is rolled back, and the next one is installed. */
 async function upgradeToBroken(lab: Lab): Promise<void> {
   await lab.ada.install({ version: nextVersion(lab), broken: 'vm-agent' })
   await expect(up(lab)).rejects.toThrow(/rolled back/)
-  expect(await ssh(lab.ada, 'systemctl is-active muster-agent; muster-agent --version')).toContain(lab.version)
+  expect(await ssh(lab.ada, 'systemctl is-active muster-agent; sudo muster-agent --version')).toContain(lab.version)
   lab.version = nextVersion(lab)
   await upgrade(lab)
 }
