@@ -98,7 +98,8 @@ async function addPackage(lab: Lab): Promise<void> {
 /** No job starts until the name is corrected. */
 async function misspellPackage(lab: Lab): Promise<void> {
   await setPackages(lab, [...lab.packages, 'no-such-package'])
-  await expect(up(lab)).rejects.toThrow('no-such-package')
+  await up(lab, '--no-wait')
+  await eventually(async () => expect((await readStatus(lab)).status.reason).toContain('no-such-package'))
   await ssh(lab.ada, waitFor('! sinfo -hN -o %t | grep -qxE "(idle|mix|alloc)-?"', 60))
   const { name } = await submitBatchJob(lab, 'true')
   await expect(ssh(lab.ada, waitFor(`[ -e starts/${name} ]`, 15))).rejects.toThrow('124')
