@@ -64,8 +64,8 @@ async function readProcesses(root: string): Promise<readonly Process[]> {
     const uid = Number(/^Uid:\t(\d+)/m.exec(status)?.[1])
     // The gap has Debian's slurm, systemd's dynamic users, and nobody.
     const isUser = uid >= 1000 && (uid <= 60_000 || uid > 65_535)
-    // These also find root's logins, and what was started with sudo.
-    const isInSession = group.includes(':/user.slice/') || /^sshd[\w-]*: root(@|[\0 ]*$)/.test(command)
+    // These also find root's logins, and what was started with sudo. On a head, cron and atd are in user.slice too.
+    const isInSession = group.includes(':/user.slice/user-') || /^sshd[\w-]*: root(@|[\0 ]*$)/.test(command)
     processes.push({
       ...{ pid, name, isOfPerson: (isUser || isInSession) && !LEFTOVERS.test(name) },
       isMaintenance:

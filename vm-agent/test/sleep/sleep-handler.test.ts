@@ -55,10 +55,11 @@ function startHead(files: Files, jobs: string | null = '') {
 
 test.each<[string, Files, (string | undefined)[]]>([
   ['tmux', running('tmux: server', 2000), ['brief', 'work']],
-  ['sudo nohup', running('python3', 0, 'user.slice'), ['brief', 'work']],
+  ['sudo nohup', running('python3', 0, 'user.slice/user-2000.slice'), ['brief', 'work']],
+  ['cron, under the memory limit of the users', running('cron', 0, 'user.slice/cron.service'), [undefined, undefined]],
   ["root's tunnel", running('sshd', 0, 'system.slice', 'sshd: root\0\0'), ['brief', 'work']],
   ["a stranger's attempt", running('sshd', 0, 'system.slice', 'sshd: root [priv]'), [undefined, undefined]],
-  ['ssh-agent', running('ssh-agent', 2000, 'user.slice'), [undefined, undefined]],
+  ['ssh-agent', running('ssh-agent', 2000, 'user.slice/user-2000.slice'), [undefined, undefined]],
   ['dpkg', running('dpkg', 0), ['brief', 'brief']],
   ['a crontab', { '/var/spool/cron/crontabs/ada': '# x\n0 3 * * * fit\n' }, ['scheduled', 'scheduled']],
   ['an empty crontab', { '/var/spool/cron/ada': '# x\nMAILTO=ada\n' }, [undefined, undefined]],
