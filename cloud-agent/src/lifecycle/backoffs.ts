@@ -63,7 +63,7 @@ interface BackoffRule {
  */
 const RULES: Readonly<Record<Exclude<Backoff['code'], 'ambiguous'>, BackoffRule>> = {
   auth: { scope: () => 'cloud', firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
-  denied: { scope: (failure) => guestScope(failure) ?? 'cloud', firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
+  denied: { scope: denialScope, firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
   unavailable: { scope: () => 'cloud', firstMs: 15_000, maxMs: 5 * MINUTE_MS },
   throttled: { scope: () => 'cloud', firstMs: 30_000, maxMs: 10 * MINUTE_MS },
   quota: { scope: (failure) => guestScope(failure) ?? capacityScope(failure, 'quota'), ...CAPACITY_BACKOFF },
@@ -80,6 +80,11 @@ const RULES: Readonly<Record<Exclude<Backoff['code'], 'ambiguous'>, BackoffRule>
  */
 function guestScope({ isGuest, isSpot, code, service }: Failure): BackoffScope | undefined {
   return isGuest === true && !(isSpot === true && code === 'quota') ? `service ${service}` : undefined
+}
+
+/** An organization may forbid only spot machines. If it forbids more, the next on-demand launch shows that. */
+function denialScope(failure: Failure): BackoffScope {
+  return failure.isSpot === true ? `spot ${failure.flavor}` : (guestScope(failure) ?? 'cloud')
 }
 
 /** The scope to block after a quota or capacity error. */

@@ -48,6 +48,12 @@ test('spot and on-demand machines back off independently', () => {
 const WORKER = { service: 'a/worker', flavor: 'small' }
 const FULL = { ...WORKER, code: 'quota', message: '' } as const
 
+test('an account that may not use spot machines still launches on-demand ones', () => {
+  const spot = { ...WORKER, isSpot: true }
+  const backoffs = backOffAfter(new Map(), { ...spot, code: 'denied', message: '' }, 0, 0.5)
+  expect([spot, WORKER].map((key) => backoffOf(backoffs, key, new Set(), 1)?.scope)).toEqual(['spot small', undefined])
+})
+
 test('concurrent failures count as one, and the backoff doubles when the next attempt fails', () => {
   const after = (...times: readonly number[]) =>
     times.reduce((backoffs, now) => backOffAfter(backoffs, FULL, now, 0.5), new Map() as Backoffs).get('quota')?.until

@@ -14,7 +14,7 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
   ],
   [
     'denied',
-    /^(UnauthorizedOperation|AccessDenied(Exception)?|OperationNotPermitted|OptInRequired|PendingVerification|Blocked)$/,
+    /^(UnauthorizedOperation|AccessDenied(Exception)?|OperationNotPermitted|OptInRequired|PendingVerification|Blocked|AuthFailure\.ServiceLinkedRoleCreationNotPermitted)$/,
   ],
   [
     'unavailable',

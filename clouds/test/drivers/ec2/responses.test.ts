@@ -150,6 +150,7 @@ describe('an EC2 error', () => {
     [400, 'SpotMaxPriceTooLow', 'capacity'],
     [400, 'VcpuLimitExceeded', 'quota'],
     [400, 'InstanceLimitExceeded', 'quota'],
+    [403, 'AuthFailure.ServiceLinkedRoleCreationNotPermitted', 'denied'],
     [400, 'MaxSpotInstanceCountExceeded', 'quota'],
     [503, 'RequestLimitExceeded', 'throttled'],
     [400, 'IdempotentParameterMismatch', 'conflict'],
