@@ -29,6 +29,8 @@ const MAX_REBOOT_TRIES = 3
 const REJOIN_TIMEOUT_MS = 300_000
 /** Somebody may be waiting to log in. */
 const WAKE_RETRY_MAX_MS = 60_000
+/** An unshelve takes minutes, and logins wait until the machine has been seen running with its volumes. */
+const WAKE_POLL_MS = 5_000
 /** Failed attempts after which a start no longer counts as a passing problem. */
 const START_TRIES = 2
 /** Attempts at deallocating, before a plain stop. Nova accepts a shelve even if it then cannot store the snapshot. */
@@ -155,7 +157,8 @@ function newOperation(action: PowerAction, now: number): PowerOperation {
 }
 
 function withOperation(record: InstanceRecord, power: PowerOperation, now: number): InstanceRecord {
-  return { ...record, power, dueAt: now + Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, (now - power.since) / 4)) }
+  const maxMs = power.isWaking && record.stoppedSince === undefined ? WAKE_POLL_MS : MAX_POLL_MS
+  return { ...record, power, dueAt: now + Math.min(maxMs, Math.max(MIN_POLL_MS, (now - power.since) / 4)) }
 }
 
 function withoutOperation(record: InstanceRecord): InstanceRecord {

@@ -5,6 +5,7 @@ import { SimulatedSleep } from '../../simulator/simulated-sleep.ts'
 import { CLUSTER, World } from '../../simulator/world.ts'
 import { createPollPacer } from '../../src/health/member-updates.ts'
 import { clusterCosts } from '../../src/lifecycle/costs.ts'
+import { pollPower } from '../../src/lifecycle/power.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const HEAD = { name: 'head', kind: 'singleton', access: 'public', demand: { source: 'slurm' } } as const
@@ -158,6 +159,11 @@ test('a stateless head that was powered off is started again', async () => {
   // A world has no mesh, so only its listing shows this.
   await run(1)
   expect(head.state).toBe('running')
+})
+
+test('a head that takes minutes to wake is still polled every few seconds', () => {
+  const power = { action: 'start', since: 0, tries: 1, retryAt: 0, isWaking: true } as const
+  expect(pollPower({ ...sampleRecord({}), power }, 240_000).record.dueAt).toBe(245_000)
 })
 
 test('an unreachable head is polled every few seconds', () => {
