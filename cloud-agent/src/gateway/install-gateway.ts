@@ -40,7 +40,7 @@ import { installError, lastLines, readText, runTool, tryTool, writePublicFile } 
 import { openHostFirewall } from './host-firewall.ts'
 import { EXPIRING_FILE, INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
 import { configureSshd, readHostKey } from './ssh-keys.ts'
-import { withDatabaseSnapshot } from './state-backup.ts'
+import { removeUpgradeSnapshot, withDatabaseSnapshot } from './state-backup.ts'
 import { isStateMounted } from './state-volume.ts'
 
 const AGENT = 'muster-cloud-agent'
@@ -118,6 +118,7 @@ async function install({ setup, credential }: InstallRequest, isUpgrade: boolean
   // The links must be on disk before their previous targets are deleted.
   await syncPath('/usr/bin')
   await writePublicFile(WORKING_SETUP, JSON.stringify(setup))
+  await removeUpgradeSnapshot()
   await prunePrograms(setup)
   await writePublicFile(INSTALLED_SETUP, JSON.stringify(setup))
   return { needsCredential: false }

@@ -6,11 +6,13 @@ import { type GatewayBackup, gatewayCoordinatorCommand } from '@muster/clouds/cl
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
 import { installError, runTool, tryTool } from './host.ts'
-import { ON_VOLUME } from './layout.ts'
+import { INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
 import { isStateMounted } from './state-volume.ts'
 
 const DATABASE = `${ON_VOLUME.coordinator}/muster.sqlite`
 const SNAPSHOT = `${ON_VOLUME.coordinator}/snapshot`
+/** It has its own name, because a backup may be made between two attempts at an upgrade. */
+const UPGRADE_SNAPSHOT = `${ON_VOLUME.coordinator}/before-upgrade`
 /** A file is compressed in memory, and a gateway may have only 1 GiB. */
 const MAX_FILE_BYTES = 128 * 1024 * 1024
 
@@ -27,27 +29,35 @@ const FILES = [
   DATABASE,
 ]
 
-const removeSnapshot = () => Promise.all(['', '.json', '.mesh-key'].map((end) => rm(SNAPSHOT + end, { force: true })))
+async function removeSnapshot(path = SNAPSHOT): Promise<void> {
+  for (const end of ['', '.json', '.mesh-key']) await rm(path + end, { force: true })
+}
+
+/** Deletes what `withDatabaseSnapshot` has saved. Call it once an installation works. */
+export function removeUpgradeSnapshot(): Promise<void> {
+  return removeSnapshot(UPGRADE_SNAPSHOT)
+}
 
 /**
  * Runs an upgrade. If that fails, the coordinator is stopped and gets its database back, because an older version
  * refuses a migrated one.
  */
 export async function withDatabaseSnapshot<T>(upgrade: () => Promise<T>): Promise<T> {
-  await removeSnapshot()
-  // A coordinator that cannot make one may be what the upgrade repairs.
-  const isSaved =
-    existsSync(DATABASE) && (await tryTool(gatewayCoordinatorCommand(['backup', SNAPSHOT]))).exitCode === 0
+  // An incomplete attempt may have migrated the database already, so its snapshot is kept.
+  if (existsSync(INSTALLED_SETUP) || !existsSync(UPGRADE_SNAPSHOT)) {
+    await removeUpgradeSnapshot()
+    // A coordinator that cannot make one may be what the upgrade repairs.
+    if (existsSync(DATABASE)) await tryTool(gatewayCoordinatorCommand(['backup', UPGRADE_SNAPSHOT]))
+  }
   try {
     return await upgrade()
   } catch (error) {
-    if (!isSaved) throw error
+    if (!existsSync(UPGRADE_SNAPSHOT)) throw error
     await runTool(['systemctl', 'stop', 'muster-coordinator'])
     for (const end of ['-wal', '-shm']) await rm(DATABASE + end, { force: true })
-    await rename(SNAPSHOT, DATABASE)
+    await rename(UPGRADE_SNAPSHOT, DATABASE)
+    await removeUpgradeSnapshot()
     throw error
-  } finally {
-    await removeSnapshot()
   }
 }
 
