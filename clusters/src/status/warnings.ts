@@ -15,7 +15,9 @@ export const EXPIRY_WARNING_MS = 14 * DAY_MS
 const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
 
 const GATEWAY_STEPS: Readonly<Record<Exclude<HostWarning['type'], 'credential-expiring'>, NextStep>> = {
-  'reboot-pending': { text: 'It reboots by itself once it has no connection and no workers.' },
+  'reboot-pending': {
+    text: "It reboots by itself once it has no connection and no workers, or you can restart it in the cloud's dashboard.",
+  },
   'updates-failing': { text: UPDATES_LOG },
   'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
 }
