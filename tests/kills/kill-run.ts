@@ -148,7 +148,7 @@ async function killSomething({ coordinator, clouds }: KillWorld, random: Random)
   const [machine, groups] = machines[random.integer(Math.max(1, machines.length))] ?? []
   if (chosen === 2 && machine !== undefined && groups !== undefined) {
     for (const group of groups) process.kill(-group, 'SIGKILL')
-    // With its folder left, it would only be powered off, and its agent would wait ten minutes for it.
+    // With its folder left, it would only be powered off, and its agent would start it again or wait for it.
     for (const one of clouds) rmSync(join(one.machines, machine), { recursive: true, force: true, maxRetries: 5 })
     return `the machine ${machine}`
   }
