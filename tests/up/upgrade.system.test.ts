@@ -81,6 +81,25 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       expect(await laptop.run('ssh lab squeue --noheader --format=%T')).toBe('RUNNING\nRUNNING')
     })
 
+    test('up carries on after a power cut of the gateway during its upgrade, and of the head during its trial', async () => {
+      const [gateway = '', head = ''] = await instances()
+      await laptop.install({ version: '9.0.1' })
+      const restarts = (name: string, unit: string) =>
+        inInstance(name, `pid=$(systemctl show -P MainPID ${unit}); timeout 300 tail -s 0.1 --pid=$pid -f /dev/null`)
+      for (const [name, unit] of [
+        [gateway, 'muster-coordinator'],
+        [head, 'muster-agent'],
+      ] as const) {
+        const up = laptop.start('exec muster up --yes')
+        await restarts(name, unit)
+        await site.lxc(['restart', '--force', '--project', 'cloud-a', name])
+        await up.stop('SIGKILL')
+      }
+      await laptop.run('muster up --yes')
+      expect(await versions()).toEqual(Array(5).fill('9.0.1'))
+      expect(await laptop.run('ssh lab squeue --noheader --format=%T')).toBe('RUNNING\nRUNNING')
+    })
+
     test('any command renews an expired token over ssh, and up replaces an expiring cloud credential', async () => {
       const file = '~/.config/muster/credentials.json'
       await laptop.run(`sed -i -E 's/("expiresAt": ?")[0-9]{4}/\\12020/; s/("token": ?")/\\1x/' ${file}`)
