@@ -93,6 +93,8 @@ export interface AgentComponents {
   readonly instanceCache: InstanceCache
   readonly events: EventLog
   readonly deployments: Deployments
+  /** Called with a cluster's ID as soon as its deployment changes. */
+  readonly deploymentListeners: Set<(cluster: string) => void>
   readonly reconciler: Reconciler
   readonly volumes: VolumeController
   /** Undefined unless `forward_address` is set. */
@@ -141,6 +143,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const { clock, log, journal, enrollment } = deps
   const { next, notify } = createNotifier()
   const changeNotifier: Notifier = { next, notify: batchChanges(clock, () => reconciler.state().records.size, notify) }
+  const deploymentListeners: AgentComponents['deploymentListeners'] = new Set()
   const instanceCache = createInstanceCache(deps.cloud, changeNotifier.notify)
   const onFault = (error: unknown) => log.error({ error }, 'failed to write an event to the journal')
   const eventLog = openEventLog(journal.events, onFault, clock.now())
@@ -208,11 +211,20 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       else scaling.forget(cluster)
       components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'terminated', cluster })
       components.sleep?.onDeployment(cluster)
+      for (const listener of deploymentListeners) listener(cluster)
       changeNotifier.notify()
     },
   })
   const base = { changeNotifier, instanceCache, events, launchPolicy, users, owner, agentTag, coordinator }
-  const shared = { ...base, deployments, keyrings, signedUsers, scaling, deploymentRejections: new Map() }
+  const shared = {
+    ...base,
+    deployments,
+    deploymentListeners,
+    keyrings,
+    signedUsers,
+    scaling,
+    deploymentRejections: new Map(),
+  }
   const { listIntervalMs, livenessTimeoutMs, minBootTimeoutMs } = deps.settings
   const reconcilerDeps = {
     cloud: instanceCache.cloud,

@@ -45,6 +45,7 @@ export interface ClusterControllerDeps {
   readonly remoteReadinessPoller: Pick<RemoteReadinessPoller, 'readyCount'>
   readonly remoteDependents: Pick<RemoteDependents, 'neededElsewhere'>
   readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
+  readonly deploymentListeners: Set<(cluster: string) => void>
 }
 
 /** Resync interval when nothing changes, so that timeouts and end times are still noticed. */
@@ -240,6 +241,11 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)
       }
+      // A revision that is reported before the next pass would seem to have settled, with its old machines.
+      deps.deploymentListeners.add((cluster) => {
+        const deployment = deps.deployments.all().get(cluster)
+        if (deployment !== undefined && !signal.aborted) syncCluster(deployment)
+      })
       await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
     },
   }

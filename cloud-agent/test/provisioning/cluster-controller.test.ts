@@ -78,8 +78,9 @@ function startAgent(service = WORKER) {
   const resolve = () =>
     records().flatMap(({ name, slot }) => (slot.slot === 0 ? [{ owner: name, health: first.health }] : []))
   const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
+  const deploymentListeners = new Set<(cluster: string) => void>()
   const controller = createClusterController({
-    ...{ ...parts, clock, changeNotifier: createNotifier() },
+    ...{ ...parts, clock, deploymentListeners, changeNotifier: createNotifier() },
     clusterNodes: { nodeOf: () => node },
     assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
@@ -102,12 +103,21 @@ function startAgent(service = WORKER) {
     clock,
     records,
     desiredCount: desired,
+    deploymentListeners,
     first,
     events,
     instances,
     phases: () => records().map(({ phase }) => phase),
   }
 }
+
+test('a new revision changes the records before anything can report it', async () => {
+  const { clock, desiredCount, deploymentListeners, phases } = startAgent()
+  await clock.advance(MINUTE)
+  desiredCount.workers = 1
+  for (const listener of deploymentListeners) listener('clu_1')
+  expect(phases()).toEqual(['joined', 'draining'])
+})
 
 test("a busy machine is deleted at its service's drain deadline, not before, and its owner is notified", async () => {
   const { clock, desiredCount: desired, events, instances, phases } = startAgent()
