@@ -42,7 +42,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
 
     async function startJob(name: string): Promise<void> {
       await laptop.run(`ssh lab "sbatch --exclusive --no-requeue --wrap 'touch ${name}; sleep infinity'"`)
-      await expect.poll(() => laptop.run('ssh lab ls'), SLOWLY).toContain(name)
+      await laptop.run(`timeout 300 ssh lab 'until [ -e ${name} ]; do sleep 1; done'`)
     }
 
     beforeAll(async () => {
