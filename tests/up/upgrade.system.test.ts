@@ -92,7 +92,8 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       ] as const) {
         const up = laptop.start('exec muster up --yes')
         await restarts(name, unit)
-        await site.lxc(['restart', '--force', '--project', 'cloud-a', name])
+        // The next `up` starts the gateway, and the cloud agent the head.
+        await site.lxc(['stop', '--force', '--project', 'cloud-a', name])
         await up.stop('SIGKILL')
       }
       await laptop.run('muster up --yes')
