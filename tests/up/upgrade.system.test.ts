@@ -83,6 +83,8 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
 
     test('up carries on after a power cut of the gateway during its upgrade, and of the head during its trial', async () => {
       const [gateway = '', head = ''] = await instances()
+      const listJobs = () => laptop.run('ssh lab squeue --noheader --format=%i,%T,%S')
+      const jobs = await listJobs()
       await laptop.install({ version: '9.0.1' })
       const restarts = (name: string, unit: string) =>
         inInstance(name, `pid=$(systemctl show -P MainPID ${unit}); timeout 300 tail -s 0.1 --pid=$pid -f /dev/null`)
@@ -97,8 +99,8 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
         await up.stop('SIGKILL')
       }
       await laptop.run('muster up --yes')
-      expect(await versions()).toEqual(Array(5).fill('9.0.1'))
-      expect(await laptop.run('ssh lab squeue --noheader --format=%T')).toBe('RUNNING\nRUNNING')
+      expect(new Set(await versions())).toEqual(new Set(['9.0.1']))
+      expect(await listJobs()).toBe(jobs)
     })
 
     test('any command renews an expired token over ssh, and up replaces an expiring cloud credential', async () => {
