@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { hasProgram, hasRoot } from '../../capabilities.ts'
 import { packagesMissing } from '../../real-work/servers.ts'
-import { installMissingPrograms, NEEDED_PROGRAMS } from '../../run/programs.ts'
+import { installMissingPrograms, NEEDED_PROGRAMS, VM_PROGRAMS } from '../../run/programs.ts'
 import { prefetch } from './boot/guest.ts'
 import { startBeside } from './namespace.ts'
 import { openstackLayers } from './tree.ts'
@@ -37,7 +37,9 @@ async function main(): Promise<number> {
   })
   if (values.help) return report(HELP.trimEnd())
   const programs = values.boot ? [...PROGRAMS, ...BOOT_PROGRAMS] : PROGRAMS
-  const needed = NEEDED_PROGRAMS.filter(({ program }) => programs.includes(program))
+  const needed = values.boot
+    ? [...NEEDED_PROGRAMS, ...VM_PROGRAMS]
+    : NEEDED_PROGRAMS.filter(({ program }) => programs.includes(program))
   await installMissingPrograms(process.env['PATH'] ?? '', report, needed)
   const missing = hasRoot() ? programs.filter((program) => !hasProgram(program)) : ['root']
   if (values.boot && packagesMissing() !== undefined) missing.push('micromamba on x86-64')
