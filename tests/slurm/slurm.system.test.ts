@@ -127,7 +127,8 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
 
   test('before its end, a worker requeues its own tasks of an array, which save their work, and cancels the rest', async () => {
     const saved = join(folder, 'saved')
-    const wrap = `-D / -o /dev/null --wrap 'trap "sleep 1; echo >>${saved}; exit 0" TERM; touch ${saved}.$SLURM_JOB_ID; sleep 600'`
+    // Slurm signals the shell after its children, so it must outlast them.
+    const wrap = `-D / -o /dev/null --wrap 'trap "sleep 1; echo >>${saved}; exit 0" TERM; touch ${saved}.$SLURM_JOB_ID; while :; do sleep 0.2; done'`
     await head.run(`sbatch --no-requeue --nodelist=near ${wrap}; sbatch --array=1-9 ${wrap}`)
     const running = async (node: string) => (await head.run(`squeue -h -t R -w ${node} -o %A`)).match(/\d+/g) ?? []
     await until('full workers', async () => (await nodes()).every((line) => line.includes(' alloc')) || undefined)
