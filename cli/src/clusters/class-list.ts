@@ -9,9 +9,18 @@ import { CliError } from '../cli-error.ts'
 /** Maximum size of a class list. */
 export const MAX_LIST_BYTES = 2 ** 20
 /** Headings of the column with the user names, best first. */
-const NAME_HEADINGS = [/user ?name|login|net ?id|^user$|^account$/i, /e-?mail/i, /^name$/i]
-const KEY_START = /(?:ssh|ecdsa|sk)-\S+ +AAAA/
-const HINT = 'Nothing was changed. Each line needs a user name and a public key, as in: emmy,ssh-ed25519 AAAA…'
+const NAME_HEADINGS = [
+  /^(user|account)$|user[ _-]?name|net[ _]?id|^(sis )?login([ _]?(id|name))?$|(benutzer|anmelde)name/i,
+  /^[^@]*\b(e-?)?mail[^@]*$/i,
+  /^name$/i,
+]
+const KEY_START = /(?:ssh|ecdsa|sk)-\S{1,40} +AAAA/
+/** Moodle exports the lines of a response as one. */
+const BETWEEN_KEYS = new RegExp(`\\n| (?=${KEY_START.source})`)
+/** Comments, Excel's note of the separator, and a row that Canvas adds. `#N/A` and a column named `#` are no comments. */
+const IGNORED_LINES = /^(#(?![,;\t]|N\/A|[A-Z]+[!?]).*|sep=.|"? *Points Possible.*)$/gm
+const HINT =
+  'Nothing was changed. Use lines such as "emmy,ssh-ed25519 AAAA…", or a column named "username" and one of public keys.'
 
 /** A person to add. */
 export interface Person {
@@ -31,18 +40,16 @@ export function parseClassList(bytes: Uint8Array, file: string): readonly Person
   if (bytes.length > MAX_LIST_BYTES) throw refuse('is larger than 1 MiB')
   const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
   if (text.includes('\0')) throw refuse('is not text: export it as CSV')
-  const rows = splitRows(text.replaceAll(/\r\n?/g, '\n'))
-  const first = rows[0]?.cells ?? []
-  const hasHeader = first.some((cell) => /key\b|keys\b/i.test(cell)) && !first.some((cell) => KEY_START.test(cell))
-  const headings = hasHeader ? first : []
-  const column = NAME_HEADINGS.map((one) => headings.findIndex((cell) => one.test(cell))).find((at) => at >= 0) ?? 0
-  const people = rows.slice(Number(hasHeader)).map(({ line, cells }) => ({
+  const lines = text.replaceAll(/\r\n?/g, '\n').replaceAll('\u00a0', ' ').replaceAll(IGNORED_LINES, '')
+  const rows = splitRows(lines)
+  const { start, column } = findNames(rows)
+  const listed = rows.slice(start).map(({ line, cells }) => ({
     line,
     name: (cells[column] ?? '').toLowerCase().replace(/@.*/, ''),
-    keys: cells
-      .filter((cell) => KEY_START.test(cell) || cell.includes('PRIVATE'))
-      .flatMap((cell) => cell.split(/\n\s*/)),
+    keys: cells.filter(isKey).flatMap((cell) => cell.split(BETWEEN_KEYS).flatMap((key) => key.trim() || [])),
   }))
+  // Somebody may have submitted a form twice.
+  const people = [...new Map(listed.map((one) => [`${one.name} ${one.keys}`, one])).values()]
   if (people.length === 0 || people.length > MAX_USERS) throw refuse(`must list between 1 and ${MAX_USERS} people`)
   const firstLines = new Map<string, number>()
   const problems = people.flatMap(({ line, name, keys }) => {
@@ -55,6 +62,25 @@ export function parseClassList(bytes: Uint8Array, file: string): readonly Person
   })
   if (problems.length > 0) throw refuse(`has ${formatCount(problems.length, 'mistake')}`, problems)
   return people.map(({ name, keys }) => ({ name, keys }))
+}
+
+function isKey(cell: string): boolean {
+  return KEY_START.test(cell) || cell.includes('PRIVATE KEY')
+}
+
+/** Finds the first row of people, and the column of their names. Without a header, it is the first that has no key. */
+function findNames(rows: readonly Row[]): { start: number; column: number } {
+  const firstKey = rows.findIndex(({ cells }) => cells.some(isKey))
+  // The heading of the keys can be a question with any words.
+  const hasNoKey = (column: number) => !isKey(rows[firstKey]?.cells[column] ?? '')
+  const above = rows.slice(0, firstKey < 0 ? 1 : firstKey)
+  for (const heading of NAME_HEADINGS)
+    for (const [at, { cells }] of above.entries()) {
+      const column = cells.findIndex((cell, index) => heading.test(cell.slice(0, 200)) && hasNoKey(index))
+      if (column >= 0 && cells.filter(Boolean).length > 1) return { start: at + 1, column }
+    }
+  const hasHeader = above[0]?.cells.some((cell, index) => /keys?\b/i.test(cell) && !hasNoKey(index))
+  return { start: hasHeader ? 1 : 0, column: hasNoKey(0) ? 0 : 1 }
 }
 
 /** The messages quote no cell, because somebody may have pasted a private key. */
@@ -72,7 +98,7 @@ function problemsOf({ name, keys }: Person): readonly string[] {
 
 /** The first line decides the separator. A quoted cell may have separators and line breaks. @see RFC 4180 */
 function splitRows(text: string): readonly Row[] {
-  const [start = ''] = (/^[^#\n].*/m.exec(text)?.[0] ?? '').replaceAll(/"[^"]*"/g, '').split(KEY_START)
+  const [start = ''] = (/\S.*/.exec(text)?.[0] ?? '').replaceAll(/"[^"]*"/g, '').split(KEY_START)
   const separator = ['\t', ';', ','].find((one) => start.includes(one))
   const ends = `${separator ?? ''}\n`
   const cell = new RegExp(`(?: ?"((?:[^"]|"")*)"|([^${ends}]*))([${ends}])`, 'gy')
@@ -83,7 +109,7 @@ function splitRows(text: string): readonly Row[] {
     row.cells.push(...(separator === undefined ? value.split(/\s+(.*)/, 2) : [value]))
     line += whole.split('\n').length - 1
     if (end !== '\n') continue
-    if (/^[^#]/.test(row.cells.join(''))) rows.push(row)
+    if (row.cells.some(Boolean)) rows.push(row)
     row = { line, cells: [] }
   }
   return rows

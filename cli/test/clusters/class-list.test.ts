@@ -13,11 +13,29 @@ test.each<[string, string, BufferEncoding?]>([
     'a form',
     `"Name","Email Address","Your public key"\n"N, ""E""","emmy@example.org","${A}\n"\nL,lise@example.org,${B}`,
   ],
+  ['Moodle', `Surname,"Email address","Response 1"\nN,emmy@x.org,${A?.replace(' ', '\u00a0')}\nM,lise@x.org,${B}`],
+  ['Canvas', `Student,ID,SIS Login ID,Notes\n    Points Possible,,,\n"N, E",1,emmy,${A}\n"M, L",2,lise,${B}`],
+  ['German', `sep=;\nÜbung 1;;\nName;Anmeldename;Schlüssel\nNöther;emmy;${A}\nMeißner;lise;${B}`, 'latin1'],
+  ['misleading headings', `#,Last login,Key for your username,Email\n1,never,${A},emmy@x\n2,today,${B},lise@x`],
+  ['unknown headings', `Pubkey,Student\n${A},emmy\n${B},lise`],
+  ['a repeated row', `emmy,${A}\nlise,${B}\nEmmy,${A}`],
 ])('a class list is read: %s', (_, text, encoding) => {
   expect(parse(text, encoding)).toEqual([
     { name: 'emmy', keys: [A] },
     { name: 'lise', keys: [B] },
   ])
+})
+
+test.each(['mickey,', 'max@email.org,later', `#N/A,${C}`, `max,command="id" ${C}`])('%s is a mistake', (line) => {
+  expect(() => parse(`${line}\nemmy,${A}`)).toThrow('1 mistake')
+})
+
+test('a cell may have several keys on one line', () => {
+  expect(parse(`emmy,${A} ${B}`)).toEqual([{ name: 'emmy', keys: [A, B] }])
+})
+
+test.each(['ssh-', 'mail ', ' ', '"'])('a huge cell of "%s" is refused without a hang', (part) => {
+  expect(() => parse(`a,${part.repeat(200_000)}@\nÉmmy,${A}`)).toThrow('mistake')
 })
 
 test('all mistakes are reported with their lines, and no private key is quoted', () => {
