@@ -125,7 +125,10 @@ batch_list_folders() { squeue "--user=$USER" --noheader --format=%Z; }
 batch_attach() { SLURM_OVERLAP=1 srun --quiet "--jobid=$1" "--nodelist=$2" --nodes=1 --ntasks=1 --mpi=none --pty "${@:3}"; }
 
 # Prints the ID, user, state, times of submission and start, workers, reason and name of everybody's jobs.
-batch_list_queue() { SLURM_TIME_FORMAT=%s squeue --noheader --sort=-p,i --format=$'%i\t%u\t%T\t%V\t%S\t%N\t%r\t%24j'; }
+# A name may have line breaks, but is cut too short to pass for another job.
+batch_list_queue() {
+  SLURM_TIME_FORMAT=%s squeue --noheader --sort=-p,i --format=$'%i\t%u\t%T\t%V\t%S\t%N\t%r\t%24j' | awk 'length > 24'
+}
 
 # Reports how many jobs each user has `queued` or running.
 batch_report_queue() {
