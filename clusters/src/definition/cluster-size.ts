@@ -27,12 +27,13 @@ export function sizeClassesFor(workers: number): readonly SizeClass[] {
   return SIZE_CLASSES.filter(({ above }) => workers > above)
 }
 
-/** The most workers that a definition states, in all clouds or in one. A service without `max` counts with its `min`. */
+/** The most workers that a definition states, in all clouds or in one. Without any `max`, it is the services' `min`. */
 export function maxWorkers(
   { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
   cloud?: string,
 ): number {
   const ofServices = services.reduce((sum, { kind, min = 0, max = min }) => sum + (kind === 'scalable' ? max : 0), 0)
   const ofClouds = clouds.reduce((sum, { name, max = Infinity }) => sum + (name === (cloud ?? name) ? max : 0), 0)
-  return Math.min(ofServices, ofClouds)
+  const fillsClouds = services.some(({ kind, max }) => kind === 'scalable' && max === undefined)
+  return fillsClouds && ofClouds < Infinity ? ofClouds : Math.min(ofServices, ofClouds)
 }
