@@ -49,7 +49,9 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
       try {
         await renewSignIn(deps, topLevelName(command))
         exitCode = await work(deps)
-        if (isOnline && !options.json && !options.quiet) await printAlerts(deps, topLevelName(command))
+        // ssh discards the output of its `ssh-config --refresh`.
+        const isRead = !options.json && !options.quiet && command.name() !== 'ssh-config'
+        if (isOnline && isRead) await printAlerts(deps, topLevelName(command))
       } catch (error) {
         reportError(terminal, error)
         if (exitCodeOf(error) === EXIT.unavailable) await noteStoppedProcesses(gatewayDeps(deps))
