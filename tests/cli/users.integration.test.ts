@@ -180,10 +180,14 @@ describe('invitations', () => {
     const add = (text: string, ...flags: readonly string[]) =>
       muster('cluster', 'user', 'add', 'class', '--from', cli.file('class.csv', text), ...flags)
     expect((await add(`${list}lise,\nroot,${sshKeyOf('root')}`)).stderr).toMatch(/csv:4: .*\n.*csv:5: /)
-    expect(await add(`${list}alice,${sshKeyOf('mallory')}`, '--replace-keys')).toMatchObject({ code: 64 })
+    expect(await add(`${list}alice,${sshKeyOf('mallory')}`, '--yes')).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('who is an admin'),
+    })
     const { revision, invitations } = JSON.parse((await add(list, '--json')).stdout)
     expect([revision, Object.keys(invitations).length]).toEqual([2, 3])
     invitation = invitations.emmy
+    expect(await add(`emmy,${sshKeyOf('mallory')}`, '--replace-keys')).toMatchObject({ code: 64 })
     expect((await muster('cluster', 'user', 'list', 'class', '--invitations')).stdout).toContain(invitation)
   })
 
@@ -201,7 +205,9 @@ describe('invitations', () => {
     for (const name of ['lxplus', 'visited', 'com', 'localhost'])
       expect(await accept(invitation.replace('=class', `=${name}`)), name).toMatchObject({ code: 64 })
     expect(await muster('cluster', 'ssh-config', invitation)).toMatchObject({ code: 64 })
-    for (const _time of [1, 2]) expect(await accept(invitation)).toMatchObject({ code: 0 })
+    expect((await accept(invitation, '--print')).stdout).toContain('ForwardAgent no')
+    const quoted = `> For emmy:\n${invitation.replaceAll(/.{1,70}/g, '> $&\n')}`
+    for (const text of [invitation, quoted]) expect(await accept(text)).toMatchObject({ code: 0 })
     expect(await settingsOf('class')).toEqual(
       expect.arrayContaining([
         'hostname 192.0.2.1',
@@ -281,4 +287,16 @@ test("the overview never offers another person's login", async () => {
   expect((await api.clusters.overview(id)).login?.command).toBe('ssh alice@192.0.2.1')
   expect(await muster('cluster', 'user', 'remove', 'hers', 'alice', '--yes')).toMatchObject({ code: 0 })
   expect((await api.clusters.overview(id)).login?.command).toBe('ssh USER@192.0.2.1')
+})
+
+test("ssh's refresh of its settings does not use up the day's warnings", async () => {
+  const expiresAt = new Date(Date.now() + 3_600_000).toISOString()
+  const file = definition('ending')
+  writeFileSync(file, `endsAt: ${expiresAt}\n`, { flag: 'a' })
+  await muster('up', file, '--yes', '--no-ssh')
+  const signIns = { [coordinator.url]: { token, login: 'alice', expiresAt } }
+  writeFileSync(cli.credentialsFile, JSON.stringify({ version: 1, signIns }), { mode: 0o600 })
+  const run = (...args: readonly string[]) => cli.run(['cluster', ...args], { env: { HOME: home } })
+  expect(await run('ssh-config', 'ending', '--refresh')).toMatchObject({ code: 0, stderr: '' })
+  expect((await run('list')).stderr).toMatch(/warning.*ending/)
 })

@@ -38,7 +38,7 @@ const REFRESH_TIMEOUT_MS = 5000
 /** Installs, refreshes, prints or removes the ssh settings of a cluster. @throws {CliError} */
 export async function configureSsh(deps: CliDeps, reference: string, flags: SshFlags): Promise<ExitCode> {
   const { terminal } = deps
-  const invitation = reference.startsWith(INVITATION_PREFIX) ? parseInvitation(reference) : undefined
+  const invitation = reference.includes(INVITATION_PREFIX) ? parseInvitation(reference) : undefined
   const host = flags.host ?? invitation?.cluster ?? reference.replace(/^.*\//, '')
   if (!/^[a-z0-9][a-z0-9_-]*$/.test(host)) throw new CliError('usage', 'This is not the name of a cluster')
   const config = resolve(flags.sshConfig ?? join(deps.environment.home, '.ssh', 'config'))

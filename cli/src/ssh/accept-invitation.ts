@@ -50,7 +50,7 @@ export async function acceptInvitation(deps: CliDeps, target: SshTarget, options
   }
   const paths = { knownHosts: files.knownHosts, config: options.sshConfig && config }
   await updateFile(files.knownHosts, knownHosts)
-  await updateFile(files.hosts, formatHosts({ ...target, isInvited: true }, paths, deps.clock))
+  await updateFile(files.hosts, formatHosts(target, paths, deps.clock))
   await updateFile(files.entry, `${INVITED_HEADER}\nInclude "${files.hosts}"\n`)
   if (await includeClusters(config)) terminal.note(`Added an Include line to ${config}.`)
   if (target.identity === undefined)

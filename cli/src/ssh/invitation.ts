@@ -49,8 +49,8 @@ export function formatInvitation(
 
 /** Parses an invitation from anybody. Every value that it returns is safe for ssh's settings. @throws {CliError} bad-file */
 export function parseInvitation(text: string): Invitation {
-  // Mail programs break long lines.
-  const parts = text.slice(INVITATION_PREFIX.length, MAX_CHARS).replaceAll(/\s/g, '').split(',')
+  // Mail programs break long lines, and quote them.
+  const parts = (text.slice(0, MAX_CHARS).split(INVITATION_PREFIX)[1] ?? '').replaceAll(/[\s>]/g, '').split(',')
   const fields: Readonly<Record<string, string>> = Object.fromEntries(parts.map((part) => part.split(/=(.*)/)))
   const { cluster = '', user = '', keys = '', address = '', port, gateway, target = '', login = '', ...rest } = fields
   const hostKeys = new Map(Object.entries(rest).map(([name, key]) => [name.slice(HOST_KEY.length), KEY_TYPE + key]))
@@ -74,7 +74,7 @@ export function parseInvitation(text: string): Invitation {
     })
   }
   const head = { service: login, ...(bastion === undefined ? endpoint : { address, bastion }) }
-  return { cluster, user, head, hostKeys, keyIds: keys.split(':') }
+  return { cluster, user, head, hostKeys, keyIds: keys.split(':'), isInvited: true }
 }
 
 /** Whether this computer knows an ssh host from an invitation, and so has no coordinator for it. */

@@ -180,6 +180,12 @@ async function readPeople(
 function withPerson(roster: Roster, { name, keys }: Person, flags: AddFlags): Roster {
   const { admin, replaceKeys: replacesKeys, force: changesUid } = flags
   const everybody = [...roster.users, ...roster.former]
+  const isAdmin = roster.users.some((one) => one.name === name && one.admin)
+  // Students fill in a list themselves, and one could give the name of an admin.
+  if (flags.from !== undefined && isAdmin && keyAccessPrompt(roster, name, keys) !== undefined)
+    throw new CliError('usage', `The list has a new key for ${name}, who is an admin`, {
+      hint: `Nothing was changed. Remove that line. If the key really belongs to ${name}, add it with --key.`,
+    })
   // In a class of 100, two names yield the same uid about one time in twelve.
   const needsUid = flags.from !== undefined && !everybody.some((one) => one.name === name)
   const uid = needsUid ? freeUid(name, new Set(everybody.map((one) => one.uid))) : flags.uid
@@ -201,7 +207,6 @@ async function addUsers(
   const people = await readPeople(deps, name, flags)
   const names = people.map((one) => one.name)
   const prompts = people.flatMap((one) => keyAccessPrompt(source.roster, one.name, one.keys) ?? [])
-  // Students fill in a list themselves, and one could give the name of an admin.
   const isConfirmed = flags.yes === true || (flags.replaceKeys === true && name !== undefined)
   for (const prompt of isConfirmed ? [] : prompts)
     if (!(await terminal.confirm(prompt, deps.signal))) throw new CliError('declined', 'Nothing was changed')
