@@ -52,7 +52,15 @@ function atWork(report: ClusterReport): ClusterReport {
 }
 
 /** Starts a coordinator and a browser, and deploys 500 machines at 0.01 EUR an hour to two fake cloud agents. */
-export async function startLargeCluster(stack: AsyncDisposableStack) {
+export function startLargeCluster(stack: AsyncDisposableStack) {
+  return startCluster(stack, { definition: DEFINITION, editReport: atWork, count: 500 })
+}
+
+/** Does the same for another definition, with `count` machines in the clouds north and south. */
+export async function startCluster(
+  stack: AsyncDisposableStack,
+  { definition, editReport, count }: { definition: string; editReport: typeof atWork; count: number },
+) {
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
   const person = await signUp(coordinator.url, 'ann')
@@ -78,12 +86,12 @@ export async function startLargeCluster(stack: AsyncDisposableStack) {
       money: [{ amount: 42, currency: 'EUR' }],
     }
     agent.costs = [{ day: new Date().toISOString().slice(0, 10), services: [costs] }]
-    agent.editReport = atWork
+    agent.editReport = editReport
     agents.push(agent)
   }
-  await muster('up', cli.file('lab.yaml', DEFINITION), '--yes', '--no-wait')
+  await muster('up', cli.file('lab.yaml', definition), '--yes', '--no-wait')
   const id = (await api.clusters.list()).items[0]?.id ?? ''
-  await until('500 machines', async () => (await api.clusters.status(id)).machines.length === 500 || undefined)
+  await until('the machines', async () => (await api.clusters.status(id)).machines.length === count || undefined)
   const browser = await launchChromium()
   stack.defer(() => browser.close())
   return { coordinator, api, cli, env, muster, agents, id, open: () => openPageOf(person, browser, coordinator.url) }
