@@ -147,6 +147,8 @@ export interface CreateRequest {
   readonly isGuest?: boolean
   /** The `Volume.zone` of the volumes that the instance will attach. By default the cloud chooses. */
   readonly zone?: string | undefined
+  /** The private address of the instance that this one replaces. It gets another if the cloud or driver cannot reuse it. */
+  readonly preferredAddress?: string | undefined
   /** IDs of shareable volumes that the instance has from its first boot. Other volumes are attached afterwards. */
   readonly sharedVolumes?: readonly string[] | undefined
   /** The reservation from an earlier attempt for the same record, if any. */

@@ -19,7 +19,7 @@ import { describeBadResponses } from './bad-responses.ts'
 import { chosenImage } from './chosen-image.ts'
 import { describeCloud } from './conformance.ts'
 import { fakeHooks, fakeVolumeHooks } from './fake-hooks.ts'
-import { deleted, newOrder, running } from './instance-steps.ts'
+import { deleted, isGone, newOrder, running } from './instance-steps.ts'
 import { newVolume, volumeSteps } from './volume-conformance.ts'
 
 const MACHINE = { flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE }
@@ -113,6 +113,19 @@ describe('the OpenStack driver', () => {
     const { id } = await steps.launch(await steps.create())
     await cloud.stop(id, signal, true)
     expect(server.require(id).stoppedAs).toBe(status)
+  })
+
+  test('reuses the address of a server of the same agent once that is gone', async () => {
+    const { server, cloud } = await start()
+    const preferredAddress = '10.0.0.77'
+    const launch = async (agent: string) =>
+      running(cloud, await cloud.create({ ...newOrder(MACHINE, agent), preferredAddress }, signal), signal)
+    const first = await launch('own')
+    expect((await launch('own')).addresses).not.toContain(preferredAddress)
+    server.remove(server.require(first.id))
+    await until('it is gone', () => isGone(cloud, first.id, signal))
+    expect((await launch('other')).addresses).not.toContain(preferredAddress)
+    expect((await launch('own')).addresses).toEqual([preferredAddress])
   })
 
   test('frees a volume that Nova has left attached to a deleted server', async () => {

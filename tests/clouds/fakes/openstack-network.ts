@@ -80,12 +80,16 @@ export const NETWORK: Readonly<Record<string, Handler>> = {
     return { status: 200, body: { port: withDevice(world, port) } }
   },
   'POST /ports'({ ports }, { body }) {
-    const known = ['name', 'description', 'network_id', 'security_groups']
-    const { name, network_id } = fieldsOf(fieldsOf(body, ['port'])['port'], known)
+    const known = ['name', 'description', 'network_id', 'security_groups', 'fixed_ips']
+    const { name, description, network_id, fixed_ips } = fieldsOf(fieldsOf(body, ['port'])['port'], known)
     if (network_id !== INSIDE.id) throw new Refusal(404, 'NeutronError', `Network ${network_id} could not be found.`)
     const number = ports.size + 1
     const id = uuid('9', Math.max(0, ...[...ports.keys()].map((one) => Number(one.slice(-12)))) + 1)
-    const port = { id, name: String(name), address: `10.0.0.${number}` }
+    const requested = (fixed_ips as { ip_address: string }[] | undefined)?.[0]?.ip_address
+    if (ports.values().some((one) => one.address === requested))
+      throw new Refusal(409, 'NeutronError', `IP address ${requested} already allocated`)
+    const address = requested ?? `10.0.0.${number}`
+    const port = { id, name: String(name), description, address, fixed_ips: [{ ip_address: address }] }
     ports.set(id, port)
     return { status: 201, body: { port } }
   },

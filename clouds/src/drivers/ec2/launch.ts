@@ -2,8 +2,12 @@ import type { Image as Ec2Image } from '@aws-sdk/client-ec2'
 import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { SendEc2Request } from './ec2-client.ts'
+import { isAwsError } from './ec2-error.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 import { runInstancesRequest } from './run-request.ts'
+
+/** An address is taken, is outside the subnet, or was left out of an earlier request with the same token. */
+const ADDRESS_REFUSED = /^(InvalidIPAddress\.InUse|InvalidParameterValue|IdempotentParameterMismatch)$/
 
 /**
  * Launches an instance in the first subnet whose zone has capacity, and returns its ID.
@@ -20,13 +24,18 @@ export async function launchInstance(
   settings: Ec2Settings,
   signal: AbortSignal,
 ): Promise<string> {
-  const run = async (subnet: string | undefined) => {
-    const input = runInstancesRequest(request, image, settings, subnet)
+  const send = async (subnet: string | undefined, preferredAddress?: string) => {
+    const input = runInstancesRequest({ ...request, preferredAddress }, image, settings, subnet)
     const { Instances } = await call((ec2, options) => ec2.runInstances(input, options), signal)
     const id = Instances?.[0]?.InstanceId
     if (!id) throw new CloudError('ambiguous', 'EC2 accepted the request but did not return an instance ID')
     return id
   }
+  const run = (subnet: string | undefined) =>
+    send(subnet, request.preferredAddress).catch((error: unknown) => {
+      if (request.preferredAddress === undefined || !isAwsError(error, ADDRESS_REFUSED)) throw error
+      return send(subnet)
+    })
   if (settings.subnet.length <= 1) return run(settings.subnet[0])
   const usable = await subnetsIn(call, request.zone, settings.subnet, signal)
   const reserved = request.reservation?.['subnet']

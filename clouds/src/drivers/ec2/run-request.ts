@@ -76,6 +76,7 @@ function networkOf(request: LaunchRequest, settings: Ec2Settings, subnet: string
     DeviceIndex: 0,
     DeleteOnTermination: true,
     ...(subnet === undefined ? {} : { SubnetId: subnet }),
+    ...(request.preferredAddress === undefined ? {} : { PrivateIpAddress: request.preferredAddress }),
     ...(groups.length === 0 ? {} : { Groups: groups }),
     ...(hasAddress === undefined ? {} : { AssociatePublicIpAddress: hasAddress }),
   }

@@ -48,6 +48,7 @@ const SCHEMAS = {
     network_id: nullableText,
     device_id: nullableText,
     device_owner: nullableText,
+    fixed_ips: Type.Optional(Type.Array(Type.Object({ ip_address: nullableText }))),
     security_groups: optionalList,
   }),
   floatingip: Type.Object({

@@ -73,7 +73,7 @@ export function createPorts(client: OpenstackClient, settings: NetworkSettings):
         network_id: network.id,
         security_groups: groups.length === 0 ? undefined : groups,
       }
-      const port = isPlaceholder(network) ? undefined : await neutron.create('port', fields).catch(ignoreDenied)
+      const port = isPlaceholder(network) ? undefined : await createPort(neutron, request, fields).catch(ignoreDenied)
       if (port === undefined) {
         if (needsAddress) throw portRequiredError()
         await request.reserve({ network: network.id })
@@ -114,6 +114,22 @@ export function createPorts(client: OpenstackClient, settings: NetworkSettings):
       }
     },
     checkSettings: (signal) => checkSettings(neutronOf(client, signal), settings),
+  }
+}
+
+async function createPort(neutron: Neutron, { preferredAddress, tags }: CreateRequest, fields: object) {
+  if (preferredAddress === undefined) return await neutron.create('port', fields)
+  // A server that was deleted outside of Muster leaves its port behind.
+  for (const port of await neutron.listOwn('port')) {
+    const hasAddress = port.fixed_ips?.some(({ ip_address }) => ip_address === preferredAddress)
+    if (hasAddress && !port.device_id && agentOfPort(port) === tags.agent) await neutron.delete('port', port.id)
+  }
+  try {
+    return await neutron.create('port', { ...fields, fixed_ips: [{ ip_address: preferredAddress }] })
+  } catch (error) {
+    // The address is outside the subnet, only the network's owner may choose one, or it is taken.
+    if (!(error instanceof CloudError && /^\w+ returned (400|403|409):/.test(error.message))) throw error
+    return await neutron.create('port', fields)
   }
 }
 

@@ -27,7 +27,7 @@ const REQUEST: CreateRequest = {
   reserve: async () => undefined,
 }
 
-/** EC2 with one subnet in each zone, which fails with the error code that `errors` has for a subnet. */
+/** EC2 with one subnet in each zone, which fails with the error code that `errors` has for a subnet or an address. */
 async function open(errors: Record<string, string>) {
   const tried: string[] = []
   const http = async ({ body }: CloudRequest) => {
@@ -41,7 +41,8 @@ async function open(errors: Record<string, string>) {
     const item = (id: string) =>
       `<item><subnetId>${id}</subnetId><availabilityZone>zone-${id}</availabilityZone></item>`
     if (action === 'DescribeSubnets') return respond(`<subnetSet>${SETTINGS.subnet.map(item).join('')}</subnetSet>`)
-    const subnet = request.get('NetworkInterface.1.SubnetId') ?? ''
+    const subnet =
+      request.get('NetworkInterface.1.PrivateIpAddress') ?? request.get('NetworkInterface.1.SubnetId') ?? ''
     tried.push(subnet)
     if (errors[subnet] === undefined)
       return respond(`<instancesSet><item><instanceId>i-${subnet}</instanceId></item></instancesSet>`)
@@ -61,8 +62,14 @@ async function open(errors: Record<string, string>) {
   const reserve = async (next: Reservation) => {
     reservation = next
   }
-  const launch = (zone?: string) =>
-    launchInstance(call, { ...REQUEST, zone, reservation, reserve }, {}, SETTINGS, new AbortController().signal)
+  const launch = (zone?: string, preferredAddress?: string) =>
+    launchInstance(
+      call,
+      { ...REQUEST, zone, preferredAddress, reservation, reserve },
+      {},
+      SETTINGS,
+      new AbortController().signal,
+    )
   return { tried, launch }
 }
 
@@ -85,6 +92,12 @@ test("a launch stays in its volume's zone", async () => {
   const { launch, tried } = await open({ b: 'InsufficientInstanceCapacity' })
   await expect(launch('zone-b')).rejects.toMatchObject({ code: 'capacity' })
   expect(tried).toEqual(['b'])
+})
+
+test('a launch gets its preferred address, or another if that is taken', async () => {
+  const { launch } = await open({ '10.0.0.8': 'InvalidIPAddress.InUse', '10.0.0.9': 'InternalError' })
+  expect([await launch('zone-a', '10.0.0.7'), await launch('zone-a', '10.0.0.8')]).toEqual(['i-10.0.0.7', 'i-a'])
+  await expect(launch('zone-a', '10.0.0.9')).rejects.toMatchObject({ code: 'ambiguous' })
 })
 
 test('the root disk has the requested size, but is never smaller than the image', () => {
