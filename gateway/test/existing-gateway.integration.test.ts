@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
@@ -104,6 +104,21 @@ test.each(['Connection timed out', 'Host key verification failed.'])(
     await expect(gateway.ensure(true)).rejects.toMatchObject({ code: expect.stringMatching(/^gateway-/) })
   },
 )
+
+test('a rebuilt gateway requests the address that its sleeping head knows, and warns if it gets another', async () => {
+  const { cloud, deps, ssh, addVolume, remember, ensure } = createGateway('Connection timed out')
+  symlinkSync('/usr/bin/ssh-keygen', `${ssh}-keygen`)
+  await remember(await addVolume(), { addresses: { ...ADDRESSES, private: '10.0.0.7' } })
+  const head = { id: 'head', tags: { name: 'head', agent: ID }, failure: undefined, addresses: [], createdAt: 0 }
+  const requested: unknown[] = []
+  const messages: string[] = []
+  cloud.list = async () => [{ ...head, state: 'stopped' }]
+  cloud.create = async ({ preferredAddress }) => String(requested.push(preferredAddress))
+  deps.emit = ({ message }) => void messages.push(message)
+  await expect(ensure()).rejects.toMatchObject({ code: 'gateway-unreachable' })
+  expect(requested).toEqual(['10.0.0.7'])
+  expect(messages.join()).toContain('moved from 10.0.0.7 to 192.0.2.1')
+})
 
 test('a passing error does not end the setup', async () => {
   const { cloud, addVolume, ensure } = createGateway()

@@ -153,6 +153,19 @@ test.each<[string, (cluster: Cluster) => unknown]>([
   expect([cluster.head.state, cluster.sleep.gate?.state]).toEqual(['stopped', 'refused'])
 })
 
+test('a gateway that is restored after 60 days keeps the head, which sleeps and wakes again', async () => {
+  const { world, sleep, head, run } = await asleep()
+  world.now += 60 * 86_400_000
+  world.replaceAgent()
+  world.crashes += 1
+  await run(5)
+  expect([head.state, sleep.gate]).toEqual(['running', undefined])
+  await run(125)
+  expect(head.state).toBe('stopped')
+  await run(2, () => sleep.logIn())
+  expect([head.state, sleep.gate, world.cloud.machines.size]).toEqual(['running', undefined, 1])
+})
+
 test('a stateless head that was powered off is started again', async () => {
   const { world, head, run } = start()
   world.cloud.stop(head.id)

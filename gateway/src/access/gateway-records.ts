@@ -20,6 +20,8 @@ export const GatewayRecord = Type.Object({
   addresses: Type.Optional(
     Type.Object({ public: Type.String(), private: Type.String(), ports: Type.Optional(GatewayPortsSchema) }),
   ),
+  /** The private address at which its machines expect it. Set only during a setup. */
+  expectedAddress: Type.Optional(Type.String()),
   /** The coordinator that its agent is enrolled with. */
   server: Type.Optional(Type.String()),
   /** The version of its programs. Undefined until it has been set up completely. */

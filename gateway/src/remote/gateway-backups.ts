@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { rename } from 'node:fs/promises'
+import { rename, stat } from 'node:fs/promises'
 import { GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -22,12 +23,16 @@ import type { Survey } from './survey.ts'
  * has seen. So this computer keeps a backup of each gateway, and renews it whenever it has seen a signed change.
  */
 
-/** Renews the backups that are outdated. A gateway that fails causes a warning. */
-export async function refreshBackups(deps: GatewayDeps): Promise<void> {
+/**
+ * Renews the backups that are outdated. A gateway that fails causes a warning.
+ *
+ * @param forced - ID of a gateway that may have changes which this computer has not seen
+ */
+export async function refreshBackups(deps: GatewayDeps, forced?: string): Promise<void> {
   // The commands that need a damaged record report it.
   const records = await listGatewayRecords(deps).catch(() => [])
   const refresh = (record: GatewayRecord) =>
-    refreshBackup(deps, record).catch((error: unknown) => {
+    refreshBackup(deps, record, record.id === forced).catch((error: unknown) => {
       if (deps.signal.aborted) return
       deps.emit({
         type: 'warning',
@@ -37,7 +42,7 @@ export async function refreshBackups(deps: GatewayDeps): Promise<void> {
   await Promise.all(records.map(refresh))
 }
 
-async function refreshBackup(deps: GatewayDeps, record: GatewayRecord): Promise<void> {
+async function refreshBackup(deps: GatewayDeps, record: GatewayRecord, isForced: boolean): Promise<void> {
   if (record.server === undefined || record.version === undefined || deps.signal.aborted) return
   // The first account that this computer used at the coordinator.
   const [client] = await deps.device.listClients(record.server)
@@ -45,7 +50,7 @@ async function refreshBackup(deps: GatewayDeps, record: GatewayRecord): Promise<
   const paths = backupPaths(deps, record.id)
   const lists = record.hasCoordinator ? Object.entries(client.lists ?? {}).toSorted() : []
   const seen = hash('sha256', JSON.stringify([client.keyring.version, lists]))
-  if ((await readIfPresent(paths.attempt)) === seen) return
+  if (!isForced && (await readIfPresent(paths.attempt)) === seen) return
   try {
     const backup = await callGateway(deps, record, [INSTALLED_AGENT, 'gateway', 'backup'], GatewayBackup)
     const recipients = client.keyring.clients.map(({ sealing }) => sealing)
@@ -73,6 +78,16 @@ export async function readBackup(deps: GatewayDeps, gateway: string): Promise<Ga
       hint: 'Run "muster up" on another linked computer, or delete the file.',
     },
   )
+}
+
+/** Explains what restoring this computer's backup of a coordinator undoes. */
+export async function formatRestoreWarning(deps: GatewayDeps, gateway: string): Promise<string> {
+  const { mtime } = await stat(backupPaths(deps, gateway).sealed)
+  return [
+    `the backup is from ${formatTime(mtime.toISOString())}. Users, keys, devices and tokens that were removed since then have access again.`,
+    'Check "muster cluster user list CLUSTER", "muster device list" and "muster token list".',
+    "If a cluster's definition was changed since then, deploy that change again, or its head may start no workers.",
+  ].join(' ')
 }
 
 /**

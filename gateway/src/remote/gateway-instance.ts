@@ -175,6 +175,7 @@ async function requestInstance(
       isSpot: false,
       keepsDisk: true,
       zone: volume.zone,
+      preferredAddress: run.record().expectedAddress,
       sharedVolumes: volume.isShareable ? [volume.id] : undefined,
       reservation,
       reserve: (reserved: Readonly<Record<string, string>>) => saveLaunch({ reservation: reserved }),

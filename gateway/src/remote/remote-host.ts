@@ -35,7 +35,7 @@ import type { GatewayJob } from '../gateway-job.ts'
 import type { GatewayHost, HostWork, OwnCoordinator } from '../host.ts'
 import { waitFor, withRetries } from '../retries.ts'
 import { checkSite } from './check-site.ts'
-import { checkLostState, readBackup } from './gateway-backups.ts'
+import { checkLostState, formatRestoreWarning, readBackup } from './gateway-backups.ts'
 import {
   attachVolume,
   deleteInstances,
@@ -122,7 +122,8 @@ function recordFor(
   stored: GatewayRecord | undefined,
   survey: Survey,
 ): GatewayRecord {
-  const given = { id: spec.gateway, cloudName }
+  const expectedAddress = survey.hasMachines ? (stored?.expectedAddress ?? stored?.addresses?.private) : undefined
+  const given = { id: spec.gateway, cloudName, ...withoutUndefined({ expectedAddress }) }
   const hasCoordinator = coordinator.type === 'own'
   const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
   if (stored !== undefined && isRecordCurrent(stored, survey)) {
@@ -155,6 +156,11 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
     const addresses = await waitFor(deps, "the gateway's address", RECONNECT_TIMEOUT_MS, () =>
       infrastructure.expose(spec, instance, deps.signal),
     )
+    const { expectedAddress = addresses.private } = run.record()
+    if (isBooting && expectedAddress !== addresses.private) {
+      const message = `the gateway has moved from ${expectedAddress} to ${addresses.private}, so its machines may not find it. Replace those that stay unreachable with "muster machine replace"; their volumes are kept.`
+      deps.emit({ type: 'warning', message })
+    }
     const { ports, ...rest } = addresses
     await run.save({ addresses: { ...rest, ...(ports && { ports }) } })
     const { status } = await waitForSsh(run, isBooting)
@@ -275,7 +281,11 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     async finish({ id, name, gateway: known }, api) {
       const gateway = describeGateway(run, reached, known)
       if (!isDeepStrictEqual(gateway, known)) await api.clouds.change(id, { gateway }, { signal: deps.signal })
-      await run.save({ cloudName: name, version: newerPrograms ? found?.version : deps.version })
+      await run.save({
+        cloudName: name,
+        expectedAddress: undefined,
+        version: newerPrograms ? found?.version : deps.version,
+      })
       await rm(backupPaths(deps, setup.gateway).attempt, { force: true })
     },
   }
@@ -359,6 +369,7 @@ async function install(
   const backup = status.version === undefined ? await readBackup(deps, setup.gateway) : undefined
   if (backup !== undefined) {
     run.step("Restoring the gateway from this computer's backup")
+    if (server === undefined) deps.emit({ type: 'warning', message: await formatRestoreWarning(deps, setup.gateway) })
     status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, backup)
   }
   // Saved before sshd switches to it.

@@ -102,6 +102,25 @@ describe('a member', () => {
     await reached(await startMachine(world, { folder: head.storage.folder }), isMember)
   })
 
+  test('rejoins after 60 days through an issuer that has no journal and an older definition', async () => {
+    const world = await createJoinWorld()
+    const newer = defineCluster({ version: 2 })
+    world.agent.publish(newer)
+    const head = await startMachine(world, { token: await world.agent.newToken({ service: 'head' }) })
+    await reached(head, isMember)
+    await head.stop()
+    world.network.stop(agentA.peer)
+    world.clock.jump(60 * 24 * HOUR)
+    await createTestIssuer({
+      clock: world.clock,
+      streams: world.network.start(agentA.peer),
+      approve: async () => undefined,
+    })
+    const woken = await startMachine(world, { folder: head.storage.folder })
+    await reached(woken, isMember)
+    expect(woken.joining.credentials()?.definition.token).toBe(newer.token)
+  })
+
   test('reports that it needs a new token after the grace period', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
