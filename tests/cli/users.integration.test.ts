@@ -1,10 +1,19 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { readEnvironment } from '@muster/cli/environment.ts'
+import { backUpChanges } from '@muster/cli/gateway/back-up-changes.ts'
+import { gatewayDeps } from '@muster/cli/gateway/gateway-deps.ts'
+import { createTerminal } from '@muster/cli/terminal/terminal.ts'
+import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
+import { saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { formatRestoreWarning, readBackup, refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
@@ -299,4 +308,55 @@ test("ssh's refresh of its settings does not use up the day's warnings", async (
   const run = (...args: readonly string[]) => cli.run(['cluster', ...args], { env: { HOME: home } })
   expect(await run('ssh-config', 'ending', '--refresh')).toMatchObject({ code: 0, stderr: '' })
   expect((await run('list')).stderr).toMatch(/warning.*ending/)
+})
+
+test('while the pages are open, a user who is removed elsewhere is removed from the backup too', async () => {
+  await deploy('backed-up', 'emmy')
+  using laptop = createCommandLine()
+  const { folder } = laptop
+  cpSync(join(cli.folder, 'config'), folder, { recursive: true })
+  const setState = (state: string) => {
+    const backup = JSON.stringify({ format: GATEWAY_FORMAT, files: { state } })
+    writeFileSync(join(folder, 'ssh'), `#!/bin/sh\necho '${backup}'\n`, { mode: 0o755 })
+  }
+  const [clock, closed, id] = [createVirtualClock(), new AbortController(), 'gw0123456789']
+  const streams = { input: process.stdin, output: process.stdout, errors: process.stderr }
+  const deps = {
+    environment: readEnvironment(
+      { XDG_CONFIG_HOME: folder, PATH: `${folder}:/usr/bin` },
+      { home: folder, hostname: 'here' },
+    ),
+    terminal: createTerminal(streams, { isJson: false, isQuiet: true }),
+    ...{
+      clock: { ...clock, now: Date.now },
+      fetch,
+      random: systemRandom,
+      signal: closed.signal,
+      server: coordinator.url,
+    },
+  }
+  const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
+  await saveGatewayRecord(deps, {
+    id,
+    addresses,
+    cloudName: 'north',
+    hasCoordinator: true,
+    hostKeys: [],
+    server: deps.server,
+    version: '1',
+  })
+  const backedUp = async () => (await readBackup(gatewayDeps(deps), id))?.files['state']
+  setState('with emmy')
+  await refreshBackups(gatewayDeps(deps))
+  const running = backUpChanges(deps, api, id)
+
+  expect(await muster('cluster', 'user', 'remove', 'backed-up', 'emmy', '--yes')).toMatchObject({ code: 0 })
+  setState('without emmy')
+  await clock.advance(15_000)
+  await until('the backup', async () => (await backedUp()) === 'without emmy' || undefined)
+  setState('just before Ctrl-C')
+  closed.abort()
+  await running
+  expect(await backedUp()).toBe('just before Ctrl-C')
+  expect(await formatRestoreWarning(gatewayDeps(deps), id)).toMatch(/from \d+ \w+ \d+ .*muster cluster user list/)
 })

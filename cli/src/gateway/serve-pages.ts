@@ -10,7 +10,6 @@ import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
 import { gatewaysFolder } from '@muster/gateway/access/gateway-records.ts'
 import { approveOnGateway, type CoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { openTunnel, type SshTarget, type Tunnel } from '@muster/gateway/access/gateway-ssh.ts'
-import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -22,6 +21,7 @@ import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
+import { backUpChanges } from './back-up-changes.ts'
 import { gatewayDeps } from './gateway-deps.ts'
 
 /** The options of `muster open`. */
@@ -66,17 +66,19 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
       linkBrowser(scoped, client, callback, code, origin),
       options.browser && openSecretUrl(deps.environment, url, page),
     ])
-    await refreshBackups(gatewayDeps(scoped))
   }
 
+  let backups: Promise<void> | undefined
   try {
     if ('local' in gateway) return await signInBrowser()
     const { closed } = await forwardPages(scoped, gateway, port)
+    backups = backUpChanges(scoped, api, gateway.id)
     await Promise.all([closed, signInBrowser()])
   } finally {
     finished.abort()
     callback.close().closeAllConnections()
     await rm(page, { force: true })
+    await backups
   }
 }
 
