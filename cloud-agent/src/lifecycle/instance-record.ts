@@ -45,6 +45,8 @@ export interface InstanceRecord {
   readonly peer: PeerId | undefined
   /** The member's address inside the cloud, if known. It distinguishes the real instance from a duplicate. */
   readonly address: string | undefined
+  /** Whether a singleton's instance was ever seen with that address. False if it was seen only with others. */
+  readonly isAddressConfirmed?: boolean
   /** Why the machine is being terminated. Set as soon as that is decided. */
   readonly termination: Termination | undefined
   /**

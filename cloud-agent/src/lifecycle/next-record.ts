@@ -268,8 +268,7 @@ function onNoResponse(record: InstanceRecord, inputs: RecordInputs): RecordStep 
 function onSeen(record: InstanceRecord, instance: Instance, inputs: RecordInputs): RecordStep {
   // A late response about a duplicate must not terminate the instance that was kept.
   if ((record.instance ?? instance.id) !== instance.id && !hasMember(record, instance)) return stay(record)
-  // Keep the record's identity if nothing changed, so that frequent polls cause no writes.
-  const identified = record.instance === instance.id ? record : { ...record, instance: instance.id }
+  const identified = withInstance(record, instance)
   const updated = predatesLaunch(record, instance.createdAt) ? assumeData(identified, inputs) : identified
   switch (record.phase) {
     case 'pending':
@@ -288,10 +287,20 @@ function onSeen(record: InstanceRecord, instance: Instance, inputs: RecordInputs
       return checkFoundInstance(onInstanceFound(updated, inputs), instance, inputs)
     case 'deleting':
       // Seeing the instance must not postpone the next delete attempt.
-      return stay(updated)
+      return (record.instance ?? instance.id) === instance.id
+        ? stay(updated)
+        : enter(updated, 'deleting', inputs, ['delete'])
     default:
       return checkInstanceState(updated, instance, inputs)
   }
+}
+
+/** Returns the same object if nothing changed, so that frequent polls cause no writes. */
+function withInstance(record: InstanceRecord, instance: Instance): InstanceRecord {
+  const identified = record.instance === instance.id ? record : { ...record, instance: instance.id }
+  if (!record.isSingleton || record.address === undefined || instance.addresses.length === 0) return identified
+  const isAddressConfirmed = record.isAddressConfirmed === true || hasMember(record, instance)
+  return isAddressConfirmed === record.isAddressConfirmed ? identified : { ...identified, isAddressConfirmed }
 }
 
 /** Checks the state of a newly found instance, which may already have failed. */
@@ -356,8 +365,10 @@ function onNotFound(record: InstanceRecord, inputs: RecordInputs): RecordStep {
 
 function onConfirmedGone(record: InstanceRecord, instance: string, inputs: RecordInputs): RecordStep {
   if (record.instance !== instance) return stay(record)
-  const mayBePropagating = record.phase !== 'deleting' && inputs.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
-  if (mayBePropagating) return stay(record)
+  const ageMs = inputs.now - (record.requestedAt ?? 0)
+  if (record.phase !== 'deleting' && ageMs < ID_PROPAGATION_MS) return stay(record)
+  // The singleton may run on a duplicate that is not listed yet. Its record keeps a successor from starting beside it.
+  if (record.isAddressConfirmed === false && ageMs < AMBIGUOUS_CREATE_TIMEOUT_MS) return stay(record)
   const termination = record.termination ?? terminationOf('deleted')
   const { deleteError: _resolved, ...rest } = record
   return enter({ ...rest, instance: undefined, termination }, 'deleting', inputs, ['release'])

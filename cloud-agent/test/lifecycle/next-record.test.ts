@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
 import { sampleRecord } from './sample-record.ts'
 
@@ -29,4 +29,25 @@ test('a booting machine gets more time when the boot timeout has grown', () => {
   const spared = due(record, 2_000_000)
   expect(spared).toMatchObject({ phase: 'booting', dueAt: 2_001_000 })
   expect(due(spared, 2_000_000).termination?.reason).toBe('not-joined')
+})
+
+test('a head that runs on an unlisted duplicate keeps its slot until that is deleted, or for five minutes', () => {
+  const head = {
+    ...sampleRecord({ phase: 'deleting' }),
+    isSingleton: true,
+    instance: 'vm-1',
+    address: 'b',
+    requestedAt: 0,
+  }
+  const see = (record: InstanceRecord, id: string, ...addresses: string[]) =>
+    nextRecord(record, { type: 'seen', instance: { ...INSTANCE, id, addresses, state: 'running' } }, RULES)
+  const isReleased = (record: InstanceRecord, now = 1000) =>
+    nextRecord(record, { type: 'confirmed-gone', instance: `${record.instance}` }, { ...RULES, now }).effects.includes(
+      'release',
+    )
+  const { record } = see(head, 'vm-1', 'a')
+  expect([isReleased(record), isReleased(record, 300_000)]).toEqual([false, true])
+  const found = see(record, 'vm-2', 'b')
+  expect([found.record.instance, found.effects, isReleased(found.record)]).toEqual(['vm-2', ['delete'], true])
+  expect(isReleased(see(head, 'vm-1').record)).toBe(true)
 })

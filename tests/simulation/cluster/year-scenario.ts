@@ -84,7 +84,6 @@ export const year = scenario({
   name: 'a year of sleep, power cuts, lost machines and resizing: every login gets through, and every job is done',
   definition: definitionWith(HIGHEST_MAX),
   surge: workerLimit(HIGHEST_MAX) - HIGHEST_MAX,
-  // If a head is an unrequested duplicate, and is replaced before its cloud lists it, no agent can delete it in time.
-  faults: { ...FAULTY, duplicates: 0 },
+  faults: FAULTY,
   play,
 })
