@@ -27,20 +27,24 @@ export function formatVersions({ clouds }: Deployment): string | undefined {
   return `Muster ${groups.join(', ')}${isBehind ? advice : ''}`
 }
 
-/** Formats each image with its age, and how to renew an old one. @param now - epoch milliseconds */
+/** Formats each image with its age, and how to renew it if it is old or its workers never leave. @param now - epoch milliseconds */
 export function formatImages(
   { machines }: Deployment,
-  { services }: ClusterDefinition,
+  { services, clouds }: ClusterDefinition,
   now: number,
 ): readonly string[] {
   return [...Map.groupBy(machines, ({ image }) => image).values()].flatMap((entries) => {
-    const { name, createdAt } = entries[0]?.resolvedImage ?? {}
-    if (createdAt === undefined) return []
-    const days = Math.max(0, Math.floor((now - Date.parse(createdAt)) / DAY_MS))
+    const { name = entries[0]?.image, createdAt } = entries[0]?.resolvedImage ?? {}
+    const days = createdAt === undefined ? 0 : Math.max(0, Math.floor((now - Date.parse(createdAt)) / DAY_MS))
     const users = services.filter((one) => entries.some(({ service }) => service === one.name))
     const workers = users.flatMap((one) => (one.kind === 'scalable' ? one.name : []))
-    const isOld = days >= OLD_IMAGE_DAYS && workers.length > 0
-    const advice = isOld ? `. If the cloud has a newer one, run: muster up --update-images ${workers.join(',')}` : ''
-    return `${name} (${users.map((one) => one.name).join(', ')}), ${formatCount(days, 'day')} old${advice}`
+    const hasMinimum = [...users, ...clouds].some(({ min = 0 }) => min > 0)
+    const needsAdvice = workers.length > 0 && (hasMinimum || days >= OLD_IMAGE_DAYS)
+    if (createdAt === undefined && !needsAdvice) return []
+    const age = createdAt === undefined ? '' : `, ${formatCount(days, 'day')} old`
+    const advice = needsAdvice
+      ? `. Muster does not patch workers. If the cloud has a newer image, run: muster up --update-images ${workers.join(',')}`
+      : ''
+    return `${name} (${users.map((one) => one.name).join(', ')})${age}${advice}`
   })
 }

@@ -65,7 +65,10 @@ function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: Ne
   const { upkeep, conditions = [] } = machine
   const stepFor = (type: HostWarning['type']): NextStep => {
     if (type === 'reboot-pending')
-      return { ...steps.restart(machine), text: 'It reboots by itself once it is idle, or you can restart it now.' }
+      return {
+        ...steps.restart(machine),
+        text: 'It reboots by itself once it is idle and, unless it is a Slurm head, no workers are left. Or restart it now.',
+      }
     return { text: type === 'disk-low' ? 'Delete files there, for example in /scratch and /var/tmp.' : UPDATES_LOG }
   }
   const warnings: ClusterWarning[] = (upkeep?.warnings ?? [])

@@ -51,11 +51,13 @@ export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
       isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
     }
     await catchUp(signal)
-    // Workers may depend on this machine in ways that it cannot see, as on a file server.
     const hasWorkers = members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
-    const isDue = exists(REBOOT_REQUIRED) && !exists(UPDATES_RUNNING) && !hasWorkers
+    const isDue = exists(REBOOT_REQUIRED) && !exists(UPDATES_RUNNING)
+    // Only Slurm's controller sees all work on the workers. A file server sees none, and HTCondor may have other queues.
+    const seesAllWork = async () =>
+      !hasWorkers || (await run(['systemctl', 'is-active', 'slurmctld'], signal)) !== undefined
     // What is only scheduled survives a reboot.
-    const isIdle = isDue && ((await checkUse(signal))?.kind ?? 'scheduled') === 'scheduled'
+    const isIdle = isDue && (await seesAllWork()) && ((await checkUse(signal))?.kind ?? 'scheduled') === 'scheduled'
     if (!isIdle) usedAt = clock.monotonic()
     if (clock.monotonic() - usedAt < IDLE_MS) return
     log.info({}, 'rebooting for security updates')

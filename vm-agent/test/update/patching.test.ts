@@ -6,7 +6,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createPatching, type Patch } from '../../src/update/patching.ts'
 
-function setUp(daysLater: number) {
+function setUp(daysLater: number, slurm?: { queue: string | undefined }) {
   const root = mkdtempDisposableSync(join(tmpdir(), 'muster-patching-'))
   onTestFinished(root.remove)
   const put = (path: string, text = '') => {
@@ -21,7 +21,10 @@ function setUp(daysLater: number) {
     log: silentLog,
     root: root.path,
     isApplying: () => false,
-    run: async (argv) => String(commands.push(argv.join(' '))),
+    async run(argv) {
+      if (argv.includes('slurmctld')) return slurm && 'active'
+      return argv[0] === 'squeue' ? slurm?.queue : String(commands.push(argv.join(' ')))
+    },
   })
   const pass = async (minutes: number, members: Parameters<Patch>[0] = []) => {
     for (const end = now + minutes * 60_000; now < end; now += 60_000)
@@ -57,4 +60,16 @@ test('schedules updates once, and reboots for them only after ten idle minutes',
   expect(commands).toEqual(['systemctl --no-block start muster-updates.timer'])
   await pass(1)
   expect(commands.at(-1)).toBe('systemctl reboot')
+})
+
+test.each([
+  ['', true],
+  ['RUNNING None', false],
+  [undefined, false],
+])('if squeue prints %j, a head with a worker reboots: %s', async (queue, reboots) => {
+  const { put, pass, commands } = setUp(0, { queue })
+  put('proc/5/status', 'Name:\tslurmctld\nUid:\t64030\n')
+  put('run/reboot-required')
+  await pass(15, [{ role: 'worker', status: 'alive' }])
+  expect(commands.includes('systemctl reboot')).toBe(reboots)
 })
