@@ -9,13 +9,6 @@ export function integerOption(minimum: number, maximum: number): (text: string) 
   }
 }
 
-/** Parses a comma-separated list of cloud names. */
-export function cloudNames(text: string): readonly string[] {
-  const names = text.split(',').map((name) => name.trim())
-  if (names.every((name) => /^([a-z][a-z0-9._-]{1,39}\/)?[a-z0-9-]{1,63}$/.test(name))) return names
-  throw new InvalidArgumentError('Expected a comma-separated list of cloud names.')
-}
-
 /** Parses a comma-separated list of service names. */
 export function serviceNames(text: string): readonly string[] {
   const names = text.split(',').map((name) => name.trim())

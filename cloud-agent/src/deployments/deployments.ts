@@ -54,8 +54,6 @@ export interface Deployments {
   end(cluster: string): void
   /** Deletes everything stored for a cluster that has fully terminated, except the fact that it has. */
   forget(cluster: string): void
-  /** Number of deployments rejected since the agent started. */
-  rejectionCount(): number
 }
 
 /** Dependencies of `openDeployments`. */
@@ -89,7 +87,6 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   const { journal, recipient, keyrings, log } = deps
   const signed = new Map<string, SignedRevision>()
   const effective = new Map<string, Deployment>()
-  let rejectionCount = 0
   const store = (revision: SignedRevision) => {
     const { deployment } = revision
     const isEndedHere = ENDED_HERE.get(journal, deployment.cluster) === deployment.digest
@@ -185,7 +182,6 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   }
 
   const reject = ({ cluster, revision }: DeploymentRequest, error: CodedError<string>) => {
-    rejectionCount += 1
     log.error({ cluster, revision, error }, 'rejected a deployment')
     return error
   }
@@ -247,7 +243,6 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       signed.delete(cluster)
       if (effective.delete(cluster)) deps.onChange(cluster)
     },
-    rejectionCount: () => rejectionCount,
   }
 }
 

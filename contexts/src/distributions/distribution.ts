@@ -67,8 +67,6 @@ export interface Layout {
   readonly packageManager: PackageManager
   /** The OpenSSH server's unit, without `.service`. */
   readonly sshUnit: string
-  /** The group whose members may use sudo. */
-  readonly adminGroup: string
   /** The folder of the files from which units read their options. */
   readonly optionsFolder: string
   /** The account that squid runs as. Its group has the same name. */

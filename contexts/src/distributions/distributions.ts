@@ -23,7 +23,6 @@ type Software = Distribution['software']
 const DEBIAN_LAYOUT: Layout = {
   packageManager: 'apt',
   sshUnit: 'ssh',
-  adminGroup: 'sudo',
   optionsFolder: '/etc/default',
   squidAccount: 'proxy',
   hasSlurmAccount: true,
@@ -34,7 +33,6 @@ const DEBIAN_LAYOUT: Layout = {
 const EL_LAYOUT: Layout = {
   packageManager: 'dnf',
   sshUnit: 'sshd',
-  adminGroup: 'wheel',
   optionsFolder: '/etc/sysconfig',
   squidAccount: 'squid',
   hasSlurmAccount: false,

@@ -153,8 +153,6 @@ function describeTextEdit(edit: TextEdit): string {
       return `first line "${shorten(edit.line, MAX_SHOWN)}"`
     case 'line':
       return `line "${shorten(edit.line, MAX_SHOWN)}"`
-    case 'remove-matching':
-      return `remove lines matching ${shorten(edit.pattern, MAX_SHOWN)}`
     case 'replace-first':
       return `line "${shorten(edit.line, MAX_SHOWN)}" replacing the old one`
   }

@@ -18,12 +18,6 @@ const UNDO_NOTE: Readonly<Record<Undo, string>> = {
   none: ' (cannot be undone)',
 }
 
-/** Options for `renderChanges`. */
-export interface RenderOptions {
-  /** Also list unchanged resources. @default false */
-  readonly isComplete?: boolean
-}
-
 /** Renders a change as one line followed by its indented notes, without a trailing newline. */
 export function renderChange(change: Change): string {
   const note = change.action === 'none' ? '' : UNDO_NOTE[change.undo]
@@ -36,8 +30,8 @@ export function renderChange(change: Change): string {
  * Renders changes for a terminal or page: one line each with its notes, then a summary and a final LF. Only `summary`
  * and `notes` are shown, so secrets stay masked.
  */
-export function renderChanges(changes: readonly Change[], options: RenderOptions = {}): string {
-  const shown = changes.filter((change) => options.isComplete === true || change.action !== 'none')
+export function renderChanges(changes: readonly Change[]): string {
+  const shown = changes.filter((change) => change.action !== 'none')
   return `${[...shown.map(renderChange), summarizeChanges(changes)].join('\n')}\n`
 }
 

@@ -24,10 +24,6 @@ function applyEdit(lines: readonly string[], edit: TextEdit): readonly string[] 
     }
     case 'line':
       return lines.includes(edit.line) ? lines : [...lines, edit.line]
-    case 'remove-matching': {
-      const pattern = new RegExp(edit.pattern)
-      return lines.filter((line) => !pattern.test(line))
-    }
     case 'replace-first':
       return applyReplaceFirst(lines, new RegExp(edit.pattern), edit.line)
   }

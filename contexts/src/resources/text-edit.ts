@@ -6,7 +6,6 @@
  * `isList` marks a value of unquoted, comma-separated entries, to which several plugins may contribute.
  * - `first-line`: makes this the first line, and removes other copies of it. It may be several lines.
  * - `line`: appends this line if it is missing.
- * - `remove-matching`: removes lines that match a regular expression (source text, no flags).
  * - `replace-first`: replaces the first matching line with `line`, and comments out later matches with `# `. Without a
  * match, `line` is appended. A line equal to `line` counts as the first match.
  */
@@ -21,5 +20,4 @@ export type TextEdit =
     }
   | { readonly edit: 'first-line'; readonly line: string }
   | { readonly edit: 'line'; readonly line: string }
-  | { readonly edit: 'remove-matching'; readonly pattern: string }
   | { readonly edit: 'replace-first'; readonly pattern: string; readonly line: string }

@@ -50,7 +50,6 @@ describe('rendered changes', () => {
         '',
       ].join('\n'),
     )
-    expect(renderChanges(changes, { isComplete: true })).toContain('\n= system group wheel\n')
     expect(hasEffect(changes)).toBe(true)
     expect(hasEffect(changes.slice(4))).toBe(false)
   })
@@ -82,7 +81,6 @@ describe('a described resource', () => {
           { edit: 'set', key: 'C', value: undefined, separator: '=' },
           { edit: 'first-line', line: 'x' },
           { edit: 'line', line: 'y' },
-          { edit: 'remove-matching', pattern: '^z' },
           { edit: 'replace-first', pattern: '^q', line: 'Q' },
         ],
         whenMissing: 'skip',

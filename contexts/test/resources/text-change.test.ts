@@ -19,7 +19,6 @@ const edit: fc.Arbitrary<TextEdit> = fc.oneof(
     value: fc.constantFrom('7', '8', undefined),
   }),
   fc.record({ edit: fc.constantFrom('line' as const, 'first-line' as const), line: fc.constantFrom('x', 'new') }),
-  fc.record({ edit: fc.constant('remove-matching' as const), pattern: fc.constantFrom('^A', 'x') }),
   fc.record({
     edit: fc.constant('replace-first' as const),
     pattern: fc.constantFrom('A', '^B'),

@@ -45,12 +45,6 @@ const ROWS: readonly Row[] = [
   },
   { id: 'a line', before: 'x\n', edits: [{ edit: 'line', line: 'y' }], after: 'x\ny\n' },
   {
-    id: 'lines removed',
-    before: 'ulimit -n 5\nx\n',
-    edits: [{ edit: 'remove-matching', pattern: '^ulimit -n' }],
-    after: 'x\n',
-  },
-  {
     id: 'the first match, even a comment; later ones commented out',
     before: '#PasswordAuthentication yes\nx\nPasswordAuthentication yes\n# PasswordAuthentication yes\n',
     edits: [PASSWORDS],
@@ -91,7 +85,6 @@ describe('text edits', () => {
     }),
     line.map((one) => ({ edit: 'first-line' as const, line: one })),
     line.map((one) => ({ edit: 'line' as const, line: one })),
-    fc.constantFrom('^A', 'B', '^$', 'x').map((pattern) => ({ edit: 'remove-matching' as const, pattern })),
     fc.tuple(fc.constantFrom('^A', 'B', 'Password'), line).map(([pattern, one]) => ({
       edit: 'replace-first' as const,
       pattern,

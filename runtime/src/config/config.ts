@@ -46,15 +46,6 @@ export function oneOf<const T extends string>(...choices: readonly T[]): FieldDe
 }
 
 /**
- * Reads a configuration file into a frozen object.
- *
- * @throws {ConfigError} unreadable, missing, invalid — naming file, line, column and key, all problems at once
- */
-export async function loadConfig<F extends Fields>(path: string, fields: F): Promise<ConfigOf<F>> {
-  return decodeConfigText(await readConfigText(path), path, fields)
-}
-
-/**
  * Reads a configuration file.
  *
  * @param isOptional - treat a missing file as empty
@@ -72,7 +63,11 @@ export async function readConfigText(path: string, isOptional = false): Promise<
   }
 }
 
-/** Like `loadConfig`, for text that was already read. `path` is only used in messages. */
+/**
+ * Decodes a configuration file into a frozen object. `path` is only used in messages.
+ *
+ * @throws {ConfigError} missing, invalid — naming file, line, column and key, all problems at once
+ */
 export function decodeConfigText<F extends Fields>(content: string, path: string, fields: F): ConfigOf<F> {
   const given = flatten(parse(content))
   const problems: string[] = []

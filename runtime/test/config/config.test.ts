@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decodeConfigText, flag, integer, loadConfig, oneOf, text } from '../../src/config/config.ts'
+import { decodeConfigText, flag, integer, oneOf, readConfigText, text } from '../../src/config/config.ts'
 import { ConfigError } from '../../src/config/config-error.ts'
 
 const fields = {
@@ -71,7 +71,7 @@ describe('configuration file', () => {
   })
 
   test('a missing file is reported as unreadable, with a next step', async () => {
-    const error = await loadConfig(join(folder, 'none.conf'), fields).catch((caught: unknown) => caught)
+    const error = await readConfigText(join(folder, 'none.conf')).catch((caught: unknown) => caught)
     expect(error).toMatchObject({ code: 'unreadable', name: 'ConfigError' })
     expect((error as ConfigError).hint).toContain('Check')
   })
@@ -79,6 +79,6 @@ describe('configuration file', () => {
   test('a file is read', async () => {
     const path = join(folder, 'agent.conf')
     await writeFile(path, 'coordinator=http://127.0.0.1:1\n')
-    expect((await loadConfig(path, fields)).coordinator).toBe('http://127.0.0.1:1')
+    expect(decodeConfigText(await readConfigText(path), path, fields).coordinator).toBe('http://127.0.0.1:1')
   })
 })

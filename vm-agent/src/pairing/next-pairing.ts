@@ -52,8 +52,6 @@ export function nextPairing(state: PairingState, event: PairingEvent): Step {
       return onRenew(state, event.at)
     case 'forgotten':
       return onForgotten(state)
-    case 'taken-over':
-      return stay(state.phase === 'paired' ? { ...state, machine: { ...state.machine, owner: event.owner } } : state)
   }
 }
 

@@ -48,7 +48,6 @@ export type PairingEvent = { readonly at: number } & (
   | { readonly type: 'renew' }
   /** The machine was removed from the coordinator. */
   | { readonly type: 'forgotten' }
-  | { readonly type: 'taken-over'; readonly owner: PairedMachine['owner'] }
 )
 
 /** One kind of event. */

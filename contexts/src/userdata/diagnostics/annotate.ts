@@ -10,8 +10,6 @@ const MAX_SOURCE_WIDTH = 120
 export interface AnnotateOptions {
   /** File name, or another label for the source of the text. */
   readonly file: string
-  /** Print only the first line of each diagnostic, for scripts. @default false */
-  readonly isShort?: boolean
 }
 
 /**
@@ -32,7 +30,6 @@ function diagnosticHeadline(diagnostic: Diagnostic, file: string): string {
 
 function annotateOne(diagnostic: Diagnostic, source: string | undefined, options: AnnotateOptions): string {
   const head = diagnosticHeadline(diagnostic, options.file)
-  if (options.isShort === true) return head
   const rows = [head]
   if (source !== undefined && source !== '') rows.push(...markedSource(diagnostic, maskSecretLine(source)))
   if (diagnostic.hint !== undefined) rows.push(`  hint: ${printable(diagnostic.hint)}`)

@@ -24,12 +24,6 @@ describe('annotated diagnostics', () => {
     expect(annotated('[cernvm]\n')).toBe('')
   })
 
-  it('are one line each in short form', () => {
-    const text = '[a]\n  x\n'
-    const short = annotate(decodeContext(text).diagnostics, text, { file: 'f', isShort: true })
-    expect(short).toBe('f:2:1: warning[line-indented]: An indented line is ignored\n')
-  })
-
   it('show the part of a long line around the location', () => {
     const text = `${'a'.repeat(300)}WRONG${'b'.repeat(300)}`
     const [line] = splitLines(text)

@@ -1,4 +1,4 @@
-import { Group, Text, VisuallyHidden } from '@mantine/core'
+import { Group, Text } from '@mantine/core'
 import { DISPLAY_ORDER } from '@muster/clusters/status/state-counts.ts'
 import type { State, StateCounts } from '@muster/protocol/wire/clusters/status.ts'
 import {
@@ -32,23 +32,17 @@ export function ClusterStateBadge({ state }: { readonly state: State }) {
   return <StateBadge appearance={STATE_STYLES[state]} />
 }
 
-interface CountsTextProps {
-  readonly counts: StateCounts
-  /** Shows labels only to screen readers, to save space. The icons still differ in shape. @default false */
-  readonly isCompact?: boolean
-}
-
 /** Shows the number of machines in each state, with an icon and a label. */
-export function CountsText({ counts, isCompact = false }: CountsTextProps) {
+export function CountsText({ counts }: { readonly counts: StateCounts }) {
   return (
-    <Group gap="sm" wrap={isCompact ? 'nowrap' : 'wrap'} style={{ rowGap: 2 }}>
+    <Group gap="sm" style={{ rowGap: 2 }}>
       {DISPLAY_ORDER.filter((state) => counts[state] !== undefined).map((state) => {
         const { label, color, icon: Icon } = STATE_STYLES[state]
         return (
           <Group key={state} gap={4} wrap="nowrap">
             <Icon size={14} color={`var(--mantine-color-${color}-text)`} aria-hidden />
             <Text size="sm" component="span" className="nowrap">
-              {counts[state]} {isCompact ? <VisuallyHidden>{label}</VisuallyHidden> : label}
+              {counts[state]} {label}
             </Text>
           </Group>
         )

@@ -58,8 +58,6 @@ function asBytes(edit: TextEdit): TextEdit {
     case 'line':
     case 'replace-first':
       return { ...edit, line: bytes(edit.line) }
-    case 'remove-matching':
-      return edit
   }
 }
 

@@ -60,6 +60,6 @@ export interface ResourceHandler<K extends ResourceKind> {
 export const UP_TO_DATE: Finding = { action: 'none' }
 
 /** Returns a finding that changes nothing and reports why the resource cannot be applied here. */
-export function notDoneHere(reason: string, needsRoot: boolean, notes: readonly string[] = []): Finding {
-  return { action: 'none', notDone: [{ reason, needsRoot }], notes: [`not done: ${reason}`, ...notes] }
+export function notDoneHere(reason: string, needsRoot: boolean): Finding {
+  return { action: 'none', notDone: [{ reason, needsRoot }], notes: [`not done: ${reason}`] }
 }
