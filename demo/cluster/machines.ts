@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isRecord } from '@muster/protocol/encoding/json.ts'
 import { requestDaemon } from '@muster/runtime/control/request-daemon.ts'
 import type { DemoCloud } from './cloud.ts'
 
@@ -71,8 +72,4 @@ type Fields = Readonly<Record<string, unknown>>
 function listIn(value: unknown, key: string): readonly Fields[] {
   const list = isRecord(value) ? value[key] : undefined
   return Array.isArray(list) ? list.filter(isRecord) : []
-}
-
-function isRecord(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -2,6 +2,7 @@ import { formatSize } from '@muster/clusters/planning/format-catalog.ts'
 import { CHANGE_SIGN } from '@muster/contexts/resources/render-change.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatApplyCounts } from '@muster/protocol/format/apply-result.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import {
@@ -54,7 +55,7 @@ export function showPlan(terminal: Terminal, plan: Pick<Planned, 'changes' | 'to
     terminal.note(`${sign} ${printable(summary)}${UNDO_NOTE[undo]}`)
   }
   const total = countPlanned(plan)
-  terminal.note(total === 0 ? 'Nothing to change.' : `${counted(total, 'change')}.`)
+  terminal.note(total === 0 ? 'Nothing to change.' : `${formatCount(total, 'change')}.`)
 }
 
 /** Prints why the machine rejected the context. */
@@ -117,10 +118,6 @@ export function summarizeApply(terminal: Terminal, name: string, context: string
     case 'waiting':
       return `${machine} will apply ${printable(context)} once the other machines in its cluster are up.`
   }
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function showProblems(terminal: Terminal, problems: Planned['diagnostics']): void {

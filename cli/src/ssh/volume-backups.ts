@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BACKUP_PROGRAM } from '@muster/contexts/resources/cluster-setup.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { WAKE_NOTICE, WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
@@ -63,15 +64,6 @@ export async function restoreSnapshot(deps: SshDeps, volume: BackedUpVolume, { i
   }
   const lines = await runOnMachine(deps, volume, { action: `restore ${id}`, timeoutMs: RESTORE_TIMEOUT_MS, onLine })
   return printable(lines.findLast((line) => line.startsWith('/')) ?? '')
-}
-
-function parseJson(line: string): unknown {
-  try {
-    return JSON.parse(line)
-  } catch {
-    // Warnings of ssh and sudo are among the lines.
-    return undefined
-  }
 }
 
 /** The machine has the secrets, so none are sent. @returns the lines of its output */

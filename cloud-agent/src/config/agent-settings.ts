@@ -9,6 +9,7 @@ import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts
 import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
 import type { BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import {
+  absolutePath,
   decodeConfigText,
   type Field,
   type FieldDecoder,
@@ -108,9 +109,6 @@ const DEFAULT_LISTEN = '/ip4/0.0.0.0/tcp/4002'
 /** Maximum number of addresses. More would not fit into a machine's user-data. */
 const MAX_ADDRESSES = 8
 const MAX_FORWARDED_PORTS = 512
-
-const absolutePath: FieldDecoder<string> = (value) =>
-  isAbsolute(value) ? { value } : { problem: 'must be an absolute path' }
 
 const multiaddrs: FieldDecoder<readonly string[]> = (value) => {
   const list = value.split(/[\s,]+/).filter((entry) => entry !== '')

@@ -18,7 +18,7 @@ export interface RemoteDependents {
   neededElsewhere(deployment: Deployment): ReadonlySet<string>
 }
 
-/** Dependencies of `createRemoteDependents`. */
+/** Dependencies of `createRemoteDependents` and `createRemoteReadinessPoller`. */
 export interface RemoteDependentsDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */

@@ -1,15 +1,13 @@
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
 import { hasContext } from '../assignments/service-assignment.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { isActive } from '../lifecycle/instance-record.ts'
-import { peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
-import type { Reconciler } from '../reconciler/reconciler.ts'
+import { peerAgentsOf } from '../mesh/peer-agents.ts'
+import type { RemoteDependentsDeps } from './remote-dependents.ts'
 
 /**
  * Counts ready machines in other clouds. Workers are not visible across clouds in the mesh, so the counts come from
@@ -19,16 +17,6 @@ export interface RemoteReadinessPoller {
   readonly service: Service
   /** The number of ready machines of a service in another cloud, or 0 until that cloud's agent has responded. */
   readyCount(cluster: string, service: string, cloud: string): number
-}
-
-/** Dependencies of `createRemoteReadinessPoller`. */
-export interface RemoteReadinessPollerDeps {
-  readonly clock: Clock
-  /** Fires when deployments or instance records change. */
-  readonly changeNotifier: Notifier
-  readonly reconciler: Pick<Reconciler, 'state'>
-  readonly sendToPeer: SendToPeer
-  deployments(): ReadonlyMap<string, Deployment>
 }
 
 const POLL_INTERVAL_MS = 10_000
@@ -45,7 +33,7 @@ export function createRemoteReadinessPoller({
   reconciler,
   sendToPeer,
   deployments,
-}: RemoteReadinessPollerDeps): RemoteReadinessPoller {
+}: RemoteDependentsDeps): RemoteReadinessPoller {
   const readyCounts = new Map<string, number>()
 
   const awaitsReplacements = (deployment: Deployment) => {

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 
 const PREFIX = 'muster-'
 const CLUSTER_CHARS = 7
@@ -15,21 +16,13 @@ const NAME = new RegExp(
  */
 const MAX_GENERATION = ALPHABET.length ** GENERATION_CHARS - 1
 
-/** What distinguishes an instance from the others of its cluster. */
-interface NamedSlot {
-  readonly service: string
-  readonly cloud: string
-  readonly slot: number
-  readonly generation: number
-}
-
 /**
  * The deterministic name of a record's instance, also used as its tag and idempotency token.
  *
  * The name starts with the cluster tag and the generation, so an agent that has lost its journal can still attribute
  * the instances it finds. The rest is a hash, so the name reveals only which instances belong together.
  */
-export function instanceName(cluster: string, { service, cloud, slot, generation }: NamedSlot): string {
+export function instanceName(cluster: string, { service, cloud, slot, generation }: ClusterSlot): string {
   const suffix = digestOf([cluster, service, cloud, slot, generation]).slice(0, HASH_CHARS)
   return PREFIX + clusterTag(cluster) + encodeGeneration(generation) + suffix
 }

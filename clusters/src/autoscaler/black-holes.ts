@@ -1,4 +1,5 @@
 import { formatDuration } from '@muster/protocol/format/duration.ts'
+import { isSameServiceAndCloud } from '../definition/slots.ts'
 import type { QueueWorker } from './autoscaler.ts'
 import type { ScalingRequest } from './scale-up.ts'
 import type { CloudView } from './scaling-view.ts'
@@ -120,8 +121,4 @@ function trialWorkerExists({ seenSince }: BlackHoleState, holes: BlackHoleState[
 
 function lastDetectedAt(holes: BlackHoleState['found']): number {
   return Math.max(...holes.map(({ at }) => at))
-}
-
-function isSameServiceAndCloud(left: Omit<WorkerId, 'slot'>, right: Omit<WorkerId, 'slot'>): boolean {
-  return left.service === right.service && left.cloud === right.cloud
 }

@@ -7,6 +7,7 @@ import {
   MAX_BLOCKS,
   type OverlayNetwork,
 } from '@muster/protocol/wire/clusters/network.ts'
+import { isSameServiceAndCloud } from './slots.ts'
 
 /** Number of slots that get an address if a service has no upper bound. */
 const UNBOUNDED_SLOTS = 1000
@@ -37,9 +38,9 @@ export function assignAddressBlocks(
   const settings = overlaySettingsOf(definition)
   const required = requiredSlots(definition)
   const before = previous?.range === settings.range ? previous.blocks : []
-  const blocks = before.filter((block) => required.some((one) => isSameOwner(one, block)))
+  const blocks = before.filter((block) => required.some((one) => isSameServiceAndCloud(one, block)))
   for (const { slots, ...owner } of required) {
-    const firstSlot = blocks.reduce((sum, block) => sum + (isSameOwner(owner, block) ? block.size : 0), 0)
+    const firstSlot = blocks.reduce((sum, block) => sum + (isSameServiceAndCloud(owner, block) ? block.size : 0), 0)
     const size = slots - firstSlot
     if (size > 0) blocks.push({ ...owner, firstSlot, size, offset: firstGap(blocks, size) })
   }
@@ -63,10 +64,6 @@ function requiredSlots({ services, clouds }: ClusterDefinition): readonly (Block
 
 function withSurge(slots: number): number {
   return Math.ceil((slots + Math.min(slots, MAX_SURGE_SLOTS) + 1) / BLOCK_STEP) * BLOCK_STEP
-}
-
-function isSameOwner(left: BlockOwner, right: BlockOwner): boolean {
-  return left.service === right.service && left.cloud === right.cloud
 }
 
 /** The lowest offset with `size` free addresses. Offset 0 is the network address. */

@@ -2,6 +2,7 @@ import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnosti
 import { MAX_DIAGNOSTICS } from '@muster/contexts/userdata/diagnostics/problem.ts'
 import { didYouMean, suggest } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { type Position, type Span, START } from '@muster/contexts/userdata/text.ts'
+import { isRecord } from '@muster/protocol/encoding/json.ts'
 import { formatSchemaError } from '@muster/protocol/format/schema-error.ts'
 import {
   ClusterCloud,
@@ -60,7 +61,7 @@ export function locateInClusterFile(text: string, path: Path): Span {
 }
 
 function decodeTree(tree: unknown, source: Source): DecodedCluster {
-  if (!isMap(tree)) return failed([error(START, 'syntax', 'The file is not a cluster definition')])
+  if (!isRecord(tree)) return failed([error(START, 'syntax', 'The file is not a cluster definition')])
   const diagnostics = [...headerProblems(tree, source), ...unknownProblems(tree, source), ...kindProblems(tree, source)]
   const candidate = Value.Clean(NewCluster, toWire(tree))
   const schemaDiagnostics = schemaProblems(candidate, source)
@@ -98,7 +99,7 @@ function unknownProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
 /** Validates `type` and `placement`, which the API combines into the single field `kind`. */
 function kindProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
   return listOf(tree['services']).flatMap((service, index) => {
-    if (!isMap(service)) return []
+    if (!isRecord(service)) return []
     const { type, placement } = service
     if (type === undefined) return [missingKey(['services', index, 'type'], source)]
     if (type !== 'fixed' && type !== 'scalable') {
@@ -153,13 +154,13 @@ function missingKey(path: Path, source: Source): Diagnostic {
  * invalid service or cloud is reduced to its name, because others may refer to it.
  */
 function validPart(candidate: unknown): ClusterDefinition {
-  const fields = isMap(candidate) ? candidate : {}
+  const fields = isRecord(candidate) ? candidate : {}
   const { services, clouds } = fields
   const validSettings = Object.entries(ClusterSettings.properties).flatMap(([key, schema]) =>
     Value.Check(schema, fields[key]) ? [[key, fields[key]]] : [],
   )
   const nameIn = (entry: unknown, index: number) =>
-    isMap(entry) && typeof entry['name'] === 'string' ? entry['name'] : `broken ${index}`
+    isRecord(entry) && typeof entry['name'] === 'string' ? entry['name'] : `broken ${index}`
   return {
     services: listOf(services).map((service, index) =>
       Value.Check(ClusterService, service) ? service : { name: nameIn(service, index), kind: 'singleton' },
@@ -175,7 +176,7 @@ type YamlMap = Readonly<Record<string, unknown>>
 
 /** Converts the file's structure to the API's. Malformed values are passed through for the schema to reject. */
 function toWire(tree: YamlMap): unknown {
-  const metadata = isMap(tree['metadata']) ? tree['metadata'] : {}
+  const metadata = isRecord(tree['metadata']) ? tree['metadata'] : {}
   return {
     name: metadata['name'],
     ...(metadata['description'] === undefined ? {} : { description: metadata['description'] }),
@@ -186,7 +187,7 @@ function toWire(tree: YamlMap): unknown {
 }
 
 function serviceToWire(service: unknown): unknown {
-  if (!isMap(service)) return service
+  if (!isRecord(service)) return service
   const { type, placement, ...rest } = service
   const fixed = placement === 'perCloud' ? 'per-cloud' : 'singleton'
   // Guess the intended type of a misspelling, so that the keys of a scalable service are not reported as errors too.
@@ -195,7 +196,7 @@ function serviceToWire(service: unknown): unknown {
 }
 
 function cloudToWire(cloud: unknown): unknown {
-  if (!isMap(cloud)) return cloud
+  if (!isRecord(cloud)) return cloud
   const { agent, ...rest } = cloud
   return { ...rest, name: agent }
 }
@@ -244,10 +245,6 @@ function treeOf(document: Document): unknown {
   } catch {
     return undefined
   }
-}
-
-function isMap(value: unknown): value is YamlMap {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function listOf(value: unknown): readonly unknown[] {

@@ -159,3 +159,10 @@ function issuedSlots(entries: readonly SlotEntry[]): readonly IssuedSlot[] {
   }
   return [...issued.values()]
 }
+
+type ServiceInCloud = { readonly service: string; readonly cloud?: string }
+
+/** Whether both belong to the same service in the same cloud. */
+export function isSameServiceAndCloud(left: ServiceInCloud, right: ServiceInCloud): boolean {
+  return left.service === right.service && left.cloud === right.cloud
+}

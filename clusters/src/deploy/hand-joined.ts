@@ -17,6 +17,7 @@ import type {
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import type { Admission } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { compareDefinitions, type DefinitionDifference } from '../definition/compare-definitions.ts'
+import { isSameMachine } from '../definition/slots.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { planNetwork } from '../planning/plan-network.ts'
 import { findDeployment } from './deploy-cluster.ts'
@@ -170,10 +171,6 @@ function requireRequestedSlot(request: NewClusterMachine, chosen: ClusterSlot, o
   throw new DeployError('unverified', message, {
     hint: "No machine was admitted. Choose the slot yourself with --slot, and tell the coordinator's operator.",
   })
-}
-
-function isSameMachine(one: ClusterSlot, other: ClusterSlot): boolean {
-  return (['service', 'cloud', 'slot', 'generation'] as const).every((key) => one[key] === other[key])
 }
 
 function listCommands({ services }: ClusterDefinition): readonly DefinitionDifference[] {

@@ -3,6 +3,7 @@ import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clus
 import { formatMirrors } from '../definition/cluster-settings.ts'
 import { packagesFor } from '../definition/packages.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
+import { isSameServiceAndCloud } from '../definition/slots.ts'
 import type { RunningCluster } from './plan-deployment.ts'
 
 /**
@@ -153,8 +154,4 @@ function serviceChange(before: ClusterDefinition | undefined, after: ClusterDefi
     formatMirrors(before?.mirrors) === formatMirrors(after.mirrors) ? [] : 'changes the mirrors',
   ].flat()
   return { context: updates.join('; ') || undefined, access: change('access', 'private') }
-}
-
-function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {
-  return left.service === right.service && left.cloud === right.cloud
 }

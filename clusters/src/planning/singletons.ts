@@ -2,6 +2,7 @@ import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
+import { isSameServiceAndCloud } from '../definition/slots.ts'
 import { DeployError } from './deploy-error.ts'
 
 /*
@@ -124,10 +125,6 @@ function requireSingleton({ services }: DeployedRevision['definition'], serviceN
   throw new DeployError('count-refused', `"${serviceName}" is not a single-machine service`, {
     hint: 'Its machines are replaced automatically.',
   })
-}
-
-function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {
-  return left.service === right.service && left.cloud === right.cloud
 }
 
 /**

@@ -1,10 +1,11 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
-import { PLUGIN_ORDER, PLUGINS, REMOVED_PLUGINS } from '../plugins/registry.ts'
+import { PLUGINS, REMOVED_PLUGINS } from '../plugins/registry.ts'
 import type { PluginSchema } from '../sections/schema.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
 import { didYouMean } from '../userdata/diagnostics/suggest.ts'
 import type { IniPart, Option, Section } from '../userdata/ini/ini.ts'
+import { PLUGIN_ORDER } from '../userdata/known-sections.ts'
 import { type Span, spanWithin } from '../userdata/text.ts'
 
 /** The machine's plugin settings. A context can override `enabled`. */

@@ -43,43 +43,5 @@ export function keyOf(section: string, name: string): KeySchema | undefined {
   return undefined
 }
 
-/**
- * The fixed order in which plugins are planned and applied. Names without a plugin in this version come from the legacy
- * agent, and enabling one gives a warning. Joining a cluster comes last.
- */
-export const PLUGIN_ORDER: readonly string[] = [
-  'repositories',
-  'packages',
-  'hostname',
-  'rootsshkeys',
-  'disablesshpasswdauth',
-  'storage',
-  'nss',
-  'amildap',
-  'yp',
-  'cvmfs',
-  'cernvm',
-  'apptainer',
-  'jupyter',
-  'openvpn',
-  'tcpbuffers',
-  'squid',
-  'condor',
-  'slurm',
-  'workqueue',
-  'puppet',
-  'ganglia',
-  'vaf-setup',
-  'elastiq-setup',
-  'dnsupdate',
-  'noip',
-  'appliance-agent',
-  'sfcb-client-setup',
-  'hepix',
-  'checks',
-  'usage',
-  'muster',
-]
-
 /** Plugin names that appear in old contexts, but were already gone in the last version of the legacy agent. */
 export const REMOVED_PLUGINS: readonly string[] = ['rapadminpassword', 'cernvm_appliance']

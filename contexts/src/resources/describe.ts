@@ -253,6 +253,7 @@ function ownership(owner: Ownership): string {
   return `${owner.user ?? 'root'}:${owner.group ?? 'root'}`
 }
 
-function octal(mode: number): string {
+/** Formats a file mode: `0644`. */
+export function octal(mode: number): string {
   return mode.toString(8).padStart(4, '0')
 }

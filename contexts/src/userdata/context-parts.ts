@@ -1,23 +1,10 @@
 import { EMPTY_BLOCK } from './boot/boot-block.ts'
-import { type CloudConfigPart, relocatePart } from './config-node.ts'
-import type { Diagnostic } from './diagnostics/diagnostic.ts'
+import { relocatePart } from './config-node.ts'
 import { createProblemList, problem } from './diagnostics/problem.ts'
-import type { BootBlock, ForeignPart, LeadingScript } from './document.ts'
+import type { ContextParts, ForeignPart } from './document.ts'
 import type { IniPart, Option, Section } from './ini/ini.ts'
 import { SCRIPT_START } from './scripts/script-start.ts'
 import type { Span } from './text.ts'
-
-/** The parsed parts of one complete context text. */
-export interface ContextParts {
-  readonly scripts: readonly LeadingScript[]
-  readonly ini: IniPart
-  readonly cloudConfigs: readonly CloudConfigPart[]
-  readonly bootBlock: BootBlock
-  readonly foreignParts: readonly ForeignPart[]
-  readonly publicKeys: readonly string[]
-  /** All diagnostics, including those of `ini`. */
-  readonly diagnostics: readonly Diagnostic[]
-}
 
 /** The parts of an empty text. */
 export const NOTHING: ContextParts = {

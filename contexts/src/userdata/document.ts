@@ -27,6 +27,9 @@ export interface ContextDocument {
   readonly diagnostics: readonly Diagnostic[]
 }
 
+/** The parsed parts of one complete context text. Its diagnostics include those of `ini`. */
+export type ContextParts = Omit<ContextDocument, 'lines'>
+
 /** The script at the top of a context. */
 export interface LeadingScript {
   /** Undefined if the script is recognized but will not run. A diagnostic explains why. */

@@ -5,40 +5,43 @@ export const PARAMETERS_SECTION = 'parameters'
 export const BOOT_BLOCK_BEGIN = 'ucernvm-begin'
 export const BOOT_BLOCK_END = 'ucernvm-end'
 
-/** Plugin sections: all those of the legacy agent, even if unsupported here, and newer ones. */
-const PLUGIN_SECTIONS = [
-  'cernvm',
+/**
+ * The fixed order in which plugins are planned and applied. Names without a plugin in this version come from the legacy
+ * agent, and enabling one gives a warning. Joining a cluster comes last.
+ */
+export const PLUGIN_ORDER: readonly string[] = [
+  'repositories',
+  'packages',
   'hostname',
-  'squid',
-  'condor',
-  'elastiq-setup',
-  'vaf-setup',
-  'ganglia',
+  'rootsshkeys',
+  'disablesshpasswdauth',
+  'storage',
   'nss',
   'amildap',
   'yp',
-  'puppet',
-  'tcpbuffers',
-  'workqueue',
-  'appliance-agent',
-  'disablesshpasswdauth',
-  'rootsshkeys',
-  'dnsupdate',
-  'noip',
-  'openvpn',
-  'storage',
-  'sfcb-client-setup',
-  'hepix',
-  'slurm',
   'cvmfs',
+  'cernvm',
   'apptainer',
   'jupyter',
-  'packages',
-  'repositories',
+  'openvpn',
+  'tcpbuffers',
+  'squid',
+  'condor',
+  'slurm',
+  'workqueue',
+  'puppet',
+  'ganglia',
+  'vaf-setup',
+  'elastiq-setup',
+  'dnsupdate',
+  'noip',
+  'appliance-agent',
+  'sfcb-client-setup',
+  'hepix',
   'checks',
   'usage',
   'muster',
-] as const
+]
 
 /** Sections that the legacy website generated and that nothing reads anymore. */
 export const OTHER_SECTIONS = ['rpath', 'cernvm_appliance'] as const
@@ -47,7 +50,7 @@ const KNOWN: ReadonlySet<string> = new Set([
   SELECTION_SECTION,
   PARAMETERS_SECTION,
   BOOT_BLOCK_BEGIN,
-  ...PLUGIN_SECTIONS,
+  ...PLUGIN_ORDER,
   ...OTHER_SECTIONS,
 ])
 

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { planContext } from '../../src/plan/plan-context.ts'
 import { type SystemPluginConfig, selectPlugins } from '../../src/plan/select-plugins.ts'
-import { PLUGIN_ORDER, PLUGINS } from '../../src/plugins/registry.ts'
+import { PLUGINS } from '../../src/plugins/registry.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
+import { PLUGIN_ORDER } from '../../src/userdata/known-sections.ts'
 import { FACTS } from '../example-facts.ts'
 
 function selected(text: string, system?: SystemPluginConfig): { names: readonly string[]; codes: readonly string[] } {

@@ -1,8 +1,9 @@
 import { SELECTION_SCHEMA } from '../../src/plan/select-plugins.ts'
-import { PLUGIN_ORDER, PLUGINS } from '../../src/plugins/registry.ts'
+import { PLUGINS } from '../../src/plugins/registry.ts'
 import type { KeySchema, PluginSchema } from '../../src/sections/schema.ts'
 import { BOOT_KEY_ALIASES, BOOT_KEYS } from '../../src/userdata/boot/boot-keys.ts'
 import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostics/diagnostic-codes.ts'
+import { PLUGIN_ORDER } from '../../src/userdata/known-sections.ts'
 
 /** Display name and syntax of each option type. */
 const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {

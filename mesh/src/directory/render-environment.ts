@@ -1,3 +1,4 @@
+import { hostPort } from '@muster/protocol/network/addresses.ts'
 import type { Endpoint } from './resolve.ts'
 
 /** Maximum number of services in the file. */
@@ -24,11 +25,6 @@ export function renderEnvironment(services: ServiceList): string {
       lines.push(`${prefix}_${variableName(name)}=${hostPort(best.address, port)}`)
   }
   return lines.map((line) => `${line}\n`).join('')
-}
-
-/** `host:port`, with brackets around an IPv6 address. */
-export function hostPort(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
 function variableName(name: string): string {

@@ -1,6 +1,7 @@
 import type { DirectoryEvent } from '../directory/next-directory.ts'
 import type { Payload } from '../records/payloads.ts'
-import type { MeshRecord, RecordKind } from '../records/record.ts'
+import type { MeshRecord } from '../records/record.ts'
+import { isKind } from '../records/record-codec.ts'
 import type { Membership } from '../trust/membership.ts'
 import type { DialingEvent } from './dialing/next-dialing.ts'
 import type { DetectorEvent } from './failure-detector/detector-events.ts'
@@ -46,14 +47,6 @@ export function eventsOfRecord(
     detector.push({ type: 'departed', peer, version })
   }
   return { detector, directory, dialing }
-}
-
-/** The payload of a verified record is of its kind: the codec of that kind decoded it. */
-function isKind<K extends RecordKind>(
-  record: MeshRecord,
-  kind: K,
-): record is MeshRecord & { readonly kind: K; readonly payload: Payload<K> } {
-  return record.kind === kind
 }
 
 function addressesOf(presence: Payload<'presence'>): readonly string[] {

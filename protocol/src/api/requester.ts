@@ -1,6 +1,6 @@
 import type { Static, TSchema } from 'typebox'
 import { Value } from 'typebox/value'
-import { encodeBase64url } from '../encoding/bytes.ts'
+import { encodeBase64url, joinBytes } from '../encoding/bytes.ts'
 import { decodeJson, parseJson } from '../encoding/json.ts'
 import type { RandomBytes } from '../ports.ts'
 import type { Secret } from '../secret.ts'
@@ -239,17 +239,7 @@ export async function readText(response: FetchResponse): Promise<string> {
     }
     chunks.push(chunk)
   }
-  return new TextDecoder().decode(joined(chunks, size))
-}
-
-function joined(chunks: readonly Uint8Array[], size: number): Uint8Array {
-  const bytes = new Uint8Array(size)
-  let at = 0
-  for (const chunk of chunks) {
-    bytes.set(chunk, at)
-    at += chunk.length
-  }
-  return bytes
+  return new TextDecoder().decode(joinBytes(chunks, size))
 }
 
 /**

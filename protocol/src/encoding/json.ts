@@ -40,3 +40,8 @@ export function isSameJson(one: unknown, other: unknown): boolean {
   for (const key in right) if (left[key] === undefined && right[key] !== undefined) return false
   return true
 }
+
+/** Whether a parsed value is an object, and not an array or null. */
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}

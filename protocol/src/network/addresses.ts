@@ -80,3 +80,8 @@ export function slotOfAddress(
   const block = blocks.find((one) => offset >= one.offset && offset < one.offset + one.size)
   return block && { service: block.service, cloud: block.cloud, slot: block.firstSlot + offset - block.offset }
 }
+
+/** `host:port`, with brackets around an IPv6 address. */
+export function hostPort(address: string, port: number): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+}

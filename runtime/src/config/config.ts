@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { isAbsolute } from 'node:path'
 import { parse } from 'ini'
 import { systemCode } from '../files/system-error.ts'
 import { ConfigError } from './config-error.ts'
@@ -149,3 +150,7 @@ function where(path: string, content: string, key: string, part: 'key' | 'value'
   }
   return found
 }
+
+/** An absolute path. */
+export const absolutePath: FieldDecoder<string> = (value) =>
+  isAbsolute(value) ? { value } : { problem: 'must be an absolute path' }

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { isAbsolute, resolve } from 'node:path'
 import {
+  absolutePath,
   type ConfigOf,
   decodeConfigText,
   type Field,
@@ -78,9 +79,6 @@ const url: FieldDecoder<string> = (value) => {
   }
   return { value: value.replace(/\/+$/, '') }
 }
-
-const absolutePath: FieldDecoder<string> = (value) =>
-  isAbsolute(value) ? { value } : { problem: 'must be an absolute path' }
 
 const consoleTarget: FieldDecoder<string> = (value) =>
   value === 'stdout' || value === 'none' || isAbsolute(value)

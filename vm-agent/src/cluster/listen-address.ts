@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { hostPort } from '@muster/mesh/directory/render-environment.ts'
+import { hostPort } from '@muster/protocol/network/addresses.ts'
 import type { FieldDecoder } from '@muster/runtime/config/config.ts'
 
 /** A local listen address. */

@@ -13,6 +13,7 @@ import { usageLines } from '@muster/protocol/wire/machines/usage.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Command } from 'commander'
 import { type ApplyStatus, readApplyStatus } from '../apply/state/apply-status.ts'
 import { readUsage } from '../apply/state/saved-usage.ts'
@@ -136,7 +137,7 @@ function statusFacts(pairing: PairingRecord | undefined, apply: ApplyStatus) {
           machineId: pairing.machineId,
           coordinatorUrl: pairing.coordinatorUrl,
           owner: pairing.owner.login,
-          pairedAt: timeOf(pairing.pairedAt),
+          pairedAt: isoTime(pairing.pairedAt),
         }
   const { context, lastApply, undoable, hasOpenJournal, lockHolder, stateDirectory } = apply
   return {
@@ -206,7 +207,7 @@ function statusLines(pairing: PairingRecord | undefined, apply: ApplyStatus): re
   if (undoable !== undefined)
     lines.push([
       'rollback',
-      `would revert ${undoable.contextName} (${undoable.contextDigest.slice(0, 12)}), applied at ${formatTime(timeOf(undoable.startedAt))}`,
+      `would revert ${undoable.contextName} (${undoable.contextDigest.slice(0, 12)}), applied at ${formatTime(isoTime(undoable.startedAt))}`,
     ])
   if (apply.hasOpenJournal)
     lines.push(['journal', 'an apply was interrupted; the next apply or rollback reverts it first'])
@@ -223,10 +224,6 @@ function nameOf(context: ContextReference): string {
 function pairingText(pairing: PairingRecord | undefined): string {
   if (pairing === undefined) return 'no'
   return `as ${pairing.machineId} by ${pairing.owner.login} at ${pairing.coordinatorUrl}`
-}
-
-function timeOf(epochMs: number): string {
-  return new Date(epochMs).toISOString()
 }
 
 /** `assignment` of `status --json`; without text and secrets. */

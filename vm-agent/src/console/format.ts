@@ -6,6 +6,7 @@ import {
   interruptedApply,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
@@ -44,8 +45,8 @@ function pieces(token: string, width: number): readonly string[] {
 
 /** Formats the remaining time in minutes, rounded up, or in seconds during the last minute. */
 export function countdown(ms: number): string {
-  if (ms > MINUTE_MS) return count(Math.ceil(ms / MINUTE_MS), 'minute')
-  return count(Math.max(0, Math.ceil(ms / SECOND)), 'second')
+  if (ms > MINUTE_MS) return formatCount(Math.ceil(ms / MINUTE_MS), 'minute')
+  return formatCount(Math.max(0, Math.ceil(ms / SECOND)), 'second')
 }
 
 /** How long until `countdown` of this duration changes. */
@@ -53,11 +54,6 @@ export function countdownStepMs(ms: number): number {
   const unit = ms > MINUTE_MS ? MINUTE_MS : SECOND
   const rest = ms % unit
   return rest <= 0 ? unit : rest
-}
-
-/** `1 thing`, `2 things`. */
-export function count(number: number, thing: string): string {
-  return `${number} ${thing}${number === 1 ? '' : 's'}`
 }
 
 /** Formats a context's name and version, or the start of its digest if it has no name. */
@@ -223,7 +219,7 @@ export function formatClockSkew(skewMs: number | undefined): string | undefined 
 
 function hours(ms: number): string {
   const total = Math.round(ms / (60 * MINUTE_MS))
-  return total < 48 ? count(total, 'hour') : count(Math.round(total / 24), 'day')
+  return total < 48 ? formatCount(total, 'hour') : formatCount(Math.round(total / 24), 'day')
 }
 
 /** Formats the facts that identify the machine as labeled values. */
@@ -237,6 +233,6 @@ export function formatMachineFacts(view: ConsoleView): readonly (readonly [label
   ]
   if (facts.machineUuid !== undefined) rows.push(['UUID', facts.machineUuid])
   if (facts.image !== undefined) rows.push(['Image', facts.image])
-  rows.push(['Size', `${count(facts.cpus, 'CPU')}, ${(facts.memoryMiB / 1024).toFixed(1)} GiB of memory`])
+  rows.push(['Size', `${formatCount(facts.cpus, 'CPU')}, ${(facts.memoryMiB / 1024).toFixed(1)} GiB of memory`])
   return rows
 }

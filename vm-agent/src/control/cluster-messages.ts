@@ -71,27 +71,23 @@ function memberLine(member: MemberView, mesh: Mesh): MemberLine {
     ...(lastSeenAgoMs === undefined ? {} : { lastSeenSecondsAgo: secondsOf(lastSeenAgoMs) }),
     ...(connection === undefined ? {} : { connection: connectionOf(connection) }),
     ...withoutUndefined({ address, program }),
-    ...(expires ? { certificateExpiresAt: timeOf(certificateExpiresAt) } : {}),
+    ...(expires ? { certificateExpiresAt: isoTime(certificateExpiresAt) } : {}),
   }
 }
 
 function connectionOf(connection: NonNullable<MemberView['connection']>): NonNullable<MemberLine['connection']> {
   const { address, direction, isRelayed, rttMs, openedAt } = connection
   const rtt = rttMs === undefined ? {} : { rttMs: Math.round(rttMs * 10) / 10 }
-  return { address, direction, isRelayed, ...rtt, openedAt: timeOf(openedAt) }
+  return { address, direction, isRelayed, ...rtt, openedAt: isoTime(openedAt) }
 }
 
 function traceLine({ at, event, peer, kind, text }: TraceEntry): TraceLine {
   const about = { ...withoutUndefined({ peer, kind }) }
-  return { at: timeOf(at), event, ...about, text: cut(text) }
+  return { at: isoTime(at), event, ...about, text: cut(text) }
 }
 
 function secondsOf(ms: number): number {
   return Math.max(0, Math.round(ms / 100) / 10)
-}
-
-function timeOf(epochMs: number): string {
-  return isoTime(epochMs)
 }
 
 function cut(text: string): string {

@@ -1,12 +1,13 @@
 import type { PeerId } from '@muster/mesh/trust/membership.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import { hostPort } from '@muster/protocol/network/addresses.ts'
 import { MAX_REPORTED_PEERS, type NetworkPath, type PeerPath } from '@muster/protocol/wire/clusters/network-report.ts'
 import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { LinkedPeer } from './device-config.ts'
 import { isCarried } from './mesh-carrier.ts'
-import { formatEndpoint, isWorker, type Peer } from './peers.ts'
+import { isWorker, type Peer } from './peers.ts'
 
 /** How long a link may be down before that is reported. A restart of the hub takes less. */
 const DOWN_GRACE_MS = 20_000
@@ -78,7 +79,7 @@ function pathTo(
     const isPrivate =
       peer.member.slot.cloud === self.member.slot.cloud &&
       peer.privateAddress !== peer.publicAddress &&
-      endpoint === formatEndpoint(peer.privateAddress ?? '', port)
+      endpoint === hostPort(peer.privateAddress ?? '', port)
     return { path: isPrivate ? 'private' : 'public', rttMs, mtu }
   }
   if (now - link.since < DOWN_GRACE_MS && link.candidates.length > 0) return undefined
@@ -91,9 +92,7 @@ function pathTo(
 
 function whyBlocked({ link }: LinkedPeer, path: NetworkPath, port: number): string | undefined {
   const failed = link.isUp ? link.candidates.slice(0, link.fallback ?? link.index) : link.candidates
-  const endpoints = failed.flatMap((one) =>
-    one.path === 'mesh' ? [] : [formatEndpoint(one.address, one.port ?? port)],
-  )
+  const endpoints = failed.flatMap((one) => (one.path === 'mesh' ? [] : [hostPort(one.address, one.port ?? port)]))
   if (endpoints.length > 0) return `UDP to ${endpoints.join(' and ')} gets no response`
   const isMeshOnly = link.candidates[0]?.path === 'mesh'
   return isMeshOnly && (path === 'mesh' || path === 'none') ? 'it has no public address' : undefined

@@ -1,7 +1,7 @@
 import type { FrameStream, Mesh, MeshTunnels, TunnelMember } from '@muster/mesh/mesh.ts'
 import { type PeerId, RENEWAL_GRACE_MS } from '@muster/mesh/trust/membership.ts'
 import { wireguardKeyOf } from '@muster/mesh/trust/wireguard-key.ts'
-import { slotOfAddress } from '@muster/protocol/network/addresses.ts'
+import { hostPort, slotOfAddress } from '@muster/protocol/network/addresses.ts'
 import { machineNameIn } from '@muster/protocol/network/machine-name.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
@@ -23,7 +23,7 @@ import {
   startLink,
 } from './next-link.ts'
 import type { PeerRegistry, PeerSnapshot } from './peer-registry.ts'
-import { candidatesFor, chooseHubs, formatEndpoint, isLeaderOf, isWorker, type Peer, upstreamHubs } from './peers.ts'
+import { candidatesFor, chooseHubs, isLeaderOf, isWorker, type Peer, upstreamHubs } from './peers.ts'
 import { readProcNet, remoteAddressesOf, sentPacketsOf } from './proc-net.ts'
 import { type Device, DeviceError, type DevicePeer, type ObservedPeer } from './wireguard-device.ts'
 
@@ -198,7 +198,7 @@ export function createOverlay(deps: OverlayDeps, start: PeerSnapshot): Overlay {
     const [key, spec] = [wireguardKeyOf(peer.member.peer), specOf(peer)]
     const { endpoint, allowed = [], handshakeAt = 0, bytes = 0 } = inherited?.get(key) ?? {}
     const index = spec.candidates.findIndex((one) =>
-      one.path === 'mesh' ? isCarried(endpoint) : formatEndpoint(one.address, one.port ?? port) === endpoint,
+      one.path === 'mesh' ? isCarried(endpoint) : hostPort(one.address, one.port ?? port) === endpoint,
     )
     const isWorking = allowed.includes(`${peer.address}/32`) && clock.now() - handshakeAt < SESSION_MS
     const isYielding = isRequested && !(spec.isLeader && requests.has(peer.address))
@@ -269,7 +269,7 @@ export function createOverlay(deps: OverlayDeps, start: PeerSnapshot): Overlay {
     if (candidate?.path !== 'mesh') {
       entry.outbound?.close()
       entry.outbound = undefined
-      return candidate && formatEndpoint(candidate.address, candidate.port ?? port)
+      return candidate && hostPort(candidate.address, candidate.port ?? port)
     }
     if (entry.outbound === undefined) {
       entry.outbound = await openCarrier(port)

@@ -171,8 +171,3 @@ export function isLeaderOf(self: Peer, peer: Peer): boolean {
     isWorker(one) ? 0 : 1 + Number(one.member.role === 'demand-owner') + 2 * Number(one.publicAddress !== undefined)
   return (rank(self) - rank(peer) || compareStrings(self.member.peer, peer.member.peer)) < 0
 }
-
-/** An address and port as WireGuard writes them. */
-export function formatEndpoint(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
-}

@@ -8,6 +8,7 @@ import { rollbackApply } from '../apply/rollback.ts'
 import type { Reply, WorkOptions } from './order-events.ts'
 import type { Proposal } from './orders-state.ts'
 import { paceProgress } from './pace-progress.ts'
+import { refused } from './plan-proposal.ts'
 
 /** Dependencies of a change. */
 export interface ChangeDeps extends WorkOptions {
@@ -94,10 +95,6 @@ function refusedUndo({ code, message, hint }: CodedError<string>): Reply<'refuse
   if (code === 'changed-since')
     return refused('changed-since', message, 'Check these files first; a forced undo discards the later changes.')
   return refused('failed', message, hint)
-}
-
-function refused(code: string, message: string, hint?: string): Reply<'refused'> {
-  return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }), diagnostics: [] }
 }
 
 /** Keeps the last lines that fit, because the failures and the summary are at the end. */

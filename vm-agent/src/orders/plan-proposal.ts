@@ -76,6 +76,7 @@ function wireDiagnostic({ severity, code, message, hint, span }: Diagnostic): Pr
   }
 }
 
-function refused(code: string, message: string, hint?: string): Reply<'refused'> {
+/** Builds the reply that refuses an order. */
+export function refused(code: string, message: string, hint?: string): Reply<'refused'> {
   return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }), diagnostics: [] }
 }

@@ -1,3 +1,4 @@
+import { joinBytes } from '@muster/protocol/encoding/bytes.ts'
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { problem } from '../diagnostics/problem.ts'
 import { MAX_CONTEXT_BYTES } from '../document.ts'
@@ -65,16 +66,6 @@ async function inflate(bytes: Uint8Array): Promise<Uint8Array | undefined> {
   }
   await reader.cancel()
   throw tooLarge()
-}
-
-function joinBytes(chunks: readonly Uint8Array[], size: number): Uint8Array {
-  const joined = new Uint8Array(size)
-  let offset = 0
-  for (const chunk of chunks) {
-    joined.set(chunk, offset)
-    offset += chunk.byteLength
-  }
-  return joined
 }
 
 function tooLarge(): ContextError {

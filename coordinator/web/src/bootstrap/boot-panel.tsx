@@ -1,5 +1,6 @@
 import { Alert, SegmentedControl, Select, Stack, Text } from '@mantine/core'
 import { USER_DATA_FORMATS, type UserDataFormat } from '@muster/contexts/bootstrap/user-data.ts'
+import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import type { AvailableRelease, ReleaseList } from '@muster/protocol/wire/releases/releases.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -8,7 +9,6 @@ import { metaQuery, releasesQuery } from '../api/queries.ts'
 import { HelpLink } from '../shell/help-link.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { FilledContext } from './filled-context.tsx'
-import { isLocalAddress } from './local-address.ts'
 import { UserDataView } from './user-data-view.tsx'
 
 interface BootPanelProps {
@@ -85,7 +85,7 @@ function BootForm({ releases, coordinatorUrl, context }: BootFormProps) {
           allowDeselect={false}
         />
       )}
-      {isLocalAddress(coordinatorUrl) && (
+      {isLoopback(coordinatorUrl) && (
         <Alert color="yellow" variant="light" title={`${coordinatorUrl} is only reachable from this computer`}>
           Other machines cannot connect to it. The operator can set a different address with <code>public-url</code>.
         </Alert>

@@ -1,12 +1,11 @@
 import { Button, Code, Divider, Group, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { isLoopback, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
 import { useAddCloud } from '../api/cloud-mutations.ts'
 import { metaQuery } from '../api/queries.ts'
-import { isLocalAddress } from '../bootstrap/local-address.ts'
 import { InstallCommand } from '../install/install-command.tsx'
 import { Command } from '../shell/command.tsx'
 import { Dialog } from '../shell/dialog.tsx'
@@ -61,7 +60,7 @@ function UpCommand() {
       <Command text={isOnGateway ? 'muster up --add-cloud NAME' : 'muster up --cloud NAME'} />
       <Text size="sm" c="dimmed">
         <Code>NAME</Code> is what the cloud’s own client calls your account, such as an AWS profile.{' '}
-        {isLocalAddress(url) ? (
+        {isLoopback(url) ? (
           <>
             A gateway cannot reach this coordinator, so run <Code>muster logout</Code> first. The gateway then runs its
             own.

@@ -1,11 +1,11 @@
 import { Alert, Group, Loader, Text } from '@mantine/core'
+import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import type { EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconCheck } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { cloudQuery } from '../api/cloud-queries.ts'
 import { metaQuery } from '../api/queries.ts'
-import { isLocalAddress } from '../bootstrap/local-address.ts'
 import { InstallCommand } from '../install/install-command.tsx'
 import { useOwner } from '../orders/owner-query.ts'
 import { Command } from '../shell/command.tsx'
@@ -48,7 +48,7 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
           The agent will have to get your keys from the coordinator. To avoid that, add the cloud from a linked device.
         </Alert>
       )}
-      {isLocalAddress(url) && (
+      {isLoopback(url) && (
         <Alert color="yellow" variant="light" title={`${url} is only reachable from this computer`}>
           To use an agent on another host, the operator must set <code>public-url</code>.
         </Alert>

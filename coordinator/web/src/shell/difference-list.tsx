@@ -1,7 +1,8 @@
 import { Badge, Group, Stack, Text } from '@mantine/core'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 
-const CHANGE_STYLES: Readonly<
+/** Label and color for each kind of change. */
+export const CHANGE_STYLES: Readonly<
   Record<DefinitionDifference['change'], { readonly label: string; readonly color: string }>
 > = {
   added: { label: 'added', color: 'green' },

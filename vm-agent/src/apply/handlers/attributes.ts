@@ -1,3 +1,4 @@
+import { octal } from '@muster/contexts/resources/describe.ts'
 import type { Ownership } from '@muster/contexts/resources/resource.ts'
 import { findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
@@ -62,10 +63,6 @@ export async function compareAttributes(
   }
   if (present !== undefined && isOwnerOther) notes.push(`owner ${actual.uid}:${actual.gid}, expected ${names}`)
   return { owner: ids, differs: isModeOther || (present !== undefined && isOwnerOther), notes, notDone: [] }
-}
-
-function octal(mode: number): string {
-  return mode.toString(8).padStart(4, '0')
 }
 
 function unknown(kind: 'user' | 'group', name: string): ApplyError {

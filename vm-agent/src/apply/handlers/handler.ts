@@ -63,3 +63,8 @@ export const UP_TO_DATE: Finding = { action: 'none' }
 export function notDoneHere(reason: string, needsRoot: boolean): Finding {
   return { action: 'none', notDone: [{ reason, needsRoot }], notes: [`not done: ${reason}`] }
 }
+
+/** Returns a finding that changes nothing and only warns. */
+export function warning(code: HandlerWarning['code'], message: string): Finding {
+  return { ...UP_TO_DATE, warnings: [{ code, message }], notes: [message] }
+}

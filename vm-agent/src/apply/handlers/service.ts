@@ -5,7 +5,7 @@ import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../ma
 import { initScriptLinks } from '../services/init-script.ts'
 import { hasSystemd, inspectLiveService } from '../services/live-service.ts'
 import { findUnit, installLinks, type UnitLink, unitName } from '../services/unit-files.ts'
-import { type Finding, type HandlerWarning, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
+import { type Finding, type ResourceHandler, type ResourceOf, UP_TO_DATE, warning } from './handler.ts'
 
 /**
  * Enables a service, and starts it if systemd is running. In a tree, it creates the enabling links from the unit file
@@ -75,8 +75,4 @@ async function isEnabled(machine: TargetMachine, link: UnitLink): Promise<boolea
   const [, directory = '', letter = '', name = ''] = order
   const names = await machine.tree.names(await resolveOn(machine, directory))
   return names.some((present) => present.startsWith(letter) && present.slice(3) === name)
-}
-
-function warning(code: HandlerWarning['code'], message: string): Finding {
-  return { ...UP_TO_DATE, warnings: [{ code, message }], notes: [message] }
 }

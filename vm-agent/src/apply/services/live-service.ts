@@ -1,5 +1,5 @@
 import { addressOf, type ServiceResource } from '@muster/contexts/resources/resource.ts'
-import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE } from '../handlers/handler.ts'
+import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE, warning } from '../handlers/handler.ts'
 import type { TargetMachine } from '../machine.ts'
 import { FAILED } from '../state/run-state.ts'
 import { findUnit } from './unit-files.ts'
@@ -26,12 +26,12 @@ export async function inspectLiveService(
   desired: ServiceResource,
 ): Promise<Finding> {
   const state = await readUnitState(machine, unit)
-  if (state.load === 'masked') return warn('unit-masked', `${unit} is masked on this machine and was not started`)
+  if (state.load === 'masked') return warning('unit-masked', `${unit} is masked on this machine and was not started`)
   if (state.load === 'bad-setting' || state.load === 'error')
-    return warn('service-failed', `systemd cannot load ${unit}; see "systemctl status ${unit}"`)
+    return warning('service-failed', `systemd cannot load ${unit}; see "systemctl status ${unit}"`)
   if (state.load !== 'loaded' && (await isPlannedUnit(machine, unit))) return { action: 'create', undo: 'best-effort' }
   if (state.load !== 'loaded' && desired.whenMissing === 'skip') return UP_TO_DATE
-  if (state.load !== 'loaded') return warn('unit-missing', `the service ${unit} is not installed on this machine`)
+  if (state.load !== 'loaded') return warning('unit-missing', `the service ${unit} is not installed on this machine`)
   const isEnabled = state.enabled !== 'disabled'
   const verb = verbFor(desired, state, machine)
   if (isEnabled && verb === undefined) return UP_TO_DATE
@@ -125,8 +125,4 @@ async function callSystemctl(
   const { failure } = await readUnitState(machine, unit)
   const message = `"${argv.join(' ')}" failed${failure === undefined ? '' : `: the service ${failure}`}`
   return { code: 'service-failed', message, hint: journalHint(unit) }
-}
-
-function warn(code: HandlerWarning['code'], message: string): Finding {
-  return { ...UP_TO_DATE, warnings: [{ code, message }], notes: [message] }
 }

@@ -1,14 +1,9 @@
 import { Badge, Code, Group, Stack, Text } from '@mantine/core'
-import { comparePlans, type PlanDifference as Difference } from '@muster/contexts/plan/compare-plans.ts'
+import { comparePlans } from '@muster/contexts/plan/compare-plans.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { useMemo } from 'react'
 import { analyzeContext } from '../../editor/analyze-context.ts'
-
-const CHANGE_STYLES: Readonly<Record<Difference['change'], { readonly label: string; readonly color: string }>> = {
-  added: { label: 'added', color: 'green' },
-  changed: { label: 'changed', color: 'blue' },
-  removed: { label: 'removed', color: 'red' },
-}
+import { CHANGE_STYLES } from '../../shell/difference-list.tsx'
 
 interface PlanDifferenceProps {
   readonly before: string
