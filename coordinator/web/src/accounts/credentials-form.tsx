@@ -1,5 +1,6 @@
-import { Button, PasswordInput, Stack, TextInput } from '@mantine/core'
-import { type FormEvent, useState } from 'react'
+import { Button, PasswordInput, TextInput } from '@mantine/core'
+import { useState } from 'react'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { loginProblem, passwordProblem } from './credentials.ts'
 
@@ -26,46 +27,43 @@ export function CredentialsForm({ action, isNew, isPending, error, onSubmit }: C
         password: password === '' ? 'Enter your password.' : undefined,
       }
 
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     setChecked(true)
     if (problems.login === undefined && problems.password === undefined) onSubmit({ login: name, password })
   }
 
   return (
-    <form onSubmit={submit} noValidate>
-      <Stack>
-        {error !== null && error !== undefined && <ProblemAlert error={error} />}
-        <TextInput
-          label="Username"
-          description={
-            isNew ? 'Lowercase letters, digits, dots, dashes and underscores, starting with a letter.' : undefined
-          }
-          name="login"
-          autoComplete="username"
-          autoCapitalize="none"
-          spellCheck={false}
-          autoFocus
-          value={login}
-          error={isChecked ? problems.login : undefined}
-          onChange={(event) => setLogin(event.currentTarget.value)}
-        />
-        <PasswordInput
-          label="Password"
-          description={
-            isNew ? 'At least 10 characters. A few unrelated words are strong and easy to remember.' : undefined
-          }
-          name="password"
-          autoComplete={isNew ? 'new-password' : 'current-password'}
-          value={password}
-          error={isChecked ? problems.password : undefined}
-          onChange={(event) => setPassword(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
-        />
-        <Button type="submit" loading={isPending} fullWidth>
-          {action}
-        </Button>
-      </Stack>
-    </form>
+    <Form onSubmit={submit} noValidate>
+      {error !== null && error !== undefined && <ProblemAlert error={error} />}
+      <TextInput
+        label="Username"
+        description={
+          isNew ? 'Lowercase letters, digits, dots, dashes and underscores, starting with a letter.' : undefined
+        }
+        name="login"
+        autoComplete="username"
+        autoCapitalize="none"
+        spellCheck={false}
+        autoFocus
+        value={login}
+        error={isChecked ? problems.login : undefined}
+        onChange={(event) => setLogin(event.currentTarget.value)}
+      />
+      <PasswordInput
+        label="Password"
+        description={
+          isNew ? 'At least 10 characters. A few unrelated words are strong and easy to remember.' : undefined
+        }
+        name="password"
+        autoComplete={isNew ? 'new-password' : 'current-password'}
+        value={password}
+        error={isChecked ? problems.password : undefined}
+        onChange={(event) => setPassword(event.currentTarget.value)}
+        visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
+      />
+      <Button type="submit" loading={isPending} fullWidth>
+        {action}
+      </Button>
+    </Form>
   )
 }

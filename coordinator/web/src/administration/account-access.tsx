@@ -1,4 +1,4 @@
-import { Badge, Button, Group, Stack, Text } from '@mantine/core'
+import { Badge, Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { formatDeletion } from '@muster/protocol/format/account-deletion.ts'
 import type { AdministeredAccount } from '@muster/protocol/wire/coordinator/administration.ts'
@@ -7,6 +7,7 @@ import { api } from '../api/api.ts'
 import { identitiesQuery } from '../api/queries.ts'
 import { ConfirmOwner } from '../settings/confirm-owner.tsx'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
@@ -56,14 +57,11 @@ function Suspension({ account: { login, suspendedAt, operator } }: AccountProps)
             {operator !== undefined && ' They also lose the operator role.'}
           </Text>
           {change.error !== null && <ProblemAlert error={change.error} />}
-          <Group justify="flex-end">
-            <Button variant="default" onClick={dialog.close}>
-              Cancel
-            </Button>
+          <CancelOr onCancel={dialog.close}>
             <Button loading={change.isPending} onClick={() => change.mutate(undefined, { onSuccess: dialog.close })}>
               {action} account
             </Button>
-          </Group>
+          </CancelOr>
         </Stack>
       </Dialog>
     </>

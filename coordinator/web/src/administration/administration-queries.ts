@@ -1,6 +1,7 @@
 import type { Page } from '@muster/protocol/wire/common.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
+import { useChange } from '../api/use-change.ts'
 
 interface PageRequest {
   readonly cursor?: string
@@ -79,9 +80,5 @@ export function useChangeOperator() {
 
 /** Runs a change to another user's account, and reloads the list of accounts. */
 export function useAccountChange(change: () => Promise<void>) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: change,
-    onSuccess: () => client.invalidateQueries({ queryKey: ['administration'] }),
-  })
+  return useChange(['administration'], change)
 }

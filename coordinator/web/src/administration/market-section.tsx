@@ -1,9 +1,10 @@
 import { Button, Group, Stack, Text, Title } from '@mantine/core'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ModeratedEntry } from '@muster/protocol/wire/contexts/market.ts'
-import { useInfiniteQuery, useMutation, useQueryClient } from '@tanstack/react-query'
+import { useInfiniteQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { api } from '../api/api.ts'
+import { useChange } from '../api/use-change.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import type { Column } from '../shell/row-table.tsx'
 import { moderatedPages } from './administration-queries.ts'
@@ -47,11 +48,9 @@ function Reports({ reports }: Pick<ModeratedEntry, 'reports'>) {
 }
 
 function Decision({ entry: { id, isHidden, reports } }: { readonly entry: ModeratedEntry }) {
-  const client = useQueryClient()
-  const decide = useMutation({
-    mutationFn: (willBeHidden: boolean) => api.administration.moderate(id, { isHidden: willBeHidden }),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['administration', 'market'] }),
-  })
+  const decide = useChange(['administration', 'market'], (willBeHidden: boolean) =>
+    api.administration.moderate(id, { isHidden: willBeHidden }),
+  )
   return (
     <Stack gap="xs">
       {decide.error !== null && <ProblemAlert error={decide.error} />}

@@ -11,6 +11,7 @@ import { api } from './api.ts'
 import { browserClock } from './browser-clock.ts'
 import { sessionQuery } from './queries.ts'
 import { setSignedInHint } from './session-hint.ts'
+import { useChange } from './use-change.ts'
 
 /** Signs in with a password. */
 export function useSignIn() {
@@ -52,45 +53,25 @@ export function startSession(client: QueryClient, session: Session): void {
 
 /** Changes the password, which ends all other sessions. */
 export function useChangePassword() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (change: PasswordChange) => api.accounts.changePassword(change),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['sessions'] }),
-  })
+  return useChange(['sessions'], (change: PasswordChange) => api.accounts.changePassword(change))
 }
 
 /** Signs another browser out. */
 export function useEndSession() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (id: string) => api.accounts.endSession(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['sessions'] }),
-  })
+  return useChange(['sessions'], (id: string) => api.accounts.endSession(id))
 }
 
 /** Creates an API token. */
 export function useCreateToken() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (token: NewToken) => api.accounts.createToken(token),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['tokens'] }),
-  })
+  return useChange(['tokens'], (token: NewToken) => api.accounts.createToken(token))
 }
 
 /** Revokes an API token. */
 export function useRevokeToken() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (id: string) => api.accounts.revokeToken(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['tokens'] }),
-  })
+  return useChange(['tokens'], (id: string) => api.accounts.revokeToken(id))
 }
 
 /** Approves a device code from a CLI or another browser. */
 export function useApproveDevice() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (userCode: string) => api.accounts.approveDevice({ userCode }),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['tokens'] }),
-  })
+  return useChange(['tokens'], (userCode: string) => api.accounts.approveDevice({ userCode }))
 }

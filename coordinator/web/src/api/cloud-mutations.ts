@@ -2,6 +2,7 @@ import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/clusters/clou
 import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { cloudQuery } from './cloud-queries.ts'
+import { useChange } from './use-change.ts'
 
 /** Registers a cloud. The response contains the agent's enrollment token. */
 export function useAddCloud() {
@@ -48,11 +49,7 @@ export function useRemoveCloud(id: string) {
 
 /** Gives up access to a shared cloud. Fails with `cloud-in-use` while the user's clusters may have machines there. */
 export function useRemoveSharedCloud(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: () => api.clouds.giveBack(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['clouds'] }),
-  })
+  return useChange(['clouds'], () => api.clouds.giveBack(id))
 }
 
 function takeCloud(client: QueryClient, cloud: Cloud): Promise<void> {

@@ -3,6 +3,7 @@ import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { rememberNext } from '../accounts/provider-redirect.ts'
 import { startSession } from './account-mutations.ts'
 import { api } from './api.ts'
+import { useChange } from './use-change.ts'
 
 /** Parameters for a redirect to an identity provider. */
 interface ProviderRedirect {
@@ -37,11 +38,7 @@ export function useAcceptReply() {
 
 /** Unlinks an identity from the account. */
 export function useRemoveIdentity() {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (id: string) => api.providers.removeIdentity(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['identities'] }),
-  })
+  return useChange(['identities'], (id: string) => api.providers.removeIdentity(id))
 }
 
 /** Reauthenticates the user with their password. */

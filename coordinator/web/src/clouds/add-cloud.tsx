@@ -1,14 +1,15 @@
-import { Button, Code, Divider, Group, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Code, Divider, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { isLoopback, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useAddCloud } from '../api/cloud-mutations.ts'
 import { metaQuery } from '../api/queries.ts'
 import { InstallCommand } from '../install/install-command.tsx'
 import { Command } from '../shell/command.tsx'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { cloudNameProblem } from './cloud-name-problem.ts'
@@ -88,37 +89,31 @@ interface NameFormProps {
 function NameForm({ isPending, error, onSubmit, onCancel }: NameFormProps) {
   const [name, setName] = useState('')
   const problem = cloudNameProblem(name)
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (problem === undefined) onSubmit(name)
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {error !== null && <ProblemAlert error={error} />}
-        <TextInput
-          label="Name"
-          description="Used in cluster definitions, for example cern or my-laptop. It cannot be changed later."
-          value={name}
-          error={name === '' ? undefined : problem}
-          onChange={(event) => setName(event.currentTarget.value.trim())}
-          autoComplete="off"
-          autoCapitalize="none"
-          data-autofocus
-        />
-        <Text size="sm" c="dimmed">
-          Next, you get an enrollment token for the agent. You configure the provider and credentials on the agent’s
-          host. Credentials are never sent to the coordinator.
-        </Text>
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={isPending} disabled={problem !== undefined}>
-            Add cloud
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {error !== null && <ProblemAlert error={error} />}
+      <TextInput
+        label="Name"
+        description="Used in cluster definitions, for example cern or my-laptop. It cannot be changed later."
+        value={name}
+        error={name === '' ? undefined : problem}
+        onChange={(event) => setName(event.currentTarget.value.trim())}
+        autoComplete="off"
+        autoCapitalize="none"
+        data-autofocus
+      />
+      <Text size="sm" c="dimmed">
+        Next, you get an enrollment token for the agent. You configure the provider and credentials on the agent’s host.
+        Credentials are never sent to the coordinator.
+      </Text>
+      <CancelOr onCancel={onCancel}>
+        <Button type="submit" loading={isPending} disabled={problem !== undefined}>
+          Add cloud
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

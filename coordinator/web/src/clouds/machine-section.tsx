@@ -10,6 +10,7 @@ import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudMachine, MachineAction } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
@@ -180,14 +181,11 @@ function Confirmation({
     <Stack>
       {explanation}
       {change.error !== null && <ProblemAlert error={change.error} />}
-      <Group justify="flex-end">
-        <Button variant="default" onClick={onClose}>
-          Cancel
-        </Button>
+      <CancelOr onCancel={onClose}>
         <Button {...(action === 'terminate' && { color: 'red.9' })} loading={change.isPending} onClick={confirm}>
           {VERBS[action]} the machine
         </Button>
-      </Group>
+      </CancelOr>
     </Stack>
   )
 }

@@ -9,6 +9,7 @@ import { cloudQuery } from '../api/cloud-queries.ts'
 import { leaveAfter } from '../api/gone.ts'
 import { clustersQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 /** Button and dialog for giving up access to a cloud that another user has shared. */
@@ -89,17 +90,14 @@ function Confirmation({ cloud, onClose }: { readonly cloud: Cloud; readonly onCl
         None of your clusters has machines in this cloud. After you remove it, they can no longer launch machines there.{' '}
         {cloud.owner} will see that you removed it and can share it with you again.
       </Text>
-      <Group justify="flex-end">
-        <Button variant="default" onClick={onClose}>
-          Cancel
-        </Button>
+      <CancelOr onCancel={onClose}>
         <Button
           loading={giveBack.isPending}
           onClick={() => leaveAfter(giveBack, undefined, () => navigate({ to: '/clouds' }))}
         >
           Remove from my list
         </Button>
-      </Group>
+      </CancelOr>
     </Stack>
   )
 }

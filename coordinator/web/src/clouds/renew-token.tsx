@@ -1,9 +1,10 @@
-import { Button, Group, Stack, Text } from '@mantine/core'
+import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconKey } from '@tabler/icons-react'
 import { useRenewToken } from '../api/cloud-mutations.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { EnrollmentView } from './enrollment-view.tsx'
 
@@ -33,10 +34,7 @@ export function RenewToken({ cloud }: { readonly cloud: Cloud }) {
                 ? 'The current agent’s access is revoked immediately. Its machines keep running. A new agent has different keys, so redeploy this cloud’s clusters afterward.'
                 : 'The previous token will stop working.'}
             </Text>
-            <Group justify="flex-end">
-              <Button variant="default" onClick={close}>
-                Cancel
-              </Button>
+            <CancelOr onCancel={close}>
               <Button
                 color={cloud.isEnrolled ? 'red.9' : 'petrol'}
                 loading={renew.isPending}
@@ -44,7 +42,7 @@ export function RenewToken({ cloud }: { readonly cloud: Cloud }) {
               >
                 {cloud.isEnrolled ? 'Revoke agent and create token' : 'Create token'}
               </Button>
-            </Group>
+            </CancelOr>
           </Stack>
         ) : (
           <EnrollmentView enrollment={renew.data} onClose={close} />

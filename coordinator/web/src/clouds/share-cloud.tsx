@@ -1,14 +1,15 @@
-import { Alert, Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, TextInput } from '@mantine/core'
+import { Alert, Autocomplete, Button, NumberInput, SimpleGrid, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { parseBudget } from '@muster/clusters/costs/parse-budget.ts'
 import { type CloudGuest, shareWarnings } from '@muster/clusters/sharing/cloud-guests.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { catalogQuery, cloudQuery } from '../api/cloud-queries.ts'
 import { groupsQuery } from '../groups/group-queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { useShareCloud } from './use-cloud-users.ts'
 
@@ -63,8 +64,7 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
   const { data: cloud = {} } = useQuery(cloudQuery(cloudId))
   const { data: stored } = useQuery(catalogQuery(cloudId))
   const warnings = shareWarnings(cloud, stored?.catalog, withoutUndefined({ moneyPerMonth: budget }))
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     const allowance = withoutUndefined({
       ...counts,
       machines: numberIn(machines),
@@ -76,49 +76,44 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
     if (account !== '' && !isInFile && !isMoneyWrong) share.mutate({ account, allowance }, { onSuccess: onClose })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {share.error !== null && <ProblemAlert error={share.error} />}
-        {guest === undefined && (
-          <AccountField
-            value={name}
-            onChange={setName}
-            error={
-              isInFile ? `${account} is listed in the agent’s config file and can only be changed there.` : undefined
-            }
-          />
-        )}
-        <Text size="sm" c="dimmed">
-          Limits apply to the total across all their clusters in this cloud. Leave a field empty for no limit.
-        </Text>
-        <SimpleGrid cols={{ base: 1, xs: 2 }}>
-          <NumberInput label="Machines" value={machines} onChange={setMachines} min={0} allowDecimal={false} />
-          <NumberInput label="CPUs" value={cpus} onChange={setCpus} min={0} allowDecimal={false} />
-          <NumberInput label="Memory (GiB)" value={memory} onChange={setMemory} min={0} decimalScale={3} />
-          <NumberInput label="Volumes (GiB)" value={storage} onChange={setStorage} min={0} allowDecimal={false} />
-          <TextInput
-            label="Monthly budget"
-            placeholder="200 EUR"
-            value={money}
-            onChange={(event) => setMoney(event.currentTarget.value)}
-            error={isMoneyWrong ? 'Enter an amount and a currency, such as 200 EUR.' : undefined}
-          />
-        </SimpleGrid>
-        {warnings.map((warning) => (
-          <Alert key={warning} color="yellow" variant="light" role="status">
-            {warning}
-          </Alert>
-        ))}
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={share.isPending} disabled={account === '' || isInFile || isMoneyWrong}>
-            {guest === undefined || guest.hasDeclined ? 'Share' : 'Save'}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {share.error !== null && <ProblemAlert error={share.error} />}
+      {guest === undefined && (
+        <AccountField
+          value={name}
+          onChange={setName}
+          error={
+            isInFile ? `${account} is listed in the agent’s config file and can only be changed there.` : undefined
+          }
+        />
+      )}
+      <Text size="sm" c="dimmed">
+        Limits apply to the total across all their clusters in this cloud. Leave a field empty for no limit.
+      </Text>
+      <SimpleGrid cols={{ base: 1, xs: 2 }}>
+        <NumberInput label="Machines" value={machines} onChange={setMachines} min={0} allowDecimal={false} />
+        <NumberInput label="CPUs" value={cpus} onChange={setCpus} min={0} allowDecimal={false} />
+        <NumberInput label="Memory (GiB)" value={memory} onChange={setMemory} min={0} decimalScale={3} />
+        <NumberInput label="Volumes (GiB)" value={storage} onChange={setStorage} min={0} allowDecimal={false} />
+        <TextInput
+          label="Monthly budget"
+          placeholder="200 EUR"
+          value={money}
+          onChange={(event) => setMoney(event.currentTarget.value)}
+          error={isMoneyWrong ? 'Enter an amount and a currency, such as 200 EUR.' : undefined}
+        />
+      </SimpleGrid>
+      {warnings.map((warning) => (
+        <Alert key={warning} color="yellow" variant="light" role="status">
+          {warning}
+        </Alert>
+      ))}
+      <CancelOr onCancel={onClose}>
+        <Button type="submit" loading={share.isPending} disabled={account === '' || isInFile || isMoneyWrong}>
+          {guest === undefined || guest.hasDeclined ? 'Share' : 'Save'}
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }
 

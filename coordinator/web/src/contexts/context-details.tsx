@@ -1,7 +1,8 @@
-import { Button, Group, Stack, Textarea, TextInput } from '@mantine/core'
+import { Button, Group, Textarea, TextInput } from '@mantine/core'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useChangeContext } from '../api/context-mutations.ts'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { nameProblem } from './name-problem.ts'
 
@@ -12,30 +13,27 @@ export function ContextDetails({ context, etag }: { readonly context: Context; r
   const change = useChangeContext(context.id)
   const problem = nameProblem(name)
   const isSame = name.trim() === context.name && description.trim() === context.description
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     const input = { name: name.trim(), description: description.trim() }
     if (problem === undefined) change.mutate({ change: input, etag })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack maw={560}>
-        {change.error !== null && <ProblemAlert error={change.error} />}
-        <TextInput label="Name" value={name} error={problem} onChange={(event) => setName(event.currentTarget.value)} />
-        <Textarea
-          label="Description"
-          value={description}
-          maxLength={2000}
-          autosize
-          minRows={2}
-          onChange={(event) => setDescription(event.currentTarget.value)}
-        />
-        <Group>
-          <Button type="submit" loading={change.isPending} disabled={isSame || problem !== undefined}>
-            Save details
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit} maw={560}>
+      {change.error !== null && <ProblemAlert error={change.error} />}
+      <TextInput label="Name" value={name} error={problem} onChange={(event) => setName(event.currentTarget.value)} />
+      <Textarea
+        label="Description"
+        value={description}
+        maxLength={2000}
+        autosize
+        minRows={2}
+        onChange={(event) => setDescription(event.currentTarget.value)}
+      />
+      <Group>
+        <Button type="submit" loading={change.isPending} disabled={isSame || problem !== undefined}>
+          Save details
+        </Button>
+      </Group>
+    </Form>
   )
 }

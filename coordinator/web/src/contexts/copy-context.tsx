@@ -1,14 +1,15 @@
-import { Button, Group, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconCopy } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useNavigate } from '@tanstack/react-router'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useCreateContext } from '../api/context-mutations.ts'
 import { versionQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { nameProblem } from './name-problem.ts'
 
@@ -34,8 +35,7 @@ function CopyForm({ context, onCancel }: { readonly context: Context; readonly o
   const create = useCreateContext()
   const navigate = useNavigate()
   const problem = nameProblem(name)
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (problem !== undefined || text.data === undefined) return
     const { format, body } = text.data
     const note = `from ${referenceOf(context)}@${latest.version}`
@@ -45,30 +45,25 @@ function CopyForm({ context, onCancel }: { readonly context: Context; readonly o
     )
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        <Text size="sm">
-          You own the copy. Later versions of the original do not affect it.
-          {latest.format === 'age' && ' It stays sealed with the same passphrase.'}
-        </Text>
-        {text.error !== null && <ProblemAlert error={text.error} />}
-        {create.error !== null && <ProblemAlert error={create.error} />}
-        <TextInput
-          label="Name of the copy"
-          value={name}
-          error={problem}
-          onChange={(event) => setName(event.currentTarget.value)}
-          data-autofocus
-        />
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={create.isPending} disabled={problem !== undefined || text.data === undefined}>
-            Copy
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      <Text size="sm">
+        You own the copy. Later versions of the original do not affect it.
+        {latest.format === 'age' && ' It stays sealed with the same passphrase.'}
+      </Text>
+      {text.error !== null && <ProblemAlert error={text.error} />}
+      {create.error !== null && <ProblemAlert error={create.error} />}
+      <TextInput
+        label="Name of the copy"
+        value={name}
+        error={problem}
+        onChange={(event) => setName(event.currentTarget.value)}
+        data-autofocus
+      />
+      <CancelOr onCancel={onCancel}>
+        <Button type="submit" loading={create.isPending} disabled={problem !== undefined || text.data === undefined}>
+          Copy
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

@@ -1,4 +1,4 @@
-import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Stack, Text } from '@mantine/core'
 import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -9,6 +9,7 @@ import { forgetLinkedClient, linkedNewcomer } from '../orders/linked-client.ts'
 import { useAdmitClient, useOwner } from '../orders/owner-query.ts'
 import { ConfirmOwner } from '../settings/confirm-owner.tsx'
 import { FactList } from '../shell/fact-list.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { describeTime } from '../shell/time/format-time.ts'
@@ -120,10 +121,7 @@ function ApproveDevice({ code, kind, onApproved, onCancel }: ApproveDeviceProps)
           onCancel={onCancel}
         />
       ) : (
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
+        <CancelOr onCancel={onCancel}>
           <Button
             loading={approve.isPending || admit.isPending || owner.isLoading}
             disabled={kind === 'command' && identities === undefined}
@@ -131,7 +129,7 @@ function ApproveDevice({ code, kind, onApproved, onCancel }: ApproveDeviceProps)
           >
             Approve
           </Button>
-        </Group>
+        </CancelOr>
       )}
     </Stack>
   )

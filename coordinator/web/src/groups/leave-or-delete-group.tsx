@@ -1,4 +1,4 @@
-import { Button, Group as Row, Stack, Text } from '@mantine/core'
+import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -7,6 +7,7 @@ import { useNavigate } from '@tanstack/react-router'
 import { api } from '../api/api.ts'
 import { leaveAfter } from '../api/gone.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { useGroupChange } from './group-queries.ts'
 
@@ -41,10 +42,7 @@ export function LeaveOrDeleteGroup({ group, login }: LeaveOrDeleteGroupProps) {
               ? 'Members immediately lose access to everything shared with the group. Shared items stay with their owners.'
               : 'You immediately lose access to everything shared with the group. To rejoin, you need a new invitation.'}
           </Text>
-          <Row justify="flex-end">
-            <Button variant="default" onClick={dialog.close}>
-              Cancel
-            </Button>
+          <CancelOr onCancel={dialog.close}>
             <Button
               color="red.9"
               loading={end.isPending}
@@ -52,7 +50,7 @@ export function LeaveOrDeleteGroup({ group, login }: LeaveOrDeleteGroupProps) {
             >
               {label} this group
             </Button>
-          </Row>
+          </CancelOr>
         </Stack>
       </Dialog>
     </>

@@ -1,10 +1,11 @@
-import { Button, Group, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { IconPlus } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { api } from '../api/api.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { useGroupChange } from './group-queries.ts'
 
@@ -28,36 +29,30 @@ function GroupForm({ onCancel }: { readonly onCancel: () => void }) {
   const navigate = useNavigate()
   const create = useGroupChange((input: string) => api.groups.create({ name: input }))
   const isValid = /^[a-z0-9][a-z0-9._-]{0,62}$/.test(name)
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (isValid) create.mutate(name, { onSuccess: ({ id }) => void navigate({ to: '/groups/$id', params: { id } }) })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {create.error !== null && <ProblemAlert error={create.error} />}
-        <TextInput
-          label="Name"
-          description="Shown to others with your username as a prefix, for example alice/pool."
-          value={name}
-          error={name === '' || isValid ? undefined : 'Use lowercase letters, digits, dots, dashes and underscores.'}
-          onChange={(event) => setName(event.currentTarget.value.trim())}
-          autoComplete="off"
-          autoCapitalize="none"
-          data-autofocus
-        />
-        <Text size="sm" c="dimmed">
-          Next, you can create an invitation link.
-        </Text>
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={create.isPending} disabled={!isValid}>
-            Create group
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {create.error !== null && <ProblemAlert error={create.error} />}
+      <TextInput
+        label="Name"
+        description="Shown to others with your username as a prefix, for example alice/pool."
+        value={name}
+        error={name === '' || isValid ? undefined : 'Use lowercase letters, digits, dots, dashes and underscores.'}
+        onChange={(event) => setName(event.currentTarget.value.trim())}
+        autoComplete="off"
+        autoCapitalize="none"
+        data-autofocus
+      />
+      <Text size="sm" c="dimmed">
+        Next, you can create an invitation link.
+      </Text>
+      <CancelOr onCancel={onCancel}>
+        <Button type="submit" loading={create.isPending} disabled={!isValid}>
+          Create group
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

@@ -1,11 +1,12 @@
-import { Button, Group, Stack, TextInput } from '@mantine/core'
+import { Button, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPencil } from '@tabler/icons-react'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useRenameMachine } from '../api/machine-mutations.ts'
 import { nameProblem } from '../contexts/name-problem.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 /** Button and dialog that rename a machine. */
@@ -19,8 +20,7 @@ export function RenameMachine({ machine, etag }: { readonly machine: Machine; re
     rename.reset()
     dialog.open()
   }
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (problem === undefined) rename.mutate({ id: machine.id, etag, name: name.trim() }, { onSuccess: dialog.close })
   }
   return (
@@ -29,26 +29,21 @@ export function RenameMachine({ machine, etag }: { readonly machine: Machine; re
         Rename
       </Button>
       <Dialog isOpen={isOpen} onClose={dialog.close} title="Rename this machine">
-        <form onSubmit={submit}>
-          <Stack>
-            {rename.error !== null && <ProblemAlert error={rename.error} />}
-            <TextInput
-              label="Name"
-              value={name}
-              error={problem}
-              onChange={(event) => setName(event.currentTarget.value)}
-              data-autofocus
-            />
-            <Group justify="flex-end">
-              <Button variant="default" onClick={dialog.close}>
-                Cancel
-              </Button>
-              <Button type="submit" loading={rename.isPending} disabled={problem !== undefined}>
-                Rename
-              </Button>
-            </Group>
-          </Stack>
-        </form>
+        <Form onSubmit={submit}>
+          {rename.error !== null && <ProblemAlert error={rename.error} />}
+          <TextInput
+            label="Name"
+            value={name}
+            error={problem}
+            onChange={(event) => setName(event.currentTarget.value)}
+            data-autofocus
+          />
+          <CancelOr onCancel={dialog.close}>
+            <Button type="submit" loading={rename.isPending} disabled={problem !== undefined}>
+              Rename
+            </Button>
+          </CancelOr>
+        </Form>
       </Dialog>
     </>
   )

@@ -1,10 +1,11 @@
-import { Alert, Button, Checkbox, Code, Group, List, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Code, List, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { UndoView, View } from '@muster/protocol/wire/machines/order-messages.ts'
 import { IconArrowBackUp, IconHistoryOff } from '@tabler/icons-react'
 import { useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { type MachineConnection, useUndo } from './use-machine.ts'
 
@@ -67,10 +68,7 @@ export function UndoApply({ connection, view, undo }: UndoApplyProps) {
               />
             </Stack>
           )}
-          <Group justify="flex-end">
-            <Button variant="default" onClick={dialog.close}>
-              Cancel
-            </Button>
+          <CancelOr onCancel={dialog.close}>
             <Button
               loading={takeBack.isPending}
               disabled={changedSince.length > 0 && !isForced}
@@ -78,7 +76,7 @@ export function UndoApply({ connection, view, undo }: UndoApplyProps) {
             >
               Undo
             </Button>
-          </Group>
+          </CancelOr>
         </Stack>
       </Dialog>
     </>

@@ -4,10 +4,11 @@ import { entryLink } from '@muster/contexts/market/entry-link.ts'
 import type { MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { IconFlag, IconLink, IconStar, IconStarFilled } from '@tabler/icons-react'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { api } from '../api/api.ts'
 import { sessionQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 /** Buttons to star, report and copy a link to a listing. Operators can also mark it as official. */
@@ -61,8 +62,7 @@ function Report({ id }: { readonly id: string }) {
     mutationFn: () => api.market.report(id, { reason: reason.trim() }),
     onSuccess: dialog.close,
   })
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (reason.trim() !== '') report.mutate()
   }
   return (
@@ -71,29 +71,24 @@ function Report({ id }: { readonly id: string }) {
         {report.isSuccess ? 'Reported' : 'Report…'}
       </Button>
       <Dialog isOpen={isOpen} onClose={dialog.close} title="Report this listing">
-        <form onSubmit={submit}>
-          <Stack>
-            {report.error !== null && <ProblemAlert error={report.error} />}
-            <Textarea
-              label="What is wrong with it?"
-              description="This coordinator’s operators will see your report and your username."
-              value={reason}
-              maxLength={500}
-              autosize
-              minRows={3}
-              onChange={(event) => setReason(event.currentTarget.value)}
-              data-autofocus
-            />
-            <Group justify="flex-end">
-              <Button variant="default" onClick={dialog.close}>
-                Cancel
-              </Button>
-              <Button type="submit" loading={report.isPending} disabled={reason.trim() === ''}>
-                Send report
-              </Button>
-            </Group>
-          </Stack>
-        </form>
+        <Form onSubmit={submit}>
+          {report.error !== null && <ProblemAlert error={report.error} />}
+          <Textarea
+            label="What is wrong with it?"
+            description="This coordinator’s operators will see your report and your username."
+            value={reason}
+            maxLength={500}
+            autosize
+            minRows={3}
+            onChange={(event) => setReason(event.currentTarget.value)}
+            data-autofocus
+          />
+          <CancelOr onCancel={dialog.close}>
+            <Button type="submit" loading={report.isPending} disabled={reason.trim() === ''}>
+              Send report
+            </Button>
+          </CancelOr>
+        </Form>
       </Dialog>
     </>
   )

@@ -1,8 +1,9 @@
 import { readOwnEntry } from '@muster/contexts/context/find-entry.ts'
 import type { Publication } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
+import { infiniteQueryOptions, queryOptions } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
+import { useChange } from '../api/use-change.ts'
 import type { MarketSearch } from './market-search.ts'
 
 /** Paginated query for listings. */
@@ -37,18 +38,10 @@ export function ownEntryQuery({ id, name }: { readonly id: string; readonly name
 
 /** Publishes a version to the market. */
 export function usePublish(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (publication: Publication) => api.market.publish(id, publication),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['market'] }),
-  })
+  return useChange(['market'], (publication: Publication) => api.market.publish(id, publication))
 }
 
 /** Withdraws a version from the market. */
 export function useWithdraw(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (version: number) => api.market.withdraw(id, { version }),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['market'] }),
-  })
+  return useChange(['market'], (version: number) => api.market.withdraw(id, { version }))
 }

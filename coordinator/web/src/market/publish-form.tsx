@@ -1,4 +1,4 @@
-import { Button, Group, NativeSelect, Stack, TagsInput, Text, Textarea, TextInput } from '@mantine/core'
+import { Button, Group, NativeSelect, TagsInput, Text, Textarea, TextInput } from '@mantine/core'
 import {
   Category,
   defaultAppearance,
@@ -7,8 +7,9 @@ import {
   type MarketEntryDetails,
 } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { metaQuery } from '../api/queries.ts'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { CATEGORIES, ListingIcon } from './appearance.tsx'
 import { usePublish } from './market-queries.ts'
@@ -41,8 +42,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
   const { data: meta } = useQuery(metaQuery)
   const { version } = thing
   const isComplete = title.trim() !== '' && summary.trim() !== '' && license.trim() !== ''
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (!isComplete) return
     const listing = {
       title: title.trim(),
@@ -57,78 +57,74 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
     publish.mutate({ version, ...listing, isAllPublic: true })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {publish.error !== null && <ProblemAlert error={publish.error} />}
-        <Group align="flex-end">
-          <TextInput
-            label="Title"
-            flex="1 1 240px"
-            value={title}
-            maxLength={100}
-            onChange={(event) => setTitle(event.currentTarget.value)}
-            required
-          />
-          <NativeSelect
-            label="Category"
-            data={Category.enum.map((value) => ({ value, label: CATEGORIES[value].label }))}
-            value={category}
-            onChange={(event) => setCategory(event.currentTarget.value as Category)}
-          />
-          <NativeSelect
-            label="Icon"
-            data={EntryIcon.enum}
-            value={icon}
-            onChange={(event) => setIcon(event.currentTarget.value as EntryIcon)}
-          />
-          <ListingIcon icon={icon} category={category} size={36} />
-        </Group>
+    <Form onSubmit={submit}>
+      {publish.error !== null && <ProblemAlert error={publish.error} />}
+      <Group align="flex-end">
         <TextInput
-          label="Summary"
-          description="One sentence"
-          value={summary}
-          maxLength={200}
-          onChange={(event) => setSummary(event.currentTarget.value)}
+          label="Title"
+          flex="1 1 240px"
+          value={title}
+          maxLength={100}
+          onChange={(event) => setTitle(event.currentTarget.value)}
           required
         />
-        <TextInput
-          label="License"
-          description="Terms of use, for example Apache-2.0 or CC0-1.0"
-          value={license}
-          maxLength={60}
-          onChange={(event) => setLicense(event.currentTarget.value)}
-          required
+        <NativeSelect
+          label="Category"
+          data={Category.enum.map((value) => ({ value, label: CATEGORIES[value].label }))}
+          value={category}
+          onChange={(event) => setCategory(event.currentTarget.value as Category)}
         />
-        <TagsInput
-          label="Tags"
-          description="Search keywords, for example atlas or batch"
-          value={[...tags]}
-          maxTags={MAX_TAGS}
-          splitChars={[',', ' ']}
-          onChange={(terms) => setTags([...new Set(terms.map(tagOf).filter((tag) => tag !== ''))])}
+        <NativeSelect
+          label="Icon"
+          data={EntryIcon.enum}
+          value={icon}
+          onChange={(event) => setIcon(event.currentTarget.value as EntryIcon)}
         />
-        <Textarea
-          label="Description"
-          description="How to use it, in Markdown"
-          value={description}
-          maxLength={30_000}
-          autosize
-          minRows={5}
-          maxRows={20}
-          onChange={(event) => setDescription(event.currentTarget.value)}
-        />
-        {meta?.isMarketPublic && (
-          <Text size="sm">
-            This market is public: anyone can read this listing and your username without signing in.
-          </Text>
-        )}
-        <Group>
-          <Button type="submit" loading={publish.isPending} disabled={!isComplete}>
-            {entry?.version === version ? 'Save listing' : `Publish version ${version}`}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+        <ListingIcon icon={icon} category={category} size={36} />
+      </Group>
+      <TextInput
+        label="Summary"
+        description="One sentence"
+        value={summary}
+        maxLength={200}
+        onChange={(event) => setSummary(event.currentTarget.value)}
+        required
+      />
+      <TextInput
+        label="License"
+        description="Terms of use, for example Apache-2.0 or CC0-1.0"
+        value={license}
+        maxLength={60}
+        onChange={(event) => setLicense(event.currentTarget.value)}
+        required
+      />
+      <TagsInput
+        label="Tags"
+        description="Search keywords, for example atlas or batch"
+        value={[...tags]}
+        maxTags={MAX_TAGS}
+        splitChars={[',', ' ']}
+        onChange={(terms) => setTags([...new Set(terms.map(tagOf).filter((tag) => tag !== ''))])}
+      />
+      <Textarea
+        label="Description"
+        description="How to use it, in Markdown"
+        value={description}
+        maxLength={30_000}
+        autosize
+        minRows={5}
+        maxRows={20}
+        onChange={(event) => setDescription(event.currentTarget.value)}
+      />
+      {meta?.isMarketPublic && (
+        <Text size="sm">This market is public: anyone can read this listing and your username without signing in.</Text>
+      )}
+      <Group>
+        <Button type="submit" loading={publish.isPending} disabled={!isComplete}>
+          {entry?.version === version ? 'Save listing' : `Publish version ${version}`}
+        </Button>
+      </Group>
+    </Form>
   )
 }
 

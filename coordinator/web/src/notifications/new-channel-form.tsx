@@ -1,7 +1,8 @@
-import { Button, Group, NativeSelect, Stack, Text, TextInput } from '@mantine/core'
+import { Button, NativeSelect, Text, TextInput } from '@mantine/core'
 import { CHANNEL_KINDS, type ChannelKind } from '@muster/protocol/wire/accounts/notifications.ts'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { api } from '../api/api.ts'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
 import { KINDS } from './channel-kinds.ts'
@@ -31,44 +32,38 @@ export function NewChannelForm({ canSendEmail, onClose }: NewChannelFormProps) {
       </ShownOnce>
     )
   }
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     add.mutate(undefined, { onSuccess: ({ signingSecret }) => signingSecret === undefined && onClose() })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {add.error !== null && <ProblemAlert error={add.error} />}
-        <NativeSelect
-          label="Send to"
-          description={canSendEmail ? undefined : 'Email is unavailable, because this coordinator has no mail server.'}
-          data={CHANNEL_KINDS.map((value) => ({
-            value,
-            label: KINDS[value].name,
-            disabled: value === 'email' && !canSendEmail,
-          }))}
-          value={kind}
-          onChange={(event) => setKind(event.currentTarget.value as ChannelKind)}
-        />
-        <TextInput
-          label={kind === 'email' ? 'Email address' : 'Webhook URL'}
-          type={kind === 'email' ? 'email' : 'url'}
-          autoComplete={kind === 'email' ? 'email' : 'off'}
-          description={KINDS[kind].help}
-          placeholder={KINDS[kind].example}
-          value={target}
-          onChange={(event) => setTarget(event.currentTarget.value)}
-          data-autofocus
-        />
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={add.isPending} disabled={target.trim() === ''}>
-            {kind === 'email' ? 'Send code' : 'Add webhook'}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {add.error !== null && <ProblemAlert error={add.error} />}
+      <NativeSelect
+        label="Send to"
+        description={canSendEmail ? undefined : 'Email is unavailable, because this coordinator has no mail server.'}
+        data={CHANNEL_KINDS.map((value) => ({
+          value,
+          label: KINDS[value].name,
+          disabled: value === 'email' && !canSendEmail,
+        }))}
+        value={kind}
+        onChange={(event) => setKind(event.currentTarget.value as ChannelKind)}
+      />
+      <TextInput
+        label={kind === 'email' ? 'Email address' : 'Webhook URL'}
+        type={kind === 'email' ? 'email' : 'url'}
+        autoComplete={kind === 'email' ? 'email' : 'off'}
+        description={KINDS[kind].help}
+        placeholder={KINDS[kind].example}
+        value={target}
+        onChange={(event) => setTarget(event.currentTarget.value)}
+        data-autofocus
+      />
+      <CancelOr onCancel={onClose}>
+        <Button type="submit" loading={add.isPending} disabled={target.trim() === ''}>
+          {kind === 'email' ? 'Send code' : 'Add webhook'}
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

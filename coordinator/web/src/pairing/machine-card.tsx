@@ -1,8 +1,9 @@
-import { Alert, Button, Group, Paper, Stack, Text } from '@mantine/core'
+import { Alert, Button, Paper, Stack, Text } from '@mantine/core'
 import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { StepTitle } from '../applying/step-title.tsx'
 import { FactList } from '../shell/fact-list.tsx'
+import { CancelOr } from '../shell/form.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 
 interface MachineCardProps {
@@ -31,14 +32,11 @@ export function MachineCard({ claim, isPending, onConfirm, onCancel }: MachineCa
             passwords.
           </Text>
         </Alert>
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
+        <CancelOr onCancel={onCancel}>
           <Button loading={isPending} onClick={onConfirm}>
             Yes, this is my machine
           </Button>
-        </Group>
+        </CancelOr>
       </Stack>
     </Paper>
   )

@@ -1,6 +1,7 @@
-import { Button, Group, Paper, Stack, Text, TextInput } from '@mantine/core'
-import { type FormEvent, useState } from 'react'
+import { Button, Group, Paper, Text, TextInput } from '@mantine/core'
+import { useState } from 'react'
 import { retryAfterSeconds } from '../api/explain-error.ts'
+import { Form } from '../shell/form.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { useCountdown } from '../shell/time/use-countdown.ts'
@@ -26,38 +27,35 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
     setPin(formatPinInput(typed))
     setInvalid(invalidLetters(typed))
   }
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (isCompletePin(pin) && pause === 0) onSubmit(pin)
   }
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }}>
-      <form onSubmit={submit}>
-        <Stack>
-          {error !== undefined && !isTyping && <ProblemAlert error={error} />}
-          <TextInput
-            {...PIN_FIELD_PROPS}
-            label="PIN"
-            description="The eight letters on the machine’s console. Not case-sensitive, and the dash is optional."
-            value={pin}
-            onChange={(event) => type(event.currentTarget.value)}
-            autoFocus
-          />
-          {invalid.length > 0 && (
-            <Text size="sm" c="dimmed" role="status">
-              {describeInvalid(invalid)}
-            </Text>
-          )}
-          <Group justify="space-between">
-            <Text size="sm" c="dimmed">
-              No PIN on the console? <HelpLink document="guides/machines/pairing" about="pairing" />
-            </Text>
-            <Button type="submit" size="md" loading={isPending} disabled={!isCompletePin(pin) || pause > 0}>
-              Find machine
-            </Button>
-          </Group>
-        </Stack>
-      </form>
+      <Form onSubmit={submit}>
+        {error !== undefined && !isTyping && <ProblemAlert error={error} />}
+        <TextInput
+          {...PIN_FIELD_PROPS}
+          label="PIN"
+          description="The eight letters on the machine’s console. Not case-sensitive, and the dash is optional."
+          value={pin}
+          onChange={(event) => type(event.currentTarget.value)}
+          autoFocus
+        />
+        {invalid.length > 0 && (
+          <Text size="sm" c="dimmed" role="status">
+            {describeInvalid(invalid)}
+          </Text>
+        )}
+        <Group justify="space-between">
+          <Text size="sm" c="dimmed">
+            No PIN on the console? <HelpLink document="guides/machines/pairing" about="pairing" />
+          </Text>
+          <Button type="submit" size="md" loading={isPending} disabled={!isCompletePin(pin) || pause > 0}>
+            Find machine
+          </Button>
+        </Group>
+      </Form>
     </Paper>
   )
 }

@@ -1,7 +1,8 @@
-import { Button, Group, List, PasswordInput, Progress, Stack, Text } from '@mantine/core'
+import { Button, List, PasswordInput, Progress, Stack, Text } from '@mantine/core'
 import { useMutation } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { estimateStrength } from './passphrase-strength.ts'
 import { sealText } from './sealer.ts'
@@ -39,54 +40,48 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
   })
   const strength = estimateStrength(passphrase)
   const isSame = passphrase === repeated
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     setChecked(true)
     if (strength.level > 0 && isSame) sealing.mutate()
   }
   return (
-    <form onSubmit={submit} noValidate>
-      <Stack>
-        <VisibilityNote plainVersions={plainVersions} />
-        {sealing.error !== null && <ProblemAlert error={sealing.error} />}
-        <PasswordInput
-          label="Passphrase"
-          name="seal-passphrase"
-          autoComplete="new-password"
-          value={passphrase}
-          error={isChecked && strength.level === 0 ? strength.message : undefined}
-          onChange={(event) => setPassphrase(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
-          data-autofocus
-        />
-        {passphrase !== '' && (
-          <Stack gap={4} aria-live="polite">
-            <Progress value={strength.level * 33 + 1} color={COLORS[strength.level]} size="sm" aria-label="Strength" />
-            <Text size="sm">{strength.message}</Text>
-          </Stack>
-        )}
-        <PasswordInput
-          label="Confirm passphrase"
-          name="seal-passphrase-again"
-          autoComplete="new-password"
-          value={repeated}
-          error={isChecked && !isSame ? 'Passphrases do not match.' : undefined}
-          onChange={(event) => setRepeated(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show confirmation' }}
-        />
-        <Text size="sm" fw={600}>
-          A lost passphrase cannot be recovered.
-        </Text>
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={sealing.isPending}>
-            Seal and save version {version}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit} noValidate>
+      <VisibilityNote plainVersions={plainVersions} />
+      {sealing.error !== null && <ProblemAlert error={sealing.error} />}
+      <PasswordInput
+        label="Passphrase"
+        name="seal-passphrase"
+        autoComplete="new-password"
+        value={passphrase}
+        error={isChecked && strength.level === 0 ? strength.message : undefined}
+        onChange={(event) => setPassphrase(event.currentTarget.value)}
+        visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
+        data-autofocus
+      />
+      {passphrase !== '' && (
+        <Stack gap={4} aria-live="polite">
+          <Progress value={strength.level * 33 + 1} color={COLORS[strength.level]} size="sm" aria-label="Strength" />
+          <Text size="sm">{strength.message}</Text>
+        </Stack>
+      )}
+      <PasswordInput
+        label="Confirm passphrase"
+        name="seal-passphrase-again"
+        autoComplete="new-password"
+        value={repeated}
+        error={isChecked && !isSame ? 'Passphrases do not match.' : undefined}
+        onChange={(event) => setRepeated(event.currentTarget.value)}
+        visibilityToggleButtonProps={{ 'aria-label': 'Show confirmation' }}
+      />
+      <Text size="sm" fw={600}>
+        A lost passphrase cannot be recovered.
+      </Text>
+      <CancelOr onCancel={onClose}>
+        <Button type="submit" loading={sealing.isPending}>
+          Seal and save version {version}
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }
 

@@ -1,7 +1,8 @@
-import { Alert, Button, Group, PasswordInput, Stack, Text } from '@mantine/core'
+import { Alert, Button, Group, PasswordInput, Text } from '@mantine/core'
 import { IconLock } from '@tabler/icons-react'
 import { useMutation } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { rememberOpened } from './opened-texts.ts'
 import { openText } from './sealer.ts'
@@ -21,8 +22,7 @@ export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
     mutationFn: () => openText(sealed, passphrase),
     onSuccess: (text) => rememberOpened(digest, text),
   })
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (passphrase !== '') opening.mutate()
   }
   return (
@@ -32,28 +32,26 @@ export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
       icon={<IconLock />}
       title={`${name === undefined ? 'Version' : `${name}, version`} ${version} is sealed`}
     >
-      <form onSubmit={submit}>
-        <Stack gap="sm" maw={460}>
-          <Text size="sm">
-            The coordinator has only the encrypted text. The text is unsealed in this browser and stays readable until
-            you close the page. Your passphrase is never sent.
-          </Text>
-          {opening.error !== null && <ProblemAlert error={opening.error} />}
-          <PasswordInput
-            label="Passphrase"
-            name="open-passphrase"
-            autoComplete="off"
-            value={passphrase}
-            onChange={(event) => setPassphrase(event.currentTarget.value)}
-            visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
-          />
-          <Group>
-            <Button type="submit" loading={opening.isPending} disabled={passphrase === ''}>
-              Unseal
-            </Button>
-          </Group>
-        </Stack>
-      </form>
+      <Form onSubmit={submit} gap="sm" maw={460}>
+        <Text size="sm">
+          The coordinator has only the encrypted text. The text is unsealed in this browser and stays readable until you
+          close the page. Your passphrase is never sent.
+        </Text>
+        {opening.error !== null && <ProblemAlert error={opening.error} />}
+        <PasswordInput
+          label="Passphrase"
+          name="open-passphrase"
+          autoComplete="off"
+          value={passphrase}
+          onChange={(event) => setPassphrase(event.currentTarget.value)}
+          visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
+        />
+        <Group>
+          <Button type="submit" loading={opening.isPending} disabled={passphrase === ''}>
+            Unseal
+          </Button>
+        </Group>
+      </Form>
     </Alert>
   )
 }

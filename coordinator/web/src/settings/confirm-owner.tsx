@@ -1,7 +1,8 @@
 import { Button, Code, Group, PasswordInput, Stack, Text } from '@mantine/core'
 import type { IdentityList } from '@muster/protocol/wire/accounts/providers.ts'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useConfirm, useRedirectToProvider } from '../api/provider-mutations.ts'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface ConfirmAtProviderProps {
@@ -22,30 +23,27 @@ export function ConfirmOwner({ identities, action, page, onConfirmed, onCancel }
   const [password, setPassword] = useState('')
   const confirm = useConfirm()
   if (!identities.hasPassword) return <ConfirmAtProvider identities={identities} page={page} onCancel={onCancel} />
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (password !== '') confirm.mutate(password, { onSuccess: onConfirmed })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {confirm.error !== null && <ProblemAlert error={confirm.error} />}
-        <PasswordInput
-          label="Your Muster password"
-          autoComplete="current-password"
-          value={password}
-          onChange={(event) => setPassword(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
-          data-autofocus
-        />
-        <Group justify="flex-end">
-          <CancelButton onCancel={onCancel} />
-          <Button type="submit" disabled={password === ''} loading={confirm.isPending}>
-            {action}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {confirm.error !== null && <ProblemAlert error={confirm.error} />}
+      <PasswordInput
+        label="Your Muster password"
+        autoComplete="current-password"
+        value={password}
+        onChange={(event) => setPassword(event.currentTarget.value)}
+        visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
+        data-autofocus
+      />
+      <Group justify="flex-end">
+        <CancelButton onCancel={onCancel} />
+        <Button type="submit" disabled={password === ''} loading={confirm.isPending}>
+          {action}
+        </Button>
+      </Group>
+    </Form>
   )
 }
 

@@ -1,8 +1,9 @@
-import { Button, Code, Group, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Code, Group, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { type Owner, useCreateClientKey } from '../orders/owner-query.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
 
@@ -15,8 +16,7 @@ export function CreateClientKey({ owner }: { readonly owner: Owner }) {
     dialog.close()
     create.reset()
   }
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     create.mutate(name.trim())
   }
   return (
@@ -26,26 +26,24 @@ export function CreateClientKey({ owner }: { readonly owner: Owner }) {
       </Button>
       <Dialog isOpen={isOpen} onClose={close} title="Create a client key">
         {create.data === undefined ? (
-          <form onSubmit={submit}>
-            <Stack>
-              {create.error !== null && <ProblemAlert error={create.error} />}
-              <Text size="sm">
-                Together with a token or your password, the key can change all your machines and clusters.
-              </Text>
-              <TextInput
-                label="Key name"
-                value={name}
-                maxLength={100}
-                onChange={(event) => setName(event.currentTarget.value.replaceAll(/[@/]/g, ''))}
-                data-autofocus
-              />
-              <Group justify="flex-end">
-                <Button type="submit" loading={create.isPending} disabled={name.trim() === ''}>
-                  Create key
-                </Button>
-              </Group>
-            </Stack>
-          </form>
+          <Form onSubmit={submit}>
+            {create.error !== null && <ProblemAlert error={create.error} />}
+            <Text size="sm">
+              Together with a token or your password, the key can change all your machines and clusters.
+            </Text>
+            <TextInput
+              label="Key name"
+              value={name}
+              maxLength={100}
+              onChange={(event) => setName(event.currentTarget.value.replaceAll(/[@/]/g, ''))}
+              data-autofocus
+            />
+            <Group justify="flex-end">
+              <Button type="submit" loading={create.isPending} disabled={name.trim() === ''}>
+                Create key
+              </Button>
+            </Group>
+          </Form>
         ) : (
           <ShownOnce
             secret={create.data.reveal()}

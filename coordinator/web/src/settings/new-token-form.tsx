@@ -1,7 +1,8 @@
-import { Button, Checkbox, Code, Group, NativeSelect, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Checkbox, Code, NativeSelect, Stack, Text, TextInput } from '@mantine/core'
 import type { Scope } from '@muster/protocol/wire/accounts/accounts.ts'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useCreateToken } from '../api/account-mutations.ts'
+import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
 
@@ -22,45 +23,39 @@ export function NewTokenForm({ onClose }: { readonly onClose: () => void }) {
 
   const allowed = (Object.keys(SCOPE_LABELS) as Scope[]).filter((scope) => scopes.includes(scope))
   const isReady = name.trim() !== '' && allowed.length > 0
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (isReady) create.mutate({ name: name.trim(), scopes: allowed, expiresInDays: Number(days) })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {create.error !== null && <ProblemAlert error={create.error} />}
-        <TextInput
-          label="Name"
-          description="Describe what the token is for."
-          value={name}
-          maxLength={100}
-          onChange={(event) => setName(event.currentTarget.value)}
-          data-autofocus
-        />
-        <Checkbox.Group label="Scopes" value={scopes} onChange={setScopes}>
-          <Stack gap="xs" mt={6}>
-            {Object.entries(SCOPE_LABELS).map(([scope, label]) => (
-              <Checkbox key={scope} value={scope} label={label} description={scope} />
-            ))}
-          </Stack>
-        </Checkbox.Group>
-        <NativeSelect
-          label="Expires after"
-          data={LIFETIMES}
-          value={days}
-          onChange={(event) => setDays(event.currentTarget.value)}
-        />
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={create.isPending} disabled={!isReady}>
-            Create token
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {create.error !== null && <ProblemAlert error={create.error} />}
+      <TextInput
+        label="Name"
+        description="Describe what the token is for."
+        value={name}
+        maxLength={100}
+        onChange={(event) => setName(event.currentTarget.value)}
+        data-autofocus
+      />
+      <Checkbox.Group label="Scopes" value={scopes} onChange={setScopes}>
+        <Stack gap="xs" mt={6}>
+          {Object.entries(SCOPE_LABELS).map(([scope, label]) => (
+            <Checkbox key={scope} value={scope} label={label} description={scope} />
+          ))}
+        </Stack>
+      </Checkbox.Group>
+      <NativeSelect
+        label="Expires after"
+        data={LIFETIMES}
+        value={days}
+        onChange={(event) => setDays(event.currentTarget.value)}
+      />
+      <CancelOr onCancel={onClose}>
+        <Button type="submit" loading={create.isPending} disabled={!isReady}>
+          Create token
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }
 

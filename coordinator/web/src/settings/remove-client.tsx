@@ -1,9 +1,10 @@
-import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Stack, Text } from '@mantine/core'
 import { formatReviewedList } from '@muster/clusters/deploy/access-lists.ts'
 import { formatPairedMachines, formatRemainingAccess } from '@muster/clusters/deploy/sync-clusters.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { useState } from 'react'
 import { type Owner, useRemovalReview, type useRemoveClient } from '../orders/owner-query.ts'
+import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface RemoveClientProps {
@@ -63,10 +64,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
         checked={hasNewSecrets}
         onChange={(event) => setHasNewSecrets(event.currentTarget.checked)}
       />
-      <Group justify="flex-end">
-        <Button variant="default" onClick={onClose}>
-          Cancel
-        </Button>
+      <CancelOr onCancel={onClose}>
         <Button
           color="red.9"
           loading={remove.isPending || isLoading}
@@ -76,7 +74,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
         >
           Remove
         </Button>
-      </Group>
+      </CancelOr>
     </Stack>
   )
 }

@@ -1,8 +1,9 @@
 import { Autocomplete, Button, Group, NativeSelect, Stack, Text, Title } from '@mantine/core'
 import { type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
-import { type FormEvent, type ReactNode, useState } from 'react'
+import { type ReactNode, useState } from 'react'
 import { groupsQuery } from '../groups/group-queries.ts'
+import { Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { RIGHT_CHOICES } from './format-right.ts'
@@ -44,43 +45,40 @@ function ShareForm({ kind, thing }: Pick<ShareSectionProps, 'kind' | 'thing'>) {
   const share = useShare(kind, thing.id)
   const { data: groups = { items: [], proven: [] } } = useQuery(groupsQuery)
   const target = name.trim()
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (target !== '') share.mutate({ with: target, right }, { onSuccess: () => setName('') })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack gap="xs">
-        {share.error !== null && <ProblemAlert error={share.error} />}
-        <Group align="flex-end">
-          <Autocomplete
-            label="Username or group"
-            data={[...groups.items.map(referenceOf), ...groups.proven]}
-            limit={20}
-            value={name}
-            maxLength={400}
-            autoCapitalize="none"
-            spellCheck={false}
-            onChange={setName}
-            flex="2 1 200px"
-          />
-          <NativeSelect
-            label="Permission"
-            data={RIGHT_CHOICES.filter(({ value }) => kind.rights[value] !== undefined)}
-            value={right}
-            onChange={(event) =>
-              setRight(RIGHT_CHOICES.find(({ value }) => value === event.currentTarget.value)?.value ?? 'use')
-            }
-            flex="1 1 160px"
-          />
-          <Button type="submit" loading={share.isPending} disabled={target === ''}>
-            Share
-          </Button>
-        </Group>
-        <Text size="sm" c="dimmed">
-          {kind.rights[right]}
-        </Text>
-      </Stack>
-    </form>
+    <Form onSubmit={submit} gap="xs">
+      {share.error !== null && <ProblemAlert error={share.error} />}
+      <Group align="flex-end">
+        <Autocomplete
+          label="Username or group"
+          data={[...groups.items.map(referenceOf), ...groups.proven]}
+          limit={20}
+          value={name}
+          maxLength={400}
+          autoCapitalize="none"
+          spellCheck={false}
+          onChange={setName}
+          flex="2 1 200px"
+        />
+        <NativeSelect
+          label="Permission"
+          data={RIGHT_CHOICES.filter(({ value }) => kind.rights[value] !== undefined)}
+          value={right}
+          onChange={(event) =>
+            setRight(RIGHT_CHOICES.find(({ value }) => value === event.currentTarget.value)?.value ?? 'use')
+          }
+          flex="1 1 160px"
+        />
+        <Button type="submit" loading={share.isPending} disabled={target === ''}>
+          Share
+        </Button>
+      </Group>
+      <Text size="sm" c="dimmed">
+        {kind.rights[right]}
+      </Text>
+    </Form>
   )
 }

@@ -1,5 +1,6 @@
 import type { NewShare } from '@muster/protocol/wire/accounts/sharing.ts'
-import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
+import { useQuery } from '@tanstack/react-query'
+import { useChange } from '../api/use-change.ts'
 import type { SharedKind } from './shared-kind.ts'
 
 /** Lists a resource's shares. */
@@ -9,18 +10,10 @@ export function useShares({ api, subject }: SharedKind, id: string) {
 
 /** Creates a share or changes its permission. */
 export function useShare({ api, subject }: SharedKind, id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (share: NewShare) => api.set(id, share),
-    onSuccess: () => client.invalidateQueries({ queryKey: [subject, 'shares', id] }),
-  })
+  return useChange([subject, 'shares', id], (share: NewShare) => api.set(id, share))
 }
 
 /** Revokes a share. With the user's own name, it gives up their access. */
 export function useUnshare({ api, subject }: SharedKind, id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (name: string) => api.end(id, { with: name }),
-    onSuccess: () => client.invalidateQueries({ queryKey: [subject] }),
-  })
+  return useChange([subject], (name: string) => api.end(id, { with: name }))
 }

@@ -1,5 +1,6 @@
-import { Button, Group, Stack, Text, TextInput } from '@mantine/core'
-import { type FormEvent, type ReactNode, useState } from 'react'
+import { Button, Text, TextInput } from '@mantine/core'
+import { type ReactNode, useState } from 'react'
+import { CancelOr, Form } from './form.tsx'
 import { ProblemAlert } from './problem-alert.tsx'
 
 interface TypedConfirmationProps {
@@ -19,39 +20,33 @@ interface TypedConfirmationProps {
 export function TypedConfirmation(props: TypedConfirmationProps) {
   const [typed, setTyped] = useState('')
   const isReady = typed.trim() === props.name && props.isIncomplete !== true
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (isReady) props.onConfirm()
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        {props.children}
-        {props.error !== null && props.error !== undefined && <ProblemAlert error={props.error} />}
-        <TextInput
-          label={
-            <>
-              Type{' '}
-              <Text span fw={700} className="breakable">
-                {props.name}
-              </Text>{' '}
-              to confirm
-            </>
-          }
-          value={typed}
-          onChange={(event) => setTyped(event.currentTarget.value)}
-          autoComplete="off"
-          data-autofocus
-        />
-        <Group justify="flex-end">
-          <Button variant="default" onClick={props.onCancel}>
-            Cancel
-          </Button>
-          <Button type="submit" color="red.9" loading={props.isPending} disabled={!isReady}>
-            {props.action}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit}>
+      {props.children}
+      {props.error !== null && props.error !== undefined && <ProblemAlert error={props.error} />}
+      <TextInput
+        label={
+          <>
+            Type{' '}
+            <Text span fw={700} className="breakable">
+              {props.name}
+            </Text>{' '}
+            to confirm
+          </>
+        }
+        value={typed}
+        onChange={(event) => setTyped(event.currentTarget.value)}
+        autoComplete="off"
+        data-autofocus
+      />
+      <CancelOr onCancel={props.onCancel}>
+        <Button type="submit" color="red.9" loading={props.isPending} disabled={!isReady}>
+          {props.action}
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

@@ -1,13 +1,14 @@
-import { Button, Group, NativeSelect, NumberInput, SimpleGrid, Stack, Text } from '@mantine/core'
+import { Button, NativeSelect, NumberInput, SimpleGrid, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { UnsignedVersion } from '@muster/clusters/deploy/hand-joined.ts'
 import type { Cluster, ClusterDefinition, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { type FormEvent, useState } from 'react'
+import { useState } from 'react'
 import { useAuthorizeMachine, useUnsignedVersion } from '../../api/cluster-mutations.ts'
 import { meshQuery } from '../../api/queries.ts'
 import { Dialog } from '../../shell/dialog.tsx'
+import { CancelOr, Form } from '../../shell/form.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { JoinSection } from './join-section.tsx'
 import { UnsignedChanges } from './unsigned-version.tsx'
@@ -62,54 +63,48 @@ function AuthorizeForm({ definition, unsigned, isPending, error, onSubmit, onCan
   const [service, setService] = useState(services[0] ?? '')
   const [cloud, setCloud] = useState(clouds[0] ?? '')
   const [slot, setSlot] = useState<number | string>('')
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     onSubmit({ service, cloud, ...(typeof slot === 'number' ? { slot } : {}) })
   }
   return (
-    <form onSubmit={submit}>
-      <Stack>
-        <Text size="sm">
-          The machine gets a single-use token. Treat it like a password: the first machine to use it takes this slot in
-          the cluster.
-        </Text>
-        {unsigned && <UnsignedChanges unsigned={unsigned} />}
-        {error !== null && <ProblemAlert error={error} />}
-        <SimpleGrid cols={{ base: 1, sm: 2 }}>
-          <NativeSelect
-            label="Service"
-            data={services}
-            value={service}
-            onChange={(event) => setService(event.currentTarget.value)}
-            data-autofocus
-          />
-          <NativeSelect
-            label="Cloud"
-            data={clouds}
-            value={cloud}
-            onChange={(event) => setCloud(event.currentTarget.value)}
-          />
-        </SimpleGrid>
-        <NumberInput
-          label="Slot"
-          description="Leave empty to use the lowest free slot. If the slot is in use, the new machine replaces the current one."
-          value={slot}
-          onChange={setSlot}
-          min={0}
-          max={99_999}
-          allowDecimal={false}
-          allowNegative={false}
-          hideControls
+    <Form onSubmit={submit}>
+      <Text size="sm">
+        The machine gets a single-use token. Treat it like a password: the first machine to use it takes this slot in
+        the cluster.
+      </Text>
+      {unsigned && <UnsignedChanges unsigned={unsigned} />}
+      {error !== null && <ProblemAlert error={error} />}
+      <SimpleGrid cols={{ base: 1, sm: 2 }}>
+        <NativeSelect
+          label="Service"
+          data={services}
+          value={service}
+          onChange={(event) => setService(event.currentTarget.value)}
+          data-autofocus
         />
-        <Group justify="flex-end">
-          <Button variant="default" onClick={onCancel}>
-            Cancel
-          </Button>
-          <Button type="submit" loading={isPending}>
-            Create token
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+        <NativeSelect
+          label="Cloud"
+          data={clouds}
+          value={cloud}
+          onChange={(event) => setCloud(event.currentTarget.value)}
+        />
+      </SimpleGrid>
+      <NumberInput
+        label="Slot"
+        description="Leave empty to use the lowest free slot. If the slot is in use, the new machine replaces the current one."
+        value={slot}
+        onChange={setSlot}
+        min={0}
+        max={99_999}
+        allowDecimal={false}
+        allowNegative={false}
+        hideControls
+      />
+      <CancelOr onCancel={onCancel}>
+        <Button type="submit" loading={isPending}>
+          Create token
+        </Button>
+      </CancelOr>
+    </Form>
   )
 }

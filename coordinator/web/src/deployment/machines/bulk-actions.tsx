@@ -6,6 +6,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { useState } from 'react'
 import { useReviseDeployment } from '../../api/deployment-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
+import { CancelOr } from '../../shell/form.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import type { MachineRow } from './machine-rows.ts'
 
@@ -80,14 +81,11 @@ export function BulkActions({ clusterId, selected, onDone }: BulkActionsProps) {
             </Text>
             <Text size="sm">{proposal.action.effect}</Text>
             {revise.error !== null && <ProblemAlert error={revise.error} />}
-            <Group justify="flex-end">
-              <Button variant="default" onClick={close}>
-                Cancel
-              </Button>
+            <CancelOr onCancel={close}>
               <Button loading={revise.isPending} onClick={() => revise.mutate(proposal, { onSuccess: finish })}>
                 {proposal.action.label}
               </Button>
-            </Group>
+            </CancelOr>
           </Stack>
         </Dialog>
       )}

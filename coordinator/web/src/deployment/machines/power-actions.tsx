@@ -1,4 +1,4 @@
-import { Button, Group, Stack, Text } from '@mantine/core'
+import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { hasDataOnDisk } from '@muster/clusters/operations/data-loss.ts'
 import { generationReference } from '@muster/clusters/operations/drain-machines.ts'
@@ -8,6 +8,7 @@ import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.t
 import { useState } from 'react'
 import { useDeleteData, usePowerMachine } from '../../api/deployment-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
+import { CancelOr } from '../../shell/form.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { TypedConfirmation } from '../../shell/typed-confirmation.tsx'
 import { useDataConfirmation } from '../data-loss.tsx'
@@ -63,14 +64,11 @@ export function PowerActions(props: PowerActionsProps) {
             <Text size="sm">{COMMANDS[chosen].effect}</Text>
             {chosen === 'replace' && <Text size="sm">{formatReplacement(service)}</Text>}
             {power.error !== null && <ProblemAlert error={power.error} />}
-            <Group justify="flex-end">
-              <Button variant="default" onClick={close}>
-                Cancel
-              </Button>
+            <CancelOr onCancel={close}>
               <Button loading={power.isPending} onClick={() => power.mutate(chosen, { onSuccess: close })}>
                 {COMMANDS[chosen].label}
               </Button>
-            </Group>
+            </CancelOr>
           </Stack>
         </Dialog>
       )}

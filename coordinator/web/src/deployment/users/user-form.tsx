@@ -1,5 +1,6 @@
-import { Button, Checkbox, Group, Stack } from '@mantine/core'
-import { type FormEvent, useState } from 'react'
+import { Button, Checkbox, Group } from '@mantine/core'
+import { useState } from 'react'
+import { Form } from '../../shell/form.tsx'
 import { parseUserInput, UserFields, type UserInput } from './user-fields.tsx'
 
 /** What the form asks for. */
@@ -27,25 +28,22 @@ export function UserForm({ isPending, onSubmit }: UserFormProps) {
     setInput(EMPTY)
     setAdmin(false)
   }
-  const submit = (event: FormEvent) => {
-    event.preventDefault()
+  const submit = () => {
     if (user !== undefined) onSubmit({ ...user, ...(isAdmin && { admin: true }) }, clear)
   }
   return (
-    <form onSubmit={submit}>
-      <Stack gap="xs">
-        <UserFields value={input} onChange={setInput} />
-        <Checkbox
-          label="Admin, who can run sudo"
-          checked={isAdmin}
-          onChange={({ currentTarget }) => setAdmin(currentTarget.checked)}
-        />
-        <Group>
-          <Button type="submit" variant="default" loading={isPending} disabled={user === undefined}>
-            Add user
-          </Button>
-        </Group>
-      </Stack>
-    </form>
+    <Form onSubmit={submit} gap="xs">
+      <UserFields value={input} onChange={setInput} />
+      <Checkbox
+        label="Admin, who can run sudo"
+        checked={isAdmin}
+        onChange={({ currentTarget }) => setAdmin(currentTarget.checked)}
+      />
+      <Group>
+        <Button type="submit" variant="default" loading={isPending} disabled={user === undefined}>
+          Add user
+        </Button>
+      </Group>
+    </Form>
   )
 }

@@ -15,6 +15,7 @@ import { useState } from 'react'
 import { LinkNotice } from '../../orders/link-notice.tsx'
 import { ensureOwner } from '../../orders/owner-query.ts'
 import { Dialog } from '../../shell/dialog.tsx'
+import { CancelOr } from '../../shell/form.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { TypedConfirmation } from '../../shell/typed-confirmation.tsx'
@@ -132,12 +133,9 @@ function Users({ cluster, deployment }: UsersProps) {
             <Text size="sm" className="breakable">
               {proposal.text}
             </Text>
-            <Group justify="flex-end">
-              <Button variant="default" onClick={() => setProposal(undefined)}>
-                Cancel
-              </Button>
+            <CancelOr onCancel={() => setProposal(undefined)}>
               <Button onClick={() => apply(proposal)}>{proposal.action}</Button>
-            </Group>
+            </CancelOr>
           </Stack>
         )}
       </Dialog>
