@@ -21,7 +21,7 @@ import {
   signOrder,
 } from './signed-deployment.ts'
 
-test('keeps the newest deployment across restarts, never rolls back, and counts refusals', async () => {
+test('keeps the newest deployment across restarts, and never rolls back', async () => {
   const parties = await drawParties()
   const folder = mkdtempSync(join(tmpdir(), 'muster-deployments-'))
   const path = join(folder, 'journal.db')

@@ -87,7 +87,7 @@ describe('a described resource', () => {
         mode: 0o644,
         origin,
       },
-      'settings in /f (if it exists): A=1, B=••••••, without C, first line "x", line "y", remove lines matching ^z, line "Q" replacing the old one',
+      'settings in /f (if it exists): A=1, B=••••••, without C, first line "x", line "y", line "Q" replacing the old one',
     ],
     [
       { kind: 'directory', path: '/d', mode: 0o755, owner: { user: 'a', group: 'b' }, origin },

@@ -212,7 +212,8 @@ function toError(error: unknown, mutation: Mutation): ApplyError {
   }
 }
 
-function wrongType(path: string, problem: string): ApplyError {
+/** The error for a path that holds another type of entry than the context needs. */
+export function wrongType(path: string, problem: string): ApplyError {
   return new ApplyError('wrong-type', `${path} ${problem}`, {
     hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
     details: { path },

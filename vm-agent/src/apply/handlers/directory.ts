@@ -1,4 +1,4 @@
-import { ApplyError } from '../apply-error.ts'
+import { wrongType } from '../filesystem/disk-change.ts'
 import { missingParents, resolveOn } from '../machine.ts'
 import { compareAttributes } from './attributes.ts'
 import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
@@ -10,10 +10,7 @@ export const directoryHandler: ResourceHandler<'directory'> = {
     const path = await resolveOn(machine, desired.path)
     const present = await machine.tree.entry(path)
     if (present !== undefined && present.type !== 'directory') {
-      throw new ApplyError('wrong-type', `${path} exists but is not a directory`, {
-        hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
-        details: { path },
-      })
+      throw wrongType(path, 'exists but is not a directory')
     }
     const { owner, differs, notes, notDone } = await compareAttributes(machine, present, desired)
     if (present !== undefined && !differs) return { ...UP_TO_DATE, notDone }

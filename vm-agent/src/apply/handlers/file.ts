@@ -1,5 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
+import { wrongType } from '../filesystem/disk-change.ts'
 import { type Entry, type FileContent, type FileEntry, parentOf } from '../filesystem/entry.ts'
 import { isOpenToOthers } from '../filesystem/open-to-others.ts'
 import { missingParents, resolveOn, type TargetMachine } from '../machine.ts'
@@ -84,10 +85,7 @@ async function contentOf(
  */
 export function requireFile(entry: Entry | undefined, path: string): FileEntry | undefined {
   if (entry === undefined || entry.type === 'file') return entry
-  throw new ApplyError('wrong-type', `${path} is a ${entry.type === 'other' ? 'device, socket or pipe' : entry.type}`, {
-    hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
-    details: { path },
-  })
+  throw wrongType(path, `is a ${entry.type === 'other' ? 'device, socket or pipe' : entry.type}`)
 }
 
 /**

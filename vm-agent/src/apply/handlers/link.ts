@@ -1,4 +1,4 @@
-import { ApplyError } from '../apply-error.ts'
+import { wrongType } from '../filesystem/disk-change.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
 import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
@@ -10,10 +10,7 @@ export const linkHandler: ResourceHandler<'link'> = {
     const present = await machine.tree.entry(path)
     if (present?.type === 'link' && present.target === desired.target) return UP_TO_DATE
     if (present?.type === 'directory' || present?.type === 'other') {
-      throw new ApplyError('wrong-type', `${path} exists but is not a link or file`, {
-        hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
-        details: { path },
-      })
+      throw wrongType(path, 'exists but is not a link or file')
     }
     const notes =
       present === undefined ? [] : [present.type === 'link' ? `points to ${present.target}` : 'is a regular file']
