@@ -45,10 +45,10 @@ export interface JoiningDeps extends CertificateRequestDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  readonly storage: Pick<MeshStorage, 'documents' | 'saveDocuments' | 'token' | 'isTokenUsed' | 'forgetToken'>
+  readonly storage: Pick<MeshStorage, 'documents' | 'saveDocuments' | 'isTokenUsed' | 'saveUsedToken'>
   /** The configured issuer. */
   readonly issuer: IssuerAddress
-  /** The machine's token, used or not. @default the one in `storage` */
+  /** The machine's token, used or not. */
   readonly token?: Secret
 }
 
@@ -66,7 +66,7 @@ interface JoiningProgress {
 
 /**
  * Joins a cluster and stays in it. With a stored certificate that is still valid the node is a member immediately,
- * without the network. New credentials are stored before they are announced; then the token is deleted.
+ * without the network. New credentials are stored before they are announced; then the token is marked as used.
  */
 export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const { clock, random, identity, trust, log, storage } = deps
@@ -75,7 +75,7 @@ export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const restored = isFromEarlierSection(stored, deps) ? NOTHING_RESTORED : stored
   const credentials = restored.outcome === 'restored' ? restored.credentials : undefined
   const cause = restored.outcome === 'restored' ? {} : { cause: restored.cause }
-  const token = deps.token ?? storage.token()
+  const { token } = deps
   // Without a certificate, a used token is sent again: the issuer accepts a retry from the same key for a while.
   const hasToken = token !== undefined && (credentials === undefined || !storage.isTokenUsed(token))
   const start = { validity: credentials?.membership, hasToken, ...cause }
@@ -206,7 +206,7 @@ async function saveCredentials(
     const revocations = await mergeRevocations(joined.revocations, known, definition)
     const lists = [...revocations.values()].map((list) => list.token)
     await deps.storage.saveDocuments({ certificate, definition: definition.token, revocations: lists })
-    if (token !== undefined) await deps.storage.forgetToken(token)
+    if (token !== undefined) await deps.storage.saveUsedToken(token)
     progress.definition = definition
     progress.credentials = { membership, certificate, definition, revocations }
     return { type: 'admitted', validity: membership }

@@ -29,14 +29,10 @@ export interface MeshStorage {
   remembered(): readonly RememberedPeer[]
   /** Replaces the list; only the `MAX_REMEMBERED` peers seen last are kept. */
   saveRemembered(peers: readonly RememberedPeer[]): Promise<void>
-  /** Returns the join token that was not used yet. */
-  token(): Secret | undefined
-  /** Stores a join token, unless it was already used here. */
-  saveToken(token: Secret): Promise<void>
   /** Whether this node has already joined with this token. */
   isTokenUsed(token: Secret): boolean
-  /** Deletes a used token; only its hash remains. */
-  forgetToken(token: Secret): Promise<void>
+  /** Records that a token was used. Only its hash is stored. */
+  saveUsedToken(token: Secret): Promise<void>
   /**
    * Returns a number for this start of the node, higher than at any earlier start even if the clock was set back.
    *

@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Secret } from '@muster/protocol/secret.ts'
-import { createMutex, type Mutex } from '@muster/runtime/async/mutex.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { clearTemporaryFiles } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -26,7 +26,6 @@ import {
   decodeDocuments,
   decodeRemembered,
   decodeSeed,
-  decodeToken,
   decodeUsedTokens,
   encodeLines,
   encodeRemembered,
@@ -60,7 +59,6 @@ interface Content {
   documents: StoredDocuments
   remembered: readonly RememberedPeer[]
   bootId: number | undefined
-  token: Secret | undefined
   used: readonly string[]
 }
 
@@ -77,6 +75,7 @@ export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Pr
   const pathOf = (name: keyof typeof FILES) => join(folder, FILES[name])
   const mutex = createMutex()
   const journal = createIssuerJournal(pathOf('journal'), deps)
+  const isTokenUsed = (token: Secret) => content.used.includes(hashToken(token.reveal()))
   return {
     folder,
     seed: () => mutex(() => readOrCreateSeed(folder, deps.random)),
@@ -89,7 +88,14 @@ export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Pr
         await writePrivateFile(pathOf('remembered'), encodeRemembered(trimmed))
         content.remembered = trimmed
       }),
-    ...tokenStorage(content, pathOf, mutex),
+    isTokenUsed,
+    saveUsedToken: (token) =>
+      mutex(async () => {
+        if (isTokenUsed(token)) return
+        const used = [...content.used, hashToken(token.reveal())].slice(-MAX_USED_TOKENS)
+        await writePrivateFile(pathOf('usedTokens'), encodeLines(used))
+        content.used = used
+      }),
     nextBootId: (now) =>
       mutex(async () => {
         const bootId = Math.max(Math.trunc(now), (content.bootId ?? 0) + 1)
@@ -98,35 +104,6 @@ export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Pr
         return bootId
       }),
     journal: async () => journal,
-  }
-}
-
-function tokenStorage(
-  content: Content,
-  pathOf: (name: keyof typeof FILES) => string,
-  mutex: Mutex,
-): Pick<MeshStorage, 'token' | 'saveToken' | 'isTokenUsed' | 'forgetToken'> {
-  const isTokenUsed = (token: Secret) => content.used.includes(hashToken(token.reveal()))
-  return {
-    token: () => content.token,
-    saveToken: (token) =>
-      mutex(async () => {
-        if (isTokenUsed(token) || content.token?.equals(token) === true) return
-        await writePrivateFile(pathOf('token'), encodeLines([token.reveal()]))
-        content.token = token
-      }),
-    isTokenUsed,
-    forgetToken: (token) =>
-      mutex(async () => {
-        if (!isTokenUsed(token)) {
-          const used = [...content.used, hashToken(token.reveal())].slice(-MAX_USED_TOKENS)
-          await writePrivateFile(pathOf('usedTokens'), encodeLines(used))
-          content.used = used
-        }
-        if (content.token !== undefined && !content.token.equals(token)) return
-        await removePrivateFile(pathOf('token'))
-        content.token = undefined
-      }),
   }
 }
 
@@ -146,7 +123,6 @@ async function saveDocuments(folder: string, content: Content, changes: Partial<
 async function readContent(folder: string, log: Log): Promise<Content> {
   const required = <T>(reading: Reading<T>, hint: string) => readRequired(folder, reading, hint)
   const optional = <T>(reading: Reading<T>) => readOptional(folder, reading, log)
-  const token = await optional({ name: 'token', decode: decodeToken })
   return {
     documents: {
       certificate: await required({ name: 'certificate', decode: decodeDocument }, NEW_CERTIFICATE),
@@ -155,7 +131,6 @@ async function readContent(folder: string, log: Log): Promise<Content> {
     },
     remembered: (await optional({ name: 'remembered', decode: decodeRemembered })) ?? [],
     bootId: await optional({ name: 'bootId', decode: decodeBootId }),
-    token: token === undefined ? undefined : new Secret(token),
     used: (await optional({ name: 'usedTokens', decode: decodeUsedTokens })) ?? [],
   }
 }

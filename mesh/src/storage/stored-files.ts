@@ -10,7 +10,6 @@ export const FILES = {
   revocations: 'revocations',
   remembered: 'remembered-peers',
   bootId: 'boot-id',
-  token: 'join-token',
   usedTokens: 'used-tokens',
   journal: 'issuer-journal',
 } as const
@@ -23,7 +22,6 @@ export const MAX_BYTES = {
   revocations: 8 * 1024 * 1024,
   remembered: 4 * 1024 * 1024,
   bootId: 32,
-  token: 64,
   usedTokens: 4096,
 } as const
 
@@ -64,10 +62,6 @@ export function decodeDefinition(text: string): string | undefined {
 
 export function decodeDocuments(text: string): readonly string[] | undefined {
   return matchingLines(text, JWS)
-}
-
-export function decodeToken(text: string): string | undefined {
-  return matching(text, TOKEN)
 }
 
 export function decodeUsedTokens(text: string): readonly string[] | undefined {

@@ -86,7 +86,6 @@ export async function startMachine(world: JoinWorld, options: MachineOptions = {
   const random = createSeededRandom(5)
   const opened = await openMeshStorage(options.folder ?? newFolder(), { clock, random, log: seen.log })
   const storage = options.storage?.(opened) ?? opened
-  if (options.token !== undefined) await opened.saveToken(options.token)
   const joining = await createJoining({
     clock,
     random,

@@ -38,10 +38,10 @@ describe('a machine with a join token', () => {
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     machine.joining.onChange(() => {
       seen.push(existsSync(join(machine.storage.folder, FILES.certificate)))
-      seen.push(existsSync(join(machine.storage.folder, FILES.token)))
+      seen.push(existsSync(join(machine.storage.folder, FILES.usedTokens)))
     })
     await reached(machine, isMember)
-    expect(seen).toEqual([true, false])
+    expect(seen).toEqual([true, true])
   })
 
   test('retries its issuer with backoff, and reports the cause', async () => {
@@ -102,7 +102,7 @@ describe('a machine with a join token', () => {
     expect(failing.joining.phase()).toEqual({ phase: 'joining', problem: 'The disk is full. Free some space.' })
     expect(failing.joining.credentials()).toBeUndefined()
     await failing.stop()
-    const again = await startMachine(world, { folder })
+    const again = await startMachine(world, { folder, token })
     await reached(again, isMember)
     expect(world.agent.refusals.totals().size).toBe(0)
   })
@@ -185,7 +185,7 @@ describe('an invalid token', () => {
     await reached(machine, hasProblem)
     expect(machine.joining.phase().phase).toBe('joining')
     expect(machine.joining.phase().problem).toMatch(/not signed by a current client of the owner/)
-    expect(machine.storage.token()?.reveal()).toBe(token.reveal())
+    expect(machine.storage.isTokenUsed(token)).toBe(false)
   })
 })
 

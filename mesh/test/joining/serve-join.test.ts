@@ -165,7 +165,7 @@ describe('a machine with a hostile issuer', () => {
       const machine = await startMachine(world, { token })
       await reached(machine, hasProblem)
       expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: expect.stringMatching(problem) })
-      expect(machine.storage.token()?.equals(token)).toBe(true)
+      expect(machine.storage.isTokenUsed(token)).toBe(false)
     },
   )
 })

@@ -175,7 +175,7 @@ describe('a member', () => {
     const again = await startMachine(world, { folder: machine.storage.folder, token })
     await reached(again, (joining) => joining.credentials()?.membership.slot.generation === 3)
     expect(again.phases[0]?.phase).toBe('member')
-    expect(again.storage.token()).toBeUndefined()
+    expect(again.storage.isTokenUsed(token)).toBe(true)
   })
 
   test('uses another agent in its cloud when its issuer is gone', async () => {

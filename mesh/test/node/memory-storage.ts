@@ -1,4 +1,3 @@
-import type { Secret } from '@muster/protocol/secret.ts'
 import type { RememberedPeer } from '../../src/membership/dialing/dialing-state.ts'
 import type { MeshStorage, StoredDocuments } from '../../src/storage/mesh-storage.ts'
 import type { TokenEntry } from '../../src/trust/join-token.ts'
@@ -7,7 +6,6 @@ import type { TokenEntry } from '../../src/trust/join-token.ts'
 export function createMemoryStorage(): MeshStorage {
   let documents: StoredDocuments = { certificate: undefined, definition: undefined, revocations: [] }
   let peers: readonly RememberedPeer[] = []
-  let token: Secret | undefined
   let bootId = 0
   const used = new Set<string>()
   const entries: TokenEntry[] = []
@@ -22,14 +20,9 @@ export function createMemoryStorage(): MeshStorage {
     async saveRemembered(list) {
       peers = list
     },
-    token: () => token,
-    async saveToken(kept) {
-      if (!used.has(kept.reveal())) token = kept
-    },
     isTokenUsed: (shown) => used.has(shown.reveal()),
-    async forgetToken(shown) {
+    async saveUsedToken(shown) {
       used.add(shown.reveal())
-      token = undefined
     },
     async nextBootId(now) {
       bootId = Math.max(now, bootId + 1)

@@ -25,7 +25,6 @@ async function filledFolder(): Promise<string> {
   const folder = newFolder()
   const storage = await openMeshStorage(folder, storageDeps())
   await storage.seed()
-  await storage.saveToken(TOKEN)
   await storage.saveDocuments({ certificate: 'a.b.c', definition: 'def', revocations: ['g.h.i', 'j.k.l'] })
   await storage.saveRemembered([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
   await storage.nextBootId(START)
@@ -43,7 +42,6 @@ describe('the folder of a mesh node', () => {
       revocations: ['g.h.i', 'j.k.l'],
     })
     expect(storage.remembered()).toEqual([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
-    expect(storage.token()?.reveal()).toBe(TOKEN.reveal())
     expect(modeOf(folder)).toBe(0o700)
     expect(readdirSync(folder).map((name) => [name, modeOf(join(folder, name))])).toEqual(
       readdirSync(folder).map((name) => [name, 0o600]),
@@ -55,7 +53,6 @@ describe('the folder of a mesh node', () => {
     const storage = await openMeshStorage(newFolder(), storageDeps())
     expect(storage.documents()).toEqual({ certificate: undefined, definition: undefined, revocations: [] })
     expect(storage.remembered()).toEqual([])
-    expect(storage.token()).toBeUndefined()
   })
 
   test('generates one key, however often and concurrently it is requested', async () => {
@@ -85,29 +82,15 @@ describe('the folder of a mesh node', () => {
     })
   })
 
-  test('deletes a used token, and does not accept it again', async () => {
+  test('remembers a used token by its hash', async () => {
     const folder = await filledFolder()
     const storage = await openMeshStorage(folder, storageDeps())
-    await storage.forgetToken(TOKEN)
+    await storage.saveUsedToken(TOKEN)
     const after = await openMeshStorage(folder, storageDeps())
-    await after.saveToken(TOKEN)
-    expect([after.token(), after.isTokenUsed(TOKEN), after.isTokenUsed(new Secret('x'.repeat(43)))]).toEqual([
-      undefined,
-      true,
-      false,
-    ])
+    expect([after.isTokenUsed(TOKEN), after.isTokenUsed(new Secret('x'.repeat(43)))]).toEqual([true, false])
     for (const name of readdirSync(folder)) {
       expect(readFileSync(join(folder, name), 'utf8')).not.toContain(TOKEN.reveal())
     }
-  })
-
-  test('accepts a new token after one was used', async () => {
-    const folder = await filledFolder()
-    const storage = await openMeshStorage(folder, storageDeps())
-    const next = new Secret('n'.repeat(43))
-    await storage.saveToken(next)
-    await storage.forgetToken(TOKEN)
-    expect((await openMeshStorage(folder, storageDeps())).token()?.reveal()).toBe(next.reveal())
   })
 
   test('remembers the peers seen last, up to a limit', async () => {
@@ -135,7 +118,7 @@ describe('the folder of a mesh node', () => {
 
 describe('a folder that was changed from outside', () => {
   test('is opened without its dispensable files, which are renamed if damaged', async () => {
-    for (const name of [FILES.remembered, FILES.revocations, FILES.bootId, FILES.token, FILES.usedTokens]) {
+    for (const name of [FILES.remembered, FILES.revocations, FILES.bootId, FILES.usedTokens]) {
       const folder = await filledFolder()
       writeFileSync(join(folder, name), '{"v":1,"peers":[{"peer":"x"}]}\n')
       const parts = storageDeps()

@@ -55,10 +55,8 @@ export async function openStoreMeshStorage(cluster: StoredCluster, parts: MeshSt
       remembered = trimRemembered(peers)
       await store.write((tx) => tx.meshState.saveNote(id, 'remembered', encodeRemembered(remembered)))
     },
-    token: () => undefined,
-    saveToken: async () => refuseToken(),
     isTokenUsed: () => false,
-    forgetToken: async () => refuseToken(),
+    saveUsedToken: async () => refuseToken(),
     nextBootId: (now) =>
       store.write(async (tx) => {
         const last = Number((await tx.meshState.note(id, 'boot')) ?? 0)
