@@ -1,12 +1,13 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { openQmp, type Qmp } from '@muster/clouds/hypervisors/qmp.ts'
+import type { Qmp } from '@muster/clouds/hypervisors/qmp.ts'
 import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import type { Machine, MachineLocation, MachineMaker, MachineParts, Seed } from './machine.ts'
 import { offInTime } from './off-in-time.ts'
+import { openQmp } from './open-qmp.ts'
 import { createSerialConsole, type SerialConsole } from './serial-console.ts'
 
 /** Optional hardware for QEMU machines. */

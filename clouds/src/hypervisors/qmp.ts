@@ -1,5 +1,3 @@
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
 
@@ -17,19 +15,7 @@ interface QmpResponse {
   readonly error?: { readonly desc: string }
 }
 
-/**
- * Connects to a QMP socket.
- *
- * @throws the system error if nothing is listening
- * @see https://www.qemu.org/docs/master/interop/qmp-spec.html
- */
-export async function openQmp(path: string): Promise<Qmp> {
-  const socket = connect(path)
-  await once(socket, 'connect')
-  return await startQmp(socket)
-}
-
-/** Starts a QMP session on a connected socket. */
+/** Starts a QMP session on a connected socket. @see https://www.qemu.org/docs/master/interop/qmp-spec.html */
 export async function startQmp(socket: Duplex): Promise<Qmp> {
   const waiting: ((response: QmpResponse) => void)[] = []
   const lines = createInterface({ input: socket })

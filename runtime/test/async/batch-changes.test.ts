@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { batchChanges } from '../../src/async/batch-changes.ts'
-import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
+import { createVirtualClock } from '../virtual-clock.ts'
 
 test('changes to a large collection are combined but never lost, and those to a small one are not delayed', async () => {
   const clock = createVirtualClock()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { createPace } from '../../src/async/token-bucket.ts'
-import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
+import { createVirtualClock } from '../virtual-clock.ts'
 
 test('calls that gave up do not delay later ones', async () => {
   const clock = createVirtualClock()

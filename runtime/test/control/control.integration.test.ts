@@ -11,9 +11,9 @@ import type { ControlRequest } from '../../src/control/protocol.ts'
 import { requestDaemon } from '../../src/control/request-daemon.ts'
 import type { ControlClient, ControlConnectionOptions } from '../../src/control/serve-client.ts'
 import { silentLog } from '../../src/logging/log.ts'
-import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
 import { type Clock, systemClock } from '../../src/time/clock.ts'
 import { systemRandom } from '../../src/time/random.ts'
+import { createVirtualClock } from '../virtual-clock.ts'
 
 const never = new AbortController().signal
 const stops: (() => Promise<void> | void)[] = []

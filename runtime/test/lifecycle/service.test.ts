@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { runServices, type Service } from '../../src/lifecycle/service.ts'
 import { silentLog } from '../../src/logging/log.ts'
-import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
+import { createVirtualClock } from '../virtual-clock.ts'
 
 function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createBoundedQueue } from '../../src/async/queue.ts'
-import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
 import { systemClock, timeoutSignal } from '../../src/time/clock.ts'
 import { createSeededRandom, systemRandom } from '../../src/time/random.ts'
 import { repeat } from '../../src/time/repeat.ts'
 import { retry, retryDelayMs } from '../../src/time/retry.ts'
+import { createVirtualClock } from '../virtual-clock.ts'
 
 const random = createSeededRandom(1)
 

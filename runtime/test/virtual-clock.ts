@@ -1,4 +1,4 @@
-import type { Clock } from '../time/clock.ts'
+import type { Clock } from '../src/time/clock.ts'
 
 /** A clock that stands still until `advance` is called. Wall and monotonic time move together. */
 export interface VirtualClock extends Clock {
