@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { resolveCloud } from '@muster/clusters/definition/definition-clouds.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import {
@@ -8,21 +9,27 @@ import {
   type LocalInputs,
   packDraft,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import { isDeployable } from '@muster/clusters/planning/plan-deployment.ts'
 import { needsSetup } from '@muster/clusters/planning/plan-gateways.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { reviewCluster, type ServiceReview } from '@muster/clusters/review/review-cluster.ts'
 import { withRetries } from '@muster/gateway/retries.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import { createContextOpener } from '../clusters/deploy.ts'
 import type { CliDeps } from '../deps.ts'
 import { readTemplates } from '../files/templates.ts'
 import { findDeployer, type LocalDeployer } from './deployer.ts'
-import { requireKnownCloud } from './known-cloud.ts'
 import { planUpgrade } from './plan-upgrade.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { readSecrets } from './secret-flags.ts'
@@ -167,4 +174,32 @@ function withoutBuiltIn(
     const [expected] = reviewCluster({ services: [{ name: service, kind: 'singleton', context }] }, texts)
     return text === undefined || !isDeepStrictEqual(review, expected)
   })
+}
+
+/**
+ * Refuses a draft whose clouds are all unknown, as happens when it was copied from somebody else. Its plan would
+ * only show every running machine being deleted.
+ *
+ * @throws {DeployError} unknown-cloud
+ */
+async function requireKnownCloud(
+  api: ApiClient,
+  { owner, definition, plan, current }: DeploymentDraft,
+  options: CallOptions,
+): Promise<void> {
+  const enabled = definition.clouds.filter(isCloudEnabled)
+  if (owner !== undefined || enabled.length === 0 || plan.quotas.length > 0) return
+  const clouds = await allItems((page) => api.clouds.list(page), options)
+  if (enabled.some((cloud) => resolveCloud(cloud, clouds) !== undefined)) return
+  const available = clouds.map(referenceOf)
+  const used = referencesIn(current?.active?.definition).filter((reference) => available.includes(reference))
+  const choice =
+    used.length === 0 ? `You have ${available.join(', ')}` : `The cluster was last deployed to ${used.join(', ')}`
+  throw new DeployError('unknown-cloud', `You have no cloud "${referencesIn(definition).join('" or "')}"`, {
+    hint: available.length === 0 ? 'Add one: muster cloud add NAME' : `${choice}. Change "clouds" in the file.`,
+  })
+}
+
+function referencesIn(definition: ClusterDefinition | undefined): readonly string[] {
+  return (definition?.clouds ?? []).filter(isCloudEnabled).map(({ name, cloud = name }) => cloud)
 }

@@ -1,15 +1,17 @@
 import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
+import { hostKeySecret } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { MachineStorage } from '../volumes/machine-volumes.ts'
 import { backupSetup } from './backup-setup.ts'
-import { userSetup } from './user-setup.ts'
 
 /** Derives what the cluster sets up on the machine in a slot. */
 export function machineSetup(
@@ -43,4 +45,26 @@ export function machineSetup(
       home,
     }),
   }
+}
+
+/** Derives the users and the ssh host key of a service's machines. */
+function userSetup(
+  { roster, definition, bundle }: Pick<Deployment, 'roster' | 'definition' | 'bundle'>,
+  service: string,
+): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey'> {
+  if (roster === undefined) return {}
+  return {
+    users: roster.users,
+    formerUsers: roster.former,
+    createsHomes: (findHomeCreator(definition) ?? service) === service,
+    ...(bundle && { hostKey: hostKeySecret(new Secret(bundle.seed), service).reveal() }),
+  }
+}
+
+/** The service that creates the homes for all others. Undefined if each machine creates them. */
+function findHomeCreator({ home, services }: ClusterDefinition): string | undefined {
+  if (home === undefined) return undefined
+  const singletons = services.filter(({ kind }) => kind === 'singleton')
+  const server = singletons.find(({ volumes = [] }) => volumes.some(({ name }) => name === home.volume))
+  return (server ?? singletons.find(({ demand }) => demand !== undefined) ?? singletons[0])?.name
 }

@@ -37,7 +37,6 @@ import {
 } from './gateway-files.ts'
 import { isActive, readAgentEnrollment, readGatewayStatus } from './gateway-status.ts'
 import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
-import { openHostFirewall } from './host-firewall.ts'
 import { EXPIRING_FILE, INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
 import { configureSshd, readHostKey } from './ssh-keys.ts'
 import { removeUpgradeSnapshot, withDatabaseSnapshot } from './state-backup.ts'
@@ -253,4 +252,20 @@ async function waitForCoordinator(setup: GatewaySetup): Promise<void> {
 async function notRunningError(service: GatewayService): Promise<Error> {
   const { text } = await tryTool(['journalctl', '--unit', service, '--lines=8', '--output=cat', '--no-pager'])
   return installError(`${service} did not start: ${text.replaceAll('\n', ' | ').slice(-2000)}`)
+}
+
+/**
+ * Lets machines reach the gateway's programs, if the image has firewalld or ufw. Who else can is up to the cloud's firewall.
+ * Forwarded packets do not pass these rules: see `runForwarder`.
+ */
+async function openHostFirewall({ ports }: GatewaySetup): Promise<void> {
+  const names = [ports.agent, ports.mesh, ports.coordinator].map((port) => `${port}/tcp`)
+  const hint = "Repair the image's firewall, or choose another image."
+  if ((await tryTool(['firewall-cmd', '--state'])).exitCode === 0) {
+    // Both configurations are changed, because a reload would drop the rules of others.
+    for (const scope of [[], ['--permanent']])
+      await runTool(['firewall-cmd', ...scope, ...names.map((name) => `--add-port=${name}`)], hint)
+  }
+  if ((await tryTool(['grep', '-Eiq', '^ENABLED=.?yes', '/etc/ufw/ufw.conf'])).exitCode === 0)
+    for (const name of names) await runTool(['ufw', 'allow', name], hint)
 }

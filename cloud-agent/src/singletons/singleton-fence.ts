@@ -1,3 +1,4 @@
+import { isSingletonService } from '@muster/clusters/planning/singletons.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
@@ -11,7 +12,6 @@ import type { EventLog } from '../events/event-log.ts'
 import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
-import { previousLocations } from './previous-locations.ts'
 
 /**
  * Prevents a singleton from running twice after it moves to this cloud. The singleton launches only once the previous
@@ -134,4 +134,16 @@ export function createSingletonFence({
 
 function locationKey({ service, cloud }: DeployedMachines): string {
   return `${service} ${cloud}`
+}
+
+/** For a singleton that is now assigned to this cloud, returns its entries in the clouds where it ran before. */
+function previousLocations(
+  { definition, machines, cloud }: Pick<Deployment, 'definition' | 'machines' | 'cloud'>,
+  service: string,
+): readonly DeployedMachines[] {
+  const serviceDefinition = definition.services.find(({ name }) => name === service)
+  const serviceEntries = machines.filter((item) => item.service === service)
+  const isHere = serviceEntries.some((item) => item.cloud === cloud && item.count > 0)
+  if (serviceDefinition === undefined || !isSingletonService(serviceDefinition) || !isHere) return []
+  return serviceEntries.filter((item) => item.cloud !== cloud && item.leftIn !== undefined)
 }

@@ -11,12 +11,12 @@ import {
   ClusterSettings,
   NewCluster,
 } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type TProperties, type TSchema, Type } from 'typebox'
 import type { TLocalizedValidationError } from 'typebox/error'
 import { Pointer, Value } from 'typebox/value'
 import { type Document, isNode, isMap as isYamlMap, LineCounter, parseDocument } from 'yaml'
 import { settingsOf } from './cluster-settings.ts'
-import { CLUSTER_API_VERSION } from './file-schema.ts'
-import { unknownKeys } from './unknown-keys.ts'
+import { CLUSTER_API_VERSION, ClusterFile } from './file-schema.ts'
 import { findClusterProblems } from './validate-definition.ts'
 
 /** Maximum size of a definition file. A definition with 64 services is far smaller. */
@@ -291,4 +291,35 @@ function exampleOf(path: Path): string | undefined {
   const names = path.filter((part) => typeof part === 'string')
   const example = EXAMPLES[names.slice(-2).join(' ')]
   return example && `For example: ${example}`
+}
+
+/** A key that is not in the schema. */
+interface UnknownKey {
+  readonly path: readonly (string | number)[]
+  /** The valid keys at that position, for "did you mean" hints. */
+  readonly validKeys: readonly string[]
+}
+
+/** Finds all keys in a parsed definition file that its schema does not have. */
+function unknownKeys(tree: unknown): readonly UnknownKey[] {
+  return findUnknownKeys(tree, ClusterFile, [])
+}
+
+function findUnknownKeys(value: unknown, schema: TSchema, path: UnknownKey['path']): readonly UnknownKey[] {
+  if (Array.isArray(value)) return value.flatMap((item, index) => findUnknownKeys(item, schema, [...path, index]))
+  const properties = propertiesOf(schema)
+  const validKeys = Object.keys(properties)
+  // Without fixed keys, the value is a scalar or a free-form map such as `parameters`.
+  if (typeof value !== 'object' || value === null || validKeys.length === 0) return []
+  return Object.entries(value).flatMap(([key, item]) => {
+    const child = validKeys.includes(key) ? properties[key] : undefined
+    return child === undefined ? [{ path: [...path, key], validKeys }] : findUnknownKeys(item, child, [...path, key])
+  })
+}
+
+/** The properties of an object schema, of a list's items, or of all alternatives of a union. */
+function propertiesOf(schema: TSchema): TProperties {
+  if (Type.IsArray(schema)) return propertiesOf(schema.items)
+  if (Type.IsUnion(schema)) return Object.assign({}, ...schema.anyOf.map(propertiesOf))
+  return Type.IsObject(schema) ? schema.properties : {}
 }

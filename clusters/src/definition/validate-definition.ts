@@ -1,15 +1,20 @@
 import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
 import { isDistributionId } from '@muster/contexts/distributions/distributions.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import { formatAddress, parseRange, rangesOverlap, UNUSABLE_RANGES } from '@muster/protocol/network/addresses.ts'
+import { machineName } from '@muster/protocol/network/machine-name.ts'
 import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import type { Budget, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { DEMAND_SOURCES } from '@muster/protocol/wire/clusters/clusters.ts'
 import { findQueueService, scalableServices, serviceForJob } from './scalable-services.ts'
 import { homeProblems } from './validate-home.ts'
-import { machineNameProblems } from './validate-machine-names.ts'
-import { networkProblems } from './validate-network.ts'
 import { usersProblems } from './validate-users.ts'
 import { volumeProblems } from './validate-volumes.ts'
+
+/** A machine's name is its host name, and so a DNS label. */
+const MAX_NAME_LENGTH = 63
+/** A slot with as many digits as any that a cluster can reach. */
+const LONGEST_SLOT = 99_999
 
 /** Names of the built-in services that every cluster has. */
 const RESERVED_SERVICES: readonly string[] = ['cloud-agent', 'coordinator']
@@ -342,4 +347,42 @@ function vacuumServiceProblems(
     problems.push({ ...vacuum, message, hint: 'For example "max: 20", which applies across all clouds.' })
   }
   return problems
+}
+
+/** Validates the overlay's range. */
+function networkProblems({ network }: ClusterDefinition): readonly ClusterProblem[] {
+  if (typeof network !== 'object' || network.range === undefined) return []
+  const problem = (message: string, hint = 'For example: 10.200.0.0/16') => [
+    { path: ['network', 'range'], message, hint },
+  ]
+  const range = parseRange(network.range)
+  if (range === undefined) return problem(`${network.range} is not an IPv4 range`)
+  if (range.size < 2 ** 8 || range.size > 2 ** 24) return problem('The prefix length must be between 8 and 24')
+  const aligned = network.range.replace(/^[^/]+/, formatAddress(range.first))
+  if (aligned !== network.range) return problem(`${network.range} has host bits set`, `Write: ${aligned}`)
+  const unusable = UNUSABLE_RANGES.find((one) => rangesOverlap(parseRange(one) ?? range, range))
+  return unusable === undefined ? [] : problem(`Machines cannot have addresses in ${unusable}`)
+}
+
+/** Finds services whose machines would not get names that are valid and unique. Reports one problem per service. */
+function machineNameProblems({ services, clouds }: ClusterDefinition): readonly ClusterProblem[] {
+  const owners = new Map<string, string>()
+  return services.flatMap(({ name: service, kind }, index): readonly ClusterProblem[] => {
+    const path = ['services', index, 'name']
+    const namesOf = (slot: number) => clouds.map(({ name: cloud }) => machineName({ service, cloud, slot }, kind))
+    const hint = `Rename the service${kind === 'singleton' ? '' : ' or the cloud'}.`
+    const long = namesOf(LONGEST_SLOT).find(({ length }) => length > MAX_NAME_LENGTH)
+    if (long !== undefined) {
+      const message = `Machine names such as ${long} would be longer than ${MAX_NAME_LENGTH} characters`
+      return [{ path, message, hint }]
+    }
+    const clash = namesOf(0).find((name) => (owners.get(name) ?? service) !== service)
+    if (clash !== undefined) {
+      return [
+        { path, message: `Machines of "${owners.get(clash)}" and "${service}" would both be named ${clash}`, hint },
+      ]
+    }
+    for (const name of namesOf(0)) owners.set(name, service)
+    return []
+  })
 }

@@ -7,12 +7,12 @@ import { toResolvedImage } from './choose-image.ts'
 import { type DeploymentStep, deploymentSteps } from './deployment-steps.ts'
 import { type CatalogResult, type DeploymentPlan, type PlanOptions, planDeployment } from './plan-deployment.ts'
 import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, openPortsHint, planGateway } from './plan-gateways.ts'
-import { planHome } from './plan-home.ts'
+import { type HomeInputs, planHome } from './plan-home.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import { checkSizes } from './plan-size.ts'
 import { createVolumePlanner, type VolumeInputs } from './plan-volumes.ts'
-import { findProcessCloudProblems } from './process-clouds.ts'
 import { withRunningWorkers } from './running-workers.ts'
+import type { ServiceSoftware } from './service-software.ts'
 import { type TotalCosts, totalCosts } from './total-costs.ts'
 /** Inputs of `planCluster`. `catalogs` has those that the clouds' agents have reported. */
 export interface ClusterInputs
@@ -148,4 +148,20 @@ function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachin
           },
         ],
   )
+}
+
+/** Refuses services that need packages in a cloud of the process driver, such as the demo's. */
+function findProcessCloudProblems(
+  { clouds }: Pick<ClusterDefinition, 'clouds'>,
+  software: ServiceSoftware,
+  { machines, driverOf }: Pick<HomeInputs, 'machines' | 'driverOf'>,
+): readonly PlanProblem[] {
+  const names = clouds.filter((cloud) => driverOf(cloud) === 'process').map(({ name }) => name)
+  const needed = machines
+    .filter(({ cloud, flavor }) => names.includes(cloud) && flavor !== undefined)
+    .flatMap(({ service }) => software.get(service) ?? [])
+    .map(({ name }) => name)
+  if (needed.length === 0) return []
+  const message = `The machines in ${names.join(', ')} are only processes, and cannot install ${[...new Set(needed)].join(', ')}`
+  return [{ severity: 'error', message, hint: 'Choose a cloud with real machines.' }]
 }

@@ -1,6 +1,8 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { listMirrors } from '@muster/protocol/wire/clusters/mirrors.ts'
-import { CLUSTER_ORIGIN, MIRRORS_FILE, textFile } from '../resources/cluster-setup.ts'
+import { quoteShell } from '../bootstrap/shell-quote.ts'
+import { planSelinuxCommand } from '../plugins/selinux-label.ts'
+import { CLUSTER_ORIGIN, MIRRORS_FILE, CLUSTER_ORIGIN as origin, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { planBackups } from './backups.ts'
@@ -11,7 +13,6 @@ import { planKernelLimits } from './kernel-limits.ts'
 import { planNetwork } from './network.ts'
 import { planSsh } from './ssh.ts'
 import { planUsers } from './users.ts'
-import { planVolumes } from './volumes.ts'
 
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
@@ -44,4 +45,18 @@ function planPackages({ packages = [] }: MachineSetup): readonly Resource[] {
 function planMirrors({ mirrors }: MachineSetup): readonly Resource[] {
   const lines = listMirrors(mirrors).map(([key, value]) => `${key === 'noProxy' ? 'no_proxy' : key}=${value}\n`)
   return lines.length === 0 ? [] : [textFile(MIRRORS_FILE, lines.join(''))]
+}
+
+/** Plans the mounts of a machine's own volumes. */
+function planVolumes({ volumes = [] }: MachineSetup, facts: InstanceFacts): readonly Resource[] {
+  return volumes.flatMap(({ mount: path, isShared, ...volume }): readonly Resource[] => {
+    if (isShared === true) return []
+    if (volume.source.type !== 'device') return [{ kind: 'volume', ...volume, path, origin }]
+    return [
+      { kind: 'package', name: 'e2fsprogs', providedBy: 'mkfs.ext4', isMinimal: true, origin },
+      { kind: 'volume', ...volume, path, needs: ['package:e2fsprogs'], origin },
+      // A new filesystem has no label, so no confined daemon could enter it.
+      ...planSelinuxCommand(`volume-${volume.name}-label`, `restorecon ${quoteShell(path)}`, facts, [`mount:${path}`]),
+    ]
+  })
 }

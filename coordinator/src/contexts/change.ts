@@ -8,10 +8,10 @@ import type { Parts } from '../parts.ts'
 import { emitResourceEvent } from '../sharing/events.ts'
 import { requireStorage } from '../storage-quota.ts'
 import type { StoredContext } from '../store/contexts/contexts.ts'
+import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { inspectBody } from './body.ts'
 import { presentOne } from './present.ts'
-import { requireUnusedInMarket } from './published-names.ts'
 
 /** A machine that has not been seen for this long no longer counts as using a context. */
 const GONE_AFTER_MS = 30 * 86_400_000
@@ -160,4 +160,24 @@ async function updateOrFail(tx: Transaction, next: StoredContext, fromRevision: 
 
 function headersOf(context: StoredContext): Record<string, string> {
   return { etag: etagOf(context.id, context.revision), location: `/api/v2/contexts/${context.id}` }
+}
+
+/**
+ * Requires that no other context was ever published under this owner and name. Other users pin `OWNER/NAME@VERSION`,
+ * which must always mean the same text.
+ *
+ * @throws {ApiError} name-taken
+ */
+async function requireUnusedInMarket(
+  read: Repositories,
+  { id, ownerId, name }: Pick<StoredContext, 'id' | 'ownerId' | 'name'>,
+): Promise<void> {
+  if (((await read.nameBindings.idOf(ownerId, name)) ?? id) === id) return
+  throw new ApiError(
+    'name-taken',
+    `Another context was published as "${name}", and its users may have pinned that name.`,
+    {
+      hint: 'Choose another name.',
+    },
+  )
 }

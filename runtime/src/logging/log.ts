@@ -1,6 +1,5 @@
 import { type DestinationStream, type Logger, pino } from 'pino'
 import { isoTime } from '../time/iso-time.ts'
-import { humanStream } from './log-human.ts'
 import { maskSecrets } from './log-secrets.ts'
 
 /** Structured fields of a log line. Never pass secrets; known secret names are masked as a safety net. */
@@ -69,4 +68,22 @@ export const silentLog: Log = {
   warn: () => undefined,
   error: () => undefined,
   child: () => silentLog,
+}
+
+/** Formats pino's JSON lines for humans: time, level, message, then the fields as key=value. */
+function humanStream(destination: DestinationStream): DestinationStream {
+  return { write: (line) => destination.write(humanLine(line)) }
+}
+
+function humanLine(line: string): string {
+  const { level, time, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
+  const clock = String(time).slice(11, 19)
+  const rest = Object.entries(fields).map(([key, value]) => `${key}=${humanValue(value)}`)
+  return `${[clock, String(level).toUpperCase().padEnd(5), String(msg), ...rest].join(' ')}\n`
+}
+
+function humanValue(value: unknown): string {
+  if (typeof value === 'object' && value !== null && 'message' in value) return JSON.stringify(value.message)
+  if (typeof value === 'string' && /^[\w./:@-]+$/.test(value)) return value
+  return JSON.stringify(value)
 }

@@ -1,6 +1,7 @@
 import { createMachineClient } from '@muster/protocol/api/machine-client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import { hasJoinFile } from '../cluster/join-file.ts'
 import { loadAgentKey } from '../machine/agent-key.ts'
 import { AGENT_VERSION } from '../machine/agent-version.ts'
 import { readMachineFacts } from '../machine/machine-facts.ts'
@@ -16,9 +17,9 @@ import { createExchangeService } from '../orders/exchange-service.ts'
 import type { MachineOrders } from '../orders/machine-orders.ts'
 import { createMachinePairing, type MachinePairing, type MachineViewSource } from '../pairing/machine-pairing.ts'
 import type { PairedMachine } from '../pairing/pairing-state.ts'
+import { searchUserData } from '../user-data/search-user-data.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import { createClientPin } from './client-pin.ts'
-import { openJoining } from './joining.ts'
 import { type NewPin, showNewPin } from './new-pin.ts'
 import { createOwnerOrders, reportWith, sourceWith } from './owner-orders.ts'
 import { createPinRequests, type PinRequests } from './pin-requests.ts'
@@ -125,4 +126,36 @@ function machineOf(record: PairingRecord | undefined): PairedMachine | undefined
 function recordOf(machine: PairedMachine, coordinatorUrl: string, now: number): PairingRecord {
   const { machineId, machineToken, owner } = machine
   return { coordinatorUrl, machineId, machineToken: machineToken.reveal(), owner, pairedAt: now }
+}
+
+/** Whether this machine belongs to a cluster, or is about to join one. */
+interface Joining {
+  isMember(): boolean
+  /** Calls the listener whenever it may have changed. */
+  follow(listener: (isMember: boolean) => void): void
+}
+
+/**
+ * Checks the user-data at startup. It is applied later, and no PIN may be shown in the meantime if it joins a cluster.
+ */
+async function openJoining({ cluster, userData }: Pick<AgentDeps, 'cluster' | 'userData'>, root: string) {
+  const isNamed = userData !== undefined && (await isMadeMember(root))
+  let hasFile = await hasJoinFile(root)
+  const joining: Joining = {
+    // If the user-data context failed, the owner may need a PIN to fix the machine.
+    isMember: () => hasFile || (isNamed && userData?.view()?.phase !== 'failed'),
+    follow(listener) {
+      cluster.membership.onChange(() => {
+        hasFile = cluster.membership.view() !== undefined
+        listener(joining.isMember())
+      })
+      userData?.onChange(() => listener(joining.isMember()))
+    },
+  }
+  return joining
+}
+
+async function isMadeMember(root: string): Promise<boolean> {
+  const found = await searchUserData(root)
+  return found.kind === 'context' && found.namesCluster
 }

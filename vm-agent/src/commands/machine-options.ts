@@ -1,6 +1,7 @@
 import { realpath, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
+import { type CommandIo, warn } from '@muster/runtime/commands/command-io.ts'
+import type { Log, LogFields } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -11,7 +12,6 @@ import { defaultStateDirectory } from '../apply/state/state-directory.ts'
 import { placeholdersWithoutMesh } from '../cluster/join-file.ts'
 import { readFacts } from '../machine/read-facts.ts'
 import { CommandError } from './command-error.ts'
-import { createCommandLog } from './command-log.ts'
 
 /** Options of commands that work on a machine. */
 export interface MachineOptions {
@@ -76,4 +76,21 @@ function noSuchTree(path: string, cause: unknown): CommandError {
     cause,
     hint: 'Set --root to the root directory of a system, such as one created by mmdebstrap.',
   })
+}
+
+/** Creates the log for an interactive command: warnings and errors go to standard error, and the rest is dropped. */
+function createCommandLog(io: CommandIo): Log {
+  const log: Log = {
+    debug: () => undefined,
+    info: () => undefined,
+    warn: (fields, message) => warn(io, `warning${codeOf(fields)}: ${message}`),
+    error: (fields, message) => warn(io, `error${codeOf(fields)}: ${message}`),
+    child: () => log,
+  }
+  return log
+}
+
+/** Only the code is shown; the other fields are meant for machines. */
+function codeOf({ code }: LogFields): string {
+  return typeof code === 'string' ? `[${code}]` : ''
 }

@@ -1,3 +1,4 @@
+import { agentFingerprint } from '@muster/clusters/deploy/agent-pins.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -5,14 +6,16 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
 import { type AgentFlags, type AgentSettings, loadAgentSettings, requireDriver } from '../../config/agent-settings.ts'
+import { requireAgentKeys } from '../../enrollment/agent-keys.ts'
+import { type Enrollment, readEnrollment, requireEnrollment } from '../../enrollment/enrollment.ts'
 import type { AgentIo } from '../agent-io.ts'
 import { withAgentOptions } from '../agent-options.ts'
+import { openApi } from '../open-api.ts'
 import { requestAgent } from '../request-agent.ts'
 import { runCommand } from '../run-command.ts'
 import { checkAddresses } from './addresses.ts'
 import { type CheckResult, failedCheck, tryCheck } from './check.ts'
 import { checkCloud } from './cloud.ts'
-import { checkEnrollment } from './enrollment.ts'
 import { checkVmAgent } from './vm-agent.ts'
 
 interface DoctorFlags extends AgentFlags {
@@ -126,4 +129,30 @@ function formatCheck({ name, isOk, isWarning, message, hint, details }: CheckRes
   const lines = detailLines.map((line) => `${' '.repeat(23)}${printable(line)}`)
   const outcome = isWarning === true ? 'warning' : isOk ? 'ok     ' : 'problem'
   return [`${outcome} ${name.padEnd(14)} ${message}`, ...lines]
+}
+
+/** Checks the state folder, the enrollment, and that the coordinator is reachable. */
+async function checkEnrollment({ stateFolder }: AgentSettings, signal: AbortSignal): Promise<readonly CheckResult[]> {
+  const stateFolderCheck = await tryCheck('state folder', async () => {
+    // There are no keys to check before the first enrollment.
+    const existing = await readEnrollment(stateFolder)
+    if (existing !== undefined) await requireAgentKeys(stateFolder, existing)
+    return stateFolder
+  })
+  let enrollment: Enrollment | undefined
+  const enrollmentCheck = await tryCheck('enrollment', async () => {
+    enrollment = await requireEnrollment(stateFolder)
+    const { identity, sealing } = await requireAgentKeys(stateFolder, enrollment)
+    return `cloud ${enrollment.agent.name} at ${enrollment.coordinatorUrl}, agent key ${agentFingerprint({ peer: identity.peer, sealing })}`
+  })
+  if (enrollment === undefined) return [stateFolderCheck, enrollmentCheck]
+  return [stateFolderCheck, enrollmentCheck, await checkCoordinator(enrollment, signal)]
+}
+
+async function checkCoordinator({ coordinatorUrl }: Enrollment, signal: AbortSignal): Promise<CheckResult> {
+  const result = await tryCheck('coordinator', async () => {
+    const { version } = await openApi(coordinatorUrl).meta({ signal })
+    return `${coordinatorUrl} is reachable (${version})`
+  })
+  return result
 }

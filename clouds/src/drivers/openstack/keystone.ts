@@ -17,7 +17,9 @@ import {
   type Scope,
 } from './openstack-credentials.ts'
 import { toCloudError } from './openstack-error.ts'
-import { diagnoseProjectAccess } from './usable-projects.ts'
+
+const Projects = Type.Object({ projects: Type.Array(Type.Object({ name: Type.String() })) })
+const MAX_NAMES = 20
 
 /** The OpenStack services that the driver uses, by their type in the Keystone catalog. Cinder has several. */
 export type ServiceType = 'compute' | 'network' | 'image' | 'volume'
@@ -267,4 +269,35 @@ const VERSIONS: Readonly<Record<ServiceType, string>> = { compute: 'v2.1', netwo
 /** Normalizes an endpoint URL. Catalogs list them with or without a version, and Nova's may end in a project ID. */
 export function serviceRoot(type: ServiceType, address: string): string {
   return `${address.replace(/\/+$/, '').replace(/\/v\d[\d.]*(\/[^/]+)?$/, '')}/${VERSIONS[type]}`
+}
+
+/**
+ * Diagnoses a failed login. Keystone returns the same error for a wrong password and for a project in which the user
+ * has no role, so this retries without a project.
+ *
+ * @param signInWithout - requests an unscoped token
+ * @returns an error about the project, or undefined if the password is wrong or the cause is unknown
+ */
+async function diagnoseProjectAccess(
+  { authUrl }: Pick<OpenstackCredentials, 'authUrl'>,
+  project: KeystoneRef,
+  signInUnscoped: () => ReturnType<CloudHttp>,
+  http: CloudHttp,
+  signal: AbortSignal,
+): Promise<CloudError | undefined> {
+  const { status, headers } = await signInUnscoped()
+  const token = headers['x-subject-token']
+  if (status !== 201 || typeof token !== 'string') return undefined
+  const url = `${authUrl}/auth/projects`
+  const response = await http({ method: 'GET', url, headers: { 'x-auth-token': token }, isRepeatable: true, signal })
+  if (response.status !== 200) return undefined
+  const { projects } = decodeResponse(Projects, parseJson(response.text), 'keystone')
+  const names = projects.slice(0, MAX_NAMES).map(({ name }) => name)
+  const requested = 'id' in project ? project.id : project.name
+  return new CloudError('denied', `The credentials are valid, but this user has no role in project ${requested}`, {
+    hint:
+      names.length === 0
+        ? 'Ask an administrator for the `member` role in that project.'
+        : `Use one of: ${names.join(', ')}. Or ask an administrator for the \`member\` role in that project.`,
+  })
 }

@@ -23,9 +23,11 @@ import {
 } from './layout.ts'
 import { CONNECT_NODES, DETECT_PMIX, taskProlog } from './mpi.ts'
 import { MUNGE_KEY } from './munge.ts'
-import { workerOptions } from './node.ts'
 import { dropReplaced, runOwnHook, setsAny } from './own-lines.ts'
 import type { SlurmSettings } from './settings.ts'
+
+/** Fraction of a worker's memory that is available to jobs. The rest is for the system. */
+const MEMORY_FOR_JOBS = 0.9
 
 /** Host name under which workers reach the head. */
 const HEAD_NAME = 'slurm-head.muster'
@@ -157,4 +159,22 @@ function headName(address: string): Resource {
   const line = `${address} ${HEAD_NAME}`
   const edits = [{ edit: 'replace-first', pattern: `\\s${HEAD_NAME.replaceAll('.', '\\.')}$`, line }] as const
   return { kind: 'edit', path: '/etc/hosts', edits, whenMissing: 'create', mode: 0o644, origin: ORIGIN }
+}
+
+/**
+ * Returns the `slurmd` options for a dynamic node. Resources are explicit because in a container it would detect the
+ * host's.
+ */
+function workerOptions(
+  { cpus, memoryMiB }: InstanceFacts,
+  features: readonly string[],
+  more: readonly string[] = [],
+): string {
+  const node = [
+    `CPUs=${cpus}`,
+    `RealMemory=${Math.floor(memoryMiB * MEMORY_FOR_JOBS)}`,
+    ...(features.length === 0 ? [] : [`Feature=${features.join(',')}`]),
+    ...more,
+  ]
+  return `-Z --conf '${node.join(' ')}'`
 }

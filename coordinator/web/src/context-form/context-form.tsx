@@ -1,16 +1,16 @@
-import { Accordion, Badge, Group, Stack, Switch, Text } from '@mantine/core'
-import { settingOf } from '@muster/contexts/editing/edit-boot-block.ts'
+import { Accordion, Badge, Group, Stack, Switch, Text, TextInput } from '@mantine/core'
+import { setBootSetting, settingOf } from '@muster/contexts/editing/edit-boot-block.ts'
 import { optionOf } from '@muster/contexts/editing/edit-option.ts'
 import { isSelected, selectPlugin } from '@muster/contexts/editing/select-plugin.ts'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import { BOOT_KEYS } from '@muster/contexts/userdata/boot/boot-keys.ts'
+import { BOOT_KEYS, type BootKey } from '@muster/contexts/userdata/boot/boot-keys.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
-import { useMemo } from 'react'
+import { useMemo, useState } from 'react'
 import { EDITOR_PLUGINS } from '../editor/plugins.ts'
-import { BootField } from './boot-field.tsx'
 import { CHAPTERS, type Chapter, type ChapterPart, partsOf } from './chapters.ts'
-import { OptionField } from './option-field.tsx'
+import { INVALID_VALUE, OptionField } from './option-field.tsx'
+import { useTextField } from './use-text-field.ts'
 
 interface ContextFormProps {
   readonly text: string
@@ -135,6 +135,32 @@ function PluginSwitch({ plugin, isOn, text, onChange }: PluginSwitchProps) {
       description={plugin.schema.description}
       checked={isOn}
       onChange={(event) => onChange(selectPlugin(text, plugin.name, event.currentTarget.checked) ?? text)}
+    />
+  )
+}
+
+interface BootFieldProps {
+  readonly boot: BootKey
+  readonly text: string
+  readonly value: string | undefined
+  readonly onChange: (text: string) => void
+}
+
+/** Field for one boot loader setting. */
+function BootField({ boot, text, value, onChange }: BootFieldProps) {
+  const [isInvalid, setInvalid] = useState(false)
+  const typed = useTextField(value ?? '', (input) => {
+    const edited = setBootSetting(text, boot.key, input.trim() === '' ? undefined : input.trim())
+    setInvalid(edited === undefined)
+    if (edited !== undefined) onChange(edited)
+  })
+  return (
+    <TextInput
+      label={boot.key}
+      description={boot.description}
+      placeholder={boot.values}
+      error={isInvalid ? INVALID_VALUE : undefined}
+      {...typed}
     />
   )
 }

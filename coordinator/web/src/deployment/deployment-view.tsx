@@ -1,6 +1,7 @@
-import { Alert, Button, Group, SimpleGrid, Stack } from '@mantine/core'
+import { Alert, Button, Group, SimpleGrid, Stack, Text } from '@mantine/core'
 import { findQueueService, isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
 import { hasOnlyKeptMachines } from '@muster/clusters/operations/data-loss.ts'
+import { hasRemainingCloud, pinnedServices } from '@muster/clusters/operations/move-workers.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
@@ -8,9 +9,10 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { useLeaveCloud } from '../api/deployment-mutations.ts'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { CloudCard } from './cloud-card.tsx'
 import { EndingClouds } from './ending-clouds.tsx'
-import { LeaveCloud } from './leave-cloud.tsx'
 import { SilentMachines } from './machines/silent-machines.tsx'
 import { silentMachines } from './machines/silent-singletons.ts'
 import { PauseCluster } from './pause-cluster.tsx'
@@ -117,4 +119,36 @@ function hasActivity({ machines, phase, problem }: DeployedCloud): boolean {
  */
 function isSynced({ revision = 0, ending }: DeployedCloud, deployment: Deployment): boolean {
   return ending !== undefined || revision >= deployment.revision
+}
+
+interface LeaveCloudProps {
+  readonly cluster: Cluster
+  readonly deployment: Deployment
+  readonly cloud: string
+}
+
+/** Button that moves queue-driven workers out of a cloud, or shows a move in progress and lets the user cancel it. */
+function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: LeaveCloudProps) {
+  const leave = useLeaveCloud(id, cloud)
+  const isLeaving = deployment.leaving?.includes(cloud) === true
+  const canLeave = hasRemainingCloud(definition.clouds, [...(deployment.leaving ?? []), cloud])
+  const staying = pinnedServices({ definition, machines: deployment.machines }, cloud)
+  return (
+    <>
+      {leave.error !== null && <ProblemAlert error={leave.error} />}
+      <Group justify="space-between">
+        <Text size="sm">
+          {isLeaving &&
+            'Workers are leaving this cloud. Replacements launch first for pending jobs, and running jobs are allowed to finish. '}
+          {isLeaving && staying.length > 0 && `Singleton services stay in this cloud: ${staying.join(', ')}.`}
+          {deployment.destination === cloud && 'Workers were moved to this cloud. New workers launch here first.'}
+        </Text>
+        {(isLeaving || canLeave) && (
+          <Button variant="default" size="xs" loading={leave.isPending} onClick={() => leave.mutate(!isLeaving)}>
+            {isLeaving ? `Use ${cloud} again` : `Move workers out of ${cloud}`}
+          </Button>
+        )}
+      </Group>
+    </>
+  )
 }

@@ -1,10 +1,11 @@
-import { Code, Divider, Group, Paper, Stack, Text } from '@mantine/core'
+import { Button, Code, Divider, Group, Paper, Stack, Text } from '@mantine/core'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Fragment } from 'react'
+import { usePowerMachine } from '../api/deployment-mutations.ts'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { CountsText, STATE_STYLES } from './state-badge.tsx'
 import { StatusView } from './status-view.tsx'
-import { WakeButton } from './wake-button.tsx'
 
 /** A cluster's status, above the tabs of its page. */
 export function ClusterStatusPanel({
@@ -53,5 +54,18 @@ export function ClusterStatusPanel({
         )}
       </Stack>
     </Paper>
+  )
+}
+
+/** Signs a request to start one machine of a sleeping cluster. The others follow. */
+function WakeButton({ clusterId, machine }: { readonly clusterId: string; readonly machine: string }) {
+  const power = usePowerMachine(clusterId, machine)
+  return (
+    <>
+      <Button size="compact-sm" loading={power.isPending} onClick={() => power.mutate('start')}>
+        Wake up
+      </Button>
+      {power.error !== null && <ProblemAlert error={power.error} />}
+    </>
   )
 }

@@ -1,5 +1,7 @@
 import { Group, Stack, Text } from '@mantine/core'
+import { formatDeployedContext } from '@muster/protocol/format/deployed-context.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { useQuery } from '@tanstack/react-query'
 import { statusQuery } from '../../api/deployment-queries.ts'
 import { Dialog } from '../../shell/dialog.tsx'
@@ -9,10 +11,11 @@ import { StatusView } from '../../status/status-view.tsx'
 import { UnlessStale } from '../../status/unless-stale.tsx'
 import { ClusterLog } from '../cluster-log.tsx'
 import { useDeployment } from '../use-deployment.ts'
-import { describeContext } from './format-machine.ts'
 import { MachineActions } from './machine-actions.tsx'
 import { machineRows } from './machine-rows.ts'
 import { RevokeMember } from './revoke-member.tsx'
+
+const CONTEXTS = { applying: 'applying', configured: 'applied', partial: 'partly applied', failed: 'failed' } as const
 
 interface MachinePanelProps {
   readonly cluster: Cluster
@@ -62,4 +65,14 @@ export function MachinePanel({ cluster, reference, onClose }: MachinePanelProps)
       </Stack>
     </Dialog>
   )
+}
+
+/**
+ * Formats a machine's context and its status, such as `squid@2, applied`.
+ *
+ * @param expected - the context named in the definition, if any
+ */
+function describeContext({ context }: Pick<MachineReport, 'context'>, expected: string | undefined): string {
+  if (context !== undefined) return `${formatDeployedContext(context)}, ${CONTEXTS[context.state]}`
+  return expected === undefined ? 'none' : 'none yet'
 }
