@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { until } from '../../../until.ts'
+import { type OpenstackRequest, signIn } from '../request.ts'
 import { openMember } from './member.ts'
 
 const TIMEOUT_MS = 2 * 3_600_000
@@ -29,8 +30,10 @@ test(
     const awaitFile = (name: string) =>
       run(`timeout 1800 ssh lab 'until [ -s ${name} ]; do sleep 5; done; cat ${name}'`)
     const path = `/servers/detail?all_tenants=1&project_id=${site.project}`
+    // The test outlasts a Keystone token, which expires after an hour.
+    const admin: OpenstackRequest = async (...request) => (await signIn())(...request)
     /** The newest comes first. */
-    const servers = async () => (await site.admin<{ servers: Server[] }>('compute', 'GET', path)).servers
+    const servers = async () => (await admin<{ servers: Server[] }>('compute', 'GET', path)).servers
     const before = await site.inventory()
 
     await run('muster up --cpus 1 --max-workers 1 --home-size 10 --sleep-after 1m --yes; ssh lab touch thesis')
@@ -44,7 +47,7 @@ test(
     expect(await run(submit)).toMatch(/waking.*thesis.*Submitted batch job/is)
 
     expect.soft(await awaitFile('started')).toContain('slurmstepd.scope')
-    await site.admin('compute', 'POST', `/servers/${(await servers())[0]?.id}/action`, { 'os-stop': null })
+    await admin('compute', 'POST', `/servers/${(await servers())[0]?.id}/action`, { 'os-stop': null })
     await awaitFile('checkpoint')
     expect(await run('ssh lab scontrol show job')).toContain('Restarts=1')
     expect(await awaitFile('result')).toContain('saved')
