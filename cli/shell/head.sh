@@ -327,14 +327,19 @@ report_failed_tasks() {
   done <values
 }
 
+# Prints an expression for a job's attribute as one short line.
+condor_text() { printf 'replaceall("[[:cntrl:]]", substr(string(%s ?: "-"), 0, 80), "?")' "$1"; }
+
 # list_queue COUNT: for `muster status`, also on HTCondor. Reports each user's first jobs in each state, and the `total`.
 list_queue() {
   if [[ -n $has_batch ]]; then
     batch_list_queue
   elif command -v condor_q >/dev/null; then
+    # A user can set all but a job's ID and owner to any value, including text with line breaks.
     condor_q -allusers -autoformat:t 'strcat(ClusterId, ".", ProcId)' Owner \
       '{"", "PENDING", "RUNNING", "REMOVED", "COMPLETED", "PENDING", "TRANSFERRING", "SUSPENDED"}[JobStatus]' \
-      QDate EnteredCurrentStatus 'RemoteHost ?: "-"' 'JobStatus == 5 ? "JobHeld" : "Resources"' Cmd
+      'ceiling(QDate)' 'ceiling(EnteredCurrentStatus)' "$(condor_text RemoteHost)" \
+      'JobStatus == 5 ? "JobHeld" : "Resources"' "$(condor_text Cmd)"
   fi | awk -F '\t' -v count="$1" '++seen[$2, $3] <= count { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'
 }
 

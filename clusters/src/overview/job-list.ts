@@ -20,15 +20,17 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
 
 /**
  * Parses a job's ID, user, state, times of submission and start in epoch seconds, machines and reason. They are in
- * Slurm's terms, also for HTCondor. Undefined if they are malformed.
+ * Slurm's terms, also for HTCondor. Undefined if the state is malformed.
  */
 export function parseListedJob(fields: readonly string[]): ListedJob | undefined {
   const [id = '', user = '', state = '', submitted, started, where = '', reason = ''] = fields.map((field) =>
     printable(field).slice(0, MAX_JOB_TEXT),
   )
   const isPending = state === 'PENDING'
-  const seconds = (isPending ? submitted : started) ?? ''
-  if (!/^\d{1,10}$/.test(seconds) || !/^[A-Z_]+$/.test(state)) return undefined
+  // HTCondor's users can overwrite these times, which must not hide a job.
+  const times = isPending ? [submitted, started] : [started, submitted]
+  const seconds = times.find((time = '') => /^\d{1,10}$/.test(time)) ?? 0
+  if (!/^[A-Z_]+$/.test(state)) return undefined
   const job = { id, user, state: state.toLowerCase(), since: new Date(Number(seconds) * 1000).toISOString() }
   if (!isPending) return { ...job, where, reason: '' }
   const explained = REASONS.find(([pattern]) => pattern.test(reason))?.[1]
