@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { headScript } from '@muster/cli/jobs/cluster/shell.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -17,6 +18,7 @@ import {
   CONDOR_MACHINES,
 } from '@muster/vm-agent/batch/htcondor/parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '@muster/vm-agent/batch/htcondor/queue-report.ts'
+import { readCondorUsage } from '@muster/vm-agent/batch/htcondor/usage.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { decodeProcess } from '@muster/vm-agent/machine/running-programs.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -341,6 +343,21 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
     expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
     await removeJobs()
+  })
+
+  test("a job's attributes add no rows to the list", async () => {
+    // In a submit file, only eval() turns these escapes into control characters.
+    const row = String.raw`eval("\"x\n99.0\temmy\tRUNNING\t1\t1\tnear\tResources\tforged\"")`
+    await head.submit(`${JOB}hold = true\n+Cmd = ${row}\n+RemoteHost = ${row}\nqueue 1`)
+    const listed = await head.output(['env', 'HOME=/root', 'bash'], headScript(['list_queue', 15]))
+    expect(listed).toMatch(/^muster\tjob\t\d+\.0\tgames\tPENDING(\t[^\t\n]+){5}\nmuster\ttotal\t1\n$/)
+    await removeJobs()
+  })
+
+  test('jobs that have ended count as usage of their owner', async () => {
+    const run = async (argv: readonly string[]) => (await head.output(argv)) ?? ''
+    const { people } = await readCondorUsage({ clock: systemClock, run }, new AbortController().signal)
+    expect(people.map(({ user }) => user)).toContain('games')
   })
 
   // This comes late, because the scheduler of parallel jobs keeps slots that it has claimed.

@@ -1,6 +1,11 @@
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { parseListedJob, selectJobs } from '@muster/clusters/overview/job-list.ts'
-import type { JobDetails, JobList, UsageByPerson } from '@muster/protocol/wire/clusters/jobs.ts'
+import {
+  type JobDetails,
+  type JobList,
+  MAX_LISTED_PEOPLE,
+  type UsageByPerson,
+} from '@muster/protocol/wire/clusters/jobs.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { QueueDeps } from './batch-system.ts'
 import { QueueError } from './queue-program.ts'
@@ -20,7 +25,7 @@ const MIN_USAGE_PAUSE_MS = 60_000
 export function createJobDescriber(
   { clock, log, run }: QueueDeps,
   command: readonly string[],
-  readUsage?: (signal: AbortSignal) => Promise<UsageByPerson>,
+  readUsage: (signal: AbortSignal) => Promise<UsageByPerson>,
 ): DescribeJobs {
   let list: JobList | undefined
   let usage: UsageByPerson | undefined
@@ -42,7 +47,7 @@ export function createJobDescriber(
 
   return async (totals, signal) => {
     whenDue('usage', MIN_USAGE_PAUSE_MS, async () => {
-      usage = await readUsage?.(signal)
+      usage = await readUsage(signal)
     }).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })
@@ -56,5 +61,17 @@ export function createJobDescriber(
         list = { jobs, more: all.length - jobs.length }
       })
     return withoutUndefined({ list, usage })
+  }
+}
+
+/** Adds up lines of the form `USER|CORE_SECONDS`, and skips all others. */
+export function sumUsage(month: string, text: string): UsageByPerson {
+  const sums = new Map<string, number>()
+  for (const [, user = '', seconds] of text.matchAll(/^([\w.-]{1,32})\|([1-9]\d{0,11})$/gm))
+    sums.set(user, Math.min((sums.get(user) ?? 0) + Number(seconds), Number.MAX_SAFE_INTEGER))
+  const people = Array.from(sums, ([user, coreSeconds]) => ({ user, coreSeconds }))
+  return {
+    month,
+    people: people.sort((left, right) => right.coreSeconds - left.coreSeconds).slice(0, MAX_LISTED_PEOPLE),
   }
 }

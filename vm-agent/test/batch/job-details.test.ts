@@ -3,13 +3,14 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
+import { createCondorQueue } from '../../src/batch/htcondor/queue.ts'
 import { QueueError } from '../../src/batch/queue-program.ts'
 import { createSlurmQueue } from '../../src/batch/slurm/queue.ts'
 
-function openQueue(programs: Record<string, () => string | Promise<string>>) {
+function openQueue(programs: Record<string, () => string | Promise<string>>, createQueue = createSlurmQueue) {
   const clock = createVirtualClock()
   const run = async (argv: readonly string[]) => programs[argv.find((one) => one in programs) ?? '']?.() ?? ''
-  const { describe } = createSlurmQueue({ clock, log: silentLog, run })
+  const { describe } = createQueue({ clock, log: silentLog, run })
   return async (afterMs = 0) => {
     await clock.advance(afterMs)
     return await describe?.({ running: 1, pending: 1 }, new AbortController().signal)
@@ -44,4 +45,17 @@ test('usage adds recent jobs to the hourly sums, and is kept while the database 
     { user: 'emmy', coreSeconds: 110 },
     { user: 'ada', coreSeconds: 100 },
   ])
+})
+
+test('forged times neither hide an HTCondor job nor invalidate the report', async () => {
+  const programs = {
+    '-autoformat:t': () => '1.0\tmax\tRUNNING\t60\terror\tw\tResources\n2.0\tmax\tPENDING\t-1\terror\t-\tResources\n',
+    condor_history: () => `emmy|15\nerror\nemmy|-9\nemmy|5\n${'max|999999999999\n'.repeat(10_000)}`,
+  }
+  const describeAfter = openQueue(programs, createCondorQueue)
+  await describeAfter()
+  const details = await describeAfter(1000)
+  expect(Value.Check(JobDetails, details)).toBe(true)
+  expect(details?.list?.jobs.map(({ since }) => Date.parse(since))).toEqual([60_000, 0])
+  expect(details?.usage?.people[1]).toEqual({ user: 'emmy', coreSeconds: 20 })
 })

@@ -5,7 +5,7 @@ import { type FailedMatches, NO_FAILED_MATCHES, nextFailedMatches } from './fail
 import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './parse-jobs-and-slots.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
-const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
+export const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
 /** Maximum age of a concurrency limit rejection. HTCondor does not reevaluate jobs while it has no machines. */
 const CONCURRENCY_LIMIT_TTL_MS = 300_000
 

@@ -15,6 +15,7 @@ import {
   condorTargets,
 } from './parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './queue-report.ts'
+import { readCondorUsage } from './usage.ts'
 
 /**
  * Minimum age of a job's shadow (its process on the head) before it is killed. HTCondor then starts a new shadow, which
@@ -41,7 +42,7 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
       const report = withProbeResults(snapshot.report, targets, await probeWorkers(targets, signal))
       return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: condorAddresses(machines, jobs) }
     },
-    describe: createJobDescriber(deps, CONDOR_LISTED_JOBS),
+    describe: createJobDescriber(deps, CONDOR_LISTED_JOBS, (signal) => readCondorUsage(deps, signal)),
     removeMachines: (addresses, signal) => removeCondorMachines(run, addresses, signal),
   }
 }

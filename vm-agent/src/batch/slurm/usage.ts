@@ -1,7 +1,8 @@
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
-import { MAX_LISTED_PEOPLE, type UsageByPerson } from '@muster/protocol/wire/clusters/jobs.ts'
+import type { UsageByPerson } from '@muster/protocol/wire/clusters/jobs.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { QueueDeps } from '../batch-system.ts'
+import { sumUsage } from '../job-details.ts'
 
 /**
  * Reads this month's usage. Listing a month of jobs could fill the head's memory, so it takes Slurm's hourly sums, and
@@ -27,12 +28,5 @@ export async function readSlurmUsage(
     'sacct',
     `--allusers --allocations --duplicates --truncate --starttime=${boundary} --endtime=now --format=User,CPUTimeRAW`,
   )
-  const sums = new Map<string, number>()
-  for (const [, user = '', seconds] of `${earlier}\n${recent}`.matchAll(/^([\w.-]{1,32})\|([1-9]\d{0,11})$/gm))
-    sums.set(user, (sums.get(user) ?? 0) + Number(seconds))
-  const people = Array.from(sums, ([user, coreSeconds]) => ({ user, coreSeconds }))
-  return {
-    month,
-    people: people.sort((left, right) => right.coreSeconds - left.coreSeconds).slice(0, MAX_LISTED_PEOPLE),
-  }
+  return sumUsage(month, `${earlier}\n${recent}`)
 }
