@@ -3,6 +3,7 @@ import { hasBrokenPin } from '@muster/protocol/api/pinned-url.ts'
 import { DEFAULT_TIMEOUT_MS } from '@muster/protocol/api/requester.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { version } from '../version.ts'
@@ -19,9 +20,8 @@ const USER_AGENT = `muster/${version}`
 export function decodeServer(input: string): string {
   const typed = input.trim()
   const scheme = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])(:|\/|$)/.test(typed) ? 'http' : 'https'
-  const url = URL.parse(/^[a-z][a-z0-9+.-]*:\/\//i.test(typed) ? typed : `${scheme}://${typed}`)
-  const isWeb = url?.protocol === 'https:' || url?.protocol === 'http:'
-  if (url === null || !isWeb || url.username !== '' || url.search !== '' || url.hash !== '') {
+  const url = parseBaseUrl(/^[a-z][a-z0-9+.-]*:\/\//i.test(typed) ? typed : `${scheme}://${typed}`)
+  if (url === undefined) {
     throw new CliError('usage', `"${input}" is not a valid coordinator URL`, {
       hint: 'Use a URL such as https://muster.example.org.',
     })

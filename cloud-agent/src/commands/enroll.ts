@@ -6,6 +6,7 @@ import { splitEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
+import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -100,9 +101,8 @@ async function exchangeToken(coordinatorUrl: string, token: Secret, keys: Enroll
 }
 
 function parseCoordinatorUrl(value: string): string {
-  const url = URL.parse(value)
-  const isValid = url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
-  if (!isValid) throw new InvalidArgumentError('It must be a URL such as https://muster.example.org.')
+  const url = parseBaseUrl(value)
+  if (url === undefined) throw new InvalidArgumentError('It must be a URL such as https://muster.example.org.')
   if (hasBrokenPin(url)) throw new InvalidArgumentError('Its pin is incomplete, or it does not use https.')
   return url.origin + url.pathname.replace(/\/+$/, '')
 }

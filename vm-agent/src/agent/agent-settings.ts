@@ -10,6 +10,7 @@ import {
   readConfigText,
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
+import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 import { defaultStateDirectory } from '../apply/state/state-directory.ts'
 import {
   chooseDnsAddress,
@@ -71,12 +72,7 @@ export interface AgentFlags {
 export const DEFAULT_CONFIG_PATH = '/etc/muster/agent.conf'
 
 const url: FieldDecoder<string> = (value) => {
-  const parsed = URL.parse(value)
-  const isUsable =
-    parsed !== null && /^https?:$/.test(parsed.protocol) && parsed.username === '' && parsed.password === ''
-  if (!isUsable || parsed.search !== '' || parsed.hash !== '') {
-    return { problem: 'must be a URL such as https://muster.example.org' }
-  }
+  if (parseBaseUrl(value) === undefined) return { problem: 'must be a URL such as https://muster.example.org' }
   return { value: value.replace(/\/+$/, '') }
 }
 

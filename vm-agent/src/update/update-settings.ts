@@ -1,5 +1,6 @@
 import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { type Field, type FieldDecoder, integer, oneOf } from '@muster/runtime/config/config.ts'
+import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 
 /** How the agent updates itself. */
@@ -30,11 +31,7 @@ const freeze: FieldDecoder<Freeze> = (value) => {
 }
 
 const address: FieldDecoder<string> = (value) => {
-  const parsed = URL.parse(value)
-  const isUsable = parsed !== null && /^https?:$/.test(parsed.protocol) && parsed.username === ''
-  if (!isUsable || parsed.search !== '' || parsed.hash !== '') {
-    return { problem: 'must be a URL such as https://mirror.example.org/muster' }
-  }
+  if (parseBaseUrl(value) === undefined) return { problem: 'must be a URL such as https://mirror.example.org/muster' }
   return { value: value.replace(/\/+$/, '') }
 }
 

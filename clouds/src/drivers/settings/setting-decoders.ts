@@ -1,5 +1,6 @@
 import type { Field, FieldDecoder } from '@muster/runtime/config/config.ts'
 import { text } from '@muster/runtime/config/config.ts'
+import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 
 /** An optional string. */
 export const optionalText: Field<string | undefined> = { decode: text, default: undefined }
@@ -11,11 +12,8 @@ export const names: FieldDecoder<readonly string[]> = (value) => {
 }
 
 /** Decodes an API URL. It must not contain credentials, which belong in a separate file. */
-export const apiUrl: FieldDecoder<string> = (value) => {
-  const url = URL.canParse(value) ? new URL(value) : undefined
-  const isValid = url !== undefined && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
-  return isValid ? { value } : { problem: 'must be a URL such as https://cloud.example.org/api' }
-}
+export const apiUrl: FieldDecoder<string> = (value) =>
+  parseBaseUrl(value) !== undefined ? { value } : { problem: 'must be a URL such as https://cloud.example.org/api' }
 
 /** Decodes an amount of money. */
 export const money: FieldDecoder<number> = (value) =>
