@@ -65,7 +65,8 @@ export function planAccounting(folder: string, cluster: MachineSetup | undefined
     'PIDFile=',
     `Environment=MYSQL_UNIX_PORT=${SOCKET}`,
     '# The first start of slurmctld fails unless slurmdbd responds.',
-    `ExecStartPost=/bin/bash -c 'until : 2>/dev/null </dev/tcp/127.0.0.1/${PORTS.accounting}; do kill -0 $MAINPID || exit; sleep 0.2; done'`,
+    // `kill -0` would fail while the main process is still root, which it is for a moment.
+    `ExecStartPost=/bin/bash -c 'until : 2>/dev/null </dev/tcp/127.0.0.1/${PORTS.accounting}; do test -d /proc/$MAINPID || exit; sleep 0.2; done'`,
     `TimeoutStartSec=${START_TIMEOUT_SECONDS}`,
     ...KEEP_RUNNING,
   ]
