@@ -14,7 +14,7 @@ async function main(): Promise<void> {
   using laptop = await createLaptop(site)
   const folder = dirname(laptop.shell)
   const install = `cd "\${1:-${PROJECT_ROOT}}"
-npm install --global --offline --no-audit --prefix ${folder}/usr $(node --input-type=module --eval "
+npm install --global --offline --no-audit --prefix ${folder}/usr $(${process.execPath} --input-type=module --eval "
   const { cachedCliPackage } = await import('./packaging/src/npm-packages.ts')
   console.log((await cachedCliPackage()).file)")`
   writeFileSync(join(folder, 'install'), `#!/bin/sh -e\n${install}\n`, { mode: 0o755 })
