@@ -11,6 +11,8 @@ export interface HopFailure {
   readonly hint: string
   /** Whether a later attempt can succeed without the user's help. */
   readonly isPassing: boolean
+  /** Set if the gateway has refused the user's key. */
+  readonly isKeyRefused?: boolean
 }
 
 /** How the gateway's forced command starts its messages. */
@@ -72,10 +74,8 @@ export async function explainHop(home: string, host: string, errors: string): Pr
     )
   }
   if (isDenied) {
-    return failure(
-      `The gateway of ${host} does not accept your key`,
-      `A key with a passphrase may need ssh-add. The cluster's owner can check it with: muster cluster user list ${host}`,
-    )
+    const hint = `${first}A key with a passphrase may need ssh-add. The cluster's owner can check that you are still a user with: muster cluster user list ${host}`
+    return { message: `The gateway of ${host} does not accept your key`, hint, isPassing, isKeyRefused: true }
   }
   if (isImpostor) {
     return failure(

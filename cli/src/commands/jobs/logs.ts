@@ -50,7 +50,7 @@ async function logs(deps: CliDeps, job: string | undefined, flags: Flags): Promi
   }
   const following = fetch === true ? undefined : followJob(deps, connection, run, { until })
   const status = await following?.catch(async (error: unknown) => {
-    await reportDetached(deps, connection.host, run.job)
+    await reportDetached(deps, connection, run.job)
     throw error
   })
   const folder = to && resolve(deps.environment.workingFolder, to)

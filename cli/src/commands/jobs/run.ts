@@ -159,7 +159,7 @@ async function attach(
     .catch(async (error: unknown) => {
       if (deps.signal.aborted && (isSession || (await confirmCancel(deps, run.job)))) return undefined
       await forwarding.detach()
-      await reportDetached(deps, connection.host, run.job)
+      await reportDetached(deps, connection, run.job)
       throw error
     })
   return status === undefined
@@ -198,10 +198,12 @@ export async function cancelAndFinish(
 }
 
 /** Tells the user how to return to a job. */
-export async function reportDetached(deps: CliDeps, host: string, job: string): Promise<void> {
+export async function reportDetached(deps: CliDeps, { host, isKeyRefused }: Connection, job: string): Promise<void> {
   const [follow, cancel] = await Promise.all(
     ['logs', 'cancel'].map((name) => formatJobCommand(deps, host, `${name} ${job}`)),
   )
-  const message = `Job ${job} was not canceled. Continue with "${follow}", or end it with "${cancel}".`
+  const message = isKeyRefused()
+    ? `The state of job ${job} is unknown: you may have been removed from ${host}. If you can log in again, continue with "${follow}".`
+    : `Job ${job} was not canceled. Continue with "${follow}", or end it with "${cancel}".`
   deps.terminal.report(message, { warning: message, job })
 }

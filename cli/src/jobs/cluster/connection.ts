@@ -23,6 +23,8 @@ export type Report = readonly [tag: string, ...fields: string[]]
 export interface Connection extends AsyncDisposable {
   /** The name that ssh knows the cluster by. */
   readonly host: string
+  /** Whether the gateway has refused the user's key at the last attempt. */
+  isKeyRefused(): boolean
   /** Runs a bash script on the head. It is sent on standard input, so no login shell parses it. */
   run(script: string, signal: AbortSignal): Promise<readonly Report[]>
   /** Like `run`, but passes on each report as it arrives. */
@@ -45,6 +47,8 @@ const LASTING =
   /Permission denied|authentication failures|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
 /** Attempts after a login has worked. A head or a gateway that has just been replaced has no host key and no users yet. */
 const MAX_REFUSED_LOGINS = 20
+/** The same for a gateway that refuses the key without an outage, as after the user's removal. They take half a minute. */
+const MAX_REFUSED_KEYS = 6
 /** Time for which the login to a foreign cluster is reused, because each one may need a second factor. */
 const LOGIN_SECONDS = 3600
 /** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name, and our names 35. */
@@ -86,16 +90,20 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
   const options = [...common, '-oClearAllForwardings=yes', ...sharing]
   /** Undefined until the first success. */
   let failures: number | undefined
+  let [hasSeenOutage, isKeyRefused] = [false, false]
+
+  function onLogin(): void {
+    failures = 0
+    hasSeenOutage = false
+    isKeyRefused = false
+  }
 
   async function execute(program: 'ssh' | 'rsync', args: readonly string[], request: ProgramRequest): Promise<void> {
     const ended = new AbortController()
     // The login below reports any failure.
     announceWake(ended.signal).catch(() => undefined)
     const { code, errors } = await start(deps, program, args, request).finally(() => ended.abort())
-    if (code === 0) {
-      failures = 0
-      return
-    }
+    if (code === 0) return onLogin()
     const reason = printable(errors.trim().split(/\r?\n/).slice(-3).join(' ')) || `${program} exited with ${code}`
     const isBroken = program === 'ssh' ? code === SSH_FAILED : RSYNC_DISCONNECTED.includes(code)
     if (isBroken && !isForeign) await explainLogin(errors, request)
@@ -130,9 +138,12 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
       host,
       parseSshFailure(errors).reason === NO_REASON ? (await probe({ signal })).errors : errors,
     )
+    isKeyRefused = hop?.isKeyRefused === true
     if (hop === undefined) return
+    hasSeenOutage ||= hop.isPassing
+    const limit = isKeyRefused && !hasSeenOutage ? MAX_REFUSED_KEYS : MAX_REFUSED_LOGINS
     if (failures !== undefined && !hop.isPassing) failures += 1
-    const isPassing = hop.isPassing || (failures !== undefined && failures < MAX_REFUSED_LOGINS)
+    const isPassing = hop.isPassing || (failures !== undefined && failures < limit)
     throw new CliError(isPassing ? 'cluster-unreachable' : 'job-failed', hop.message, { hint: hop.hint })
   }
 
@@ -142,6 +153,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
       // The braces make bash read the whole script first, so that a truncated one does nothing.
       input: `{\n${script}\n} </dev/null\n`,
       onLine(line) {
+        onLogin()
         // Shell startup files may print text too.
         const [prefix, tag, ...fields] = line.split('\t')
         if (prefix?.endsWith('muster') && tag !== undefined) onReport([tag, ...fields])
@@ -151,6 +163,7 @@ export async function openConnection(deps: CliDeps, host: string, isForeign = fa
   return {
     host,
     stream,
+    isKeyRefused: () => isKeyRefused,
     async run(script, signal) {
       const reports: Report[] = []
       let size = 0
