@@ -48,7 +48,7 @@ export function createAgentUpkeep(
     const sources = { ...getComponents(), now: () => clock.now() }
     const lines =
       notices.get(deployment.cluster) ??
-      [...sources.budgets.noticesOf(deployment), ...formatNotices(localClusterStatus(deployment, sources))]
+      [...sources.budgets.noticesOf(deployment), ...formatNotices(localClusterStatus(deployment, sources), clock.now())]
         .slice(0, MAX_WARNINGS)
         .map((line) => shorten(line, MAX_MESSAGE_LENGTH))
     notices.set(deployment.cluster, lines)

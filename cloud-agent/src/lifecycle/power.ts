@@ -130,7 +130,7 @@ export function conditionOf(
   if (stoppedSince !== undefined && record.maintenance !== undefined) return { type: 'stopped', since: stoppedSince }
   if (unreachableSince === undefined) return undefined
   if (restartedAt !== undefined && now - restartedAt < REJOIN_TIMEOUT_MS)
-    return { type: 'restarting', since: restartedAt }
+    return { type: 'restarting', since: Math.max(restartedAt, unreachableSince) }
   return hasData(record) ? { type: 'silent', since: unreachableSince } : undefined
 }
 

@@ -34,7 +34,7 @@ import {
 } from './machine-status.ts'
 import { type NextSteps, nextStepsFor } from './next-steps.ts'
 import { countStates } from './state-counts.ts'
-import { findWarnings } from './warnings.ts'
+import { findWarnings, mayPass } from './warnings.ts'
 
 /** Everything that is known about a cluster. */
 export interface StatusInput extends Stretchable {
@@ -174,10 +174,10 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
   )
 }
 
-/** A machine that cannot reach a service that is down has no fault of its own, so it gets no advice about itself. */
+/** A machine that cannot reach a service that is down, or only just back, gets no advice about itself. */
 function withRootCauses(
   machines: readonly AssessedMachine[],
-  { definition, deployment }: StatusInput,
+  { definition, deployment, now }: StatusInput,
 ): readonly AssessedMachine[] {
   const symptoms = new Set(
     deployment?.clouds
@@ -190,12 +190,18 @@ function withRootCauses(
     !byService.get(service)?.some(({ state }) => state === 'ready' || state === 'degraded')
   return machines.map((machine) => {
     if (machine.state !== 'degraded' || !symptoms.has(machine.reason)) return machine
-    const cause = definition.services.find(({ name }) => name === machine.service)?.dependsOn?.find(isDown)
-    if (cause === undefined) return machine
-    return {
-      ...machine,
-      nextSteps: [{ text: `Wait for ${cause}, which is not ready. This machine recovers once it is back.` }],
-    }
+    const { dependsOn = [] } = definition.services.find(({ name }) => name === machine.service) ?? {}
+    const cause = dependsOn.find(isDown)
+    const changed = dependsOn
+      .flatMap((name) => byService.get(name) ?? [])
+      .find((one) => mayPass(one, now) && Date.parse(one.since) > Date.parse(machine.since))
+    if (cause === undefined && changed?.state !== 'ready') return machine
+    const text =
+      cause === undefined
+        ? `Wait for it to reconnect: ${changed?.service} has only just become ready.`
+        : `Wait for ${cause}, which is not ready. This machine recovers once it is back.`
+    // Its time to recover starts again with each step of that service.
+    return { ...machine, since: (changed ?? machine).since, nextSteps: [{ text }] }
   })
 }
 

@@ -49,6 +49,8 @@ export function explainCluster(
     if (isUnplaced(service, deployment))
       return { service: service.name, desired, counts: sumCounts(placements), why, ...UNPLACED }
     const hasProblems = status.machines.some(({ state }) => NOT_WORKING.includes(state))
+    // A worker that is being deleted after a poweroff needs nobody.
+    const needsFix = status.machines.some(({ state, nextSteps }) => NOT_WORKING.includes(state) && nextSteps.length > 0)
     const blockedClouds = deployment.clouds.filter(({ conditions = [] }) =>
       conditions.some(
         ({ type, message }) =>
@@ -72,7 +74,7 @@ export function explainCluster(
       ],
       obstacles,
       ways: [
-        ...(hasProblems && obstacles.length > 0 ? [FIX_MACHINES] : []),
+        ...(needsFix && obstacles.length > 0 ? [FIX_MACHINES] : []),
         ...offlineClouds.map(({ name }) => `Check the agent of ${name}: run "muster-cloud-agent doctor" on its host.`),
         ...blockedClouds.map(
           ({ name }) => `Fix what keeps workers from working in ${name}, then deploy again to retry now.`,

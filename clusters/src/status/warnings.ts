@@ -1,8 +1,8 @@
 import { formatTime } from '@muster/protocol/format/time.ts'
-import { DAY_MS } from '@muster/protocol/time/units.ts'
+import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { DeployedCloud, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { NextStep } from '@muster/protocol/wire/clusters/status.ts'
+import type { NextStep, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { type ClusterWarning, type HostWarning, MAX_WARNINGS } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
 import type { NextSteps } from './next-steps.ts'
@@ -11,6 +11,9 @@ import type { NextSteps } from './next-steps.ts'
 export const END_WARNING_MS = 3 * DAY_MS
 /** How long before a token or a cloud credential expires that is announced. */
 export const EXPIRY_WARNING_MS = 14 * DAY_MS
+
+/** Time in which a machine restarts, or recovers from the restart of another one. */
+const RECOVERY_MS = 2 * MINUTE_MS
 
 const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
 
@@ -88,10 +91,16 @@ function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: Ne
   return warnings
 }
 
-/** Formats a cluster's problems and warnings as one line each, for somebody who is doing something else. */
-export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines'>): readonly string[] {
+/** Whether a problem is so new that it may be over before its advice is read. */
+export function mayPass({ state, since }: Pick<Status, 'state' | 'since'>, now: number): boolean {
+  return state !== 'failed' && now - Date.parse(since) < RECOVERY_MS
+}
+
+/** Formats a cluster's lasting problems and warnings as one line each, for somebody who is doing something else. */
+export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines'>, now: number): readonly string[] {
   const problems = [status, ...status.otherProblems]
     .filter(({ state }) => state === 'degraded' || state === 'failed')
+    .filter((problem) => !mayPass(problem, now))
     .map(({ reason, nextSteps }) => ({ message: reason, nextStep: nextSteps[0] }))
   // A reboot needs nobody.
   return [...status.warnings.filter(({ type }) => type !== 'reboot-pending'), ...problems]

@@ -413,7 +413,7 @@ test('warnings leave a cluster ready, and name the command that helps', () => {
     ['head-0: pending', 'muster machine restart lab/head-0'],
     ['worker-north-0 and 1 more: it still runs Muster 0.2.0', 'muster up'],
   ])
-  expect(formatNotices(status)).toHaveLength(2)
+  expect(formatNotices(status, Date.parse(LATER))).toHaveLength(2)
 })
 
 test('a head that has fallen asleep no longer needs its reboot', () => {
@@ -422,4 +422,18 @@ test('a head that has fallen asleep no longer needs its reboot', () => {
     upkeep: { version: '0.3.0', warnings: [{ type: 'reboot-pending', message: 'pending' }] },
   })
   expect(statusOf([sleeping]).warnings).toEqual([])
+})
+
+test('a worker gets time to reconnect to a restarted head, before the firewall is blamed or a notice is shown', () => {
+  const since = '2026-01-31T13:00:10Z'
+  const adviceAt = (minutes: number, fields: Partial<MachineReport>) => {
+    const status = statusOf([head(fields), machine('worker', 0), worker(having('dependency-unreachable'))], { minutes })
+    return [status.nextSteps[0]?.text, formatNotices(status, Date.parse(LATER) + minutes * 60_000).length]
+  }
+  expect(adviceAt(61, { condition: { type: 'restarting', since } })).toEqual([
+    expect.stringContaining('Wait for head'),
+    0,
+  ])
+  expect(adviceAt(61, { changedAt: since })).toEqual([expect.stringContaining('reconnect'), 0])
+  expect(adviceAt(63, { changedAt: since })).toEqual([expect.stringContaining('firewalls'), 1])
 })

@@ -203,3 +203,10 @@ test('a cloud whose workers cannot work is the obstacle, and a higher "max" is n
     ways: ['Fix what keeps workers from working in here, then deploy again to retry now.'],
   })
 })
+
+test('a powered-off worker that is about to be deleted needs no fix', () => {
+  const machines = [
+    machine(0, { conditions: [{ type: 'powered-off', message: 'off', since: '2026-01-31T12:00:00Z' }] }),
+  ]
+  expect(workersOf([cloud('here', { machines, ...needs(2, 'jobs wait', 'here: no capacity') })])?.ways).toEqual([])
+})

@@ -1,6 +1,6 @@
 import { budgetLevel, budgetUsed, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
 import { PATIENCE_MS } from '@muster/clusters/status/machine-status.ts'
-import { credentialStep, END_WARNING_MS, EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
+import { credentialStep, END_WARNING_MS, EXPIRY_WARNING_MS, mayPass } from '@muster/clusters/status/warnings.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -43,6 +43,8 @@ export interface Alert {
   readonly nextStep: NextStep
   /** How long it must be observed before it is announced. */
   readonly pendingMs: number
+  /** Stands in for `pendingMs` where nothing is tracked: the problem, or the change that may fix it, is very recent. */
+  readonly mayPass?: boolean
 }
 
 /** The result of one evaluation. */
@@ -90,6 +92,9 @@ export function observeCluster(facts: ClusterFacts): Observation {
     details: problems.slice(0, MAX_DETAILS).map(({ reason }) => reason),
     nextStep: worst.nextSteps[0] ?? { text: 'Check its machines.', command: `muster status ${name}` },
     pendingMs: deployment?.clouds.some(({ isOnline }) => !isOnline) ? SILENT_PENDING_MS : PENDING_MS,
+    mayPass:
+      problems.every((one) => mayPass(one, facts.now)) ||
+      mayPass({ ...worst, since: deployment?.changedAt ?? worst.since }, facts.now),
   }
   return { alerts: [degraded, ...specific], undecided }
 }

@@ -63,6 +63,19 @@ async function start(definition: Record<string, unknown> = {}, overrides: TestAp
 }
 
 describe('alerts', () => {
+  test('commands are not warned of a new problem, or right after a change', async () => {
+    const { alice, channels, pass, report, testApp } = await start()
+    await alice.call('DELETE', `${PATH}/${((await channels())[0] as { id: string }).id}`)
+    const brokenSince = async (ms: number) => {
+      await report({ conditions: [{ ...BROKEN.conditions[0], since: new Date(ms).toISOString() }] })
+      return listAt(await alice.call('GET', PATH), 'alerts')
+    }
+    expect(await brokenSince(START_MS - HOUR_MS)).toEqual([])
+    await pass(3)
+    expect(await brokenSince(testApp.clock.now())).toEqual([])
+    expect(await brokenSince(START_MS)).toMatchObject([{ type: 'cluster-degraded' }])
+  })
+
   test('a root disk that fills up is announced', async () => {
     const { pass, subjects } = await start()
     await pass(2, { upkeep: { version: '0.2.0', warnings: [{ type: 'disk-low', message: 'it is 95% full' }] } })

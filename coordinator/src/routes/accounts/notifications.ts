@@ -17,7 +17,8 @@ export function registerNotificationRoutes(app: App, parts: Parts): void {
       const items = (await parts.store.read.notificationChannels.ofAccount(accountId)).map(presentChannel)
       const channels = { items, canSendEmail: parts.notifications.smtp !== undefined }
       if (items.some(({ state }) => state === 'working')) return channels
-      const alerts = (await observeAccount(parts, accountId)).alerts.map(({ type, title, details, nextStep }) => ({
+      const lasting = (await observeAccount(parts, accountId)).alerts.filter(({ mayPass }) => !mayPass)
+      const alerts = lasting.map(({ type, title, details, nextStep }) => ({
         type,
         title,
         details: [...details, nextStep.command ? `${nextStep.text} Run: ${nextStep.command}` : nextStep.text],
