@@ -12,6 +12,8 @@ export class SimulatedSleep {
   /** Called when the head is checked, before it responds. */
   use: (isDue: boolean) => MachineUse | undefined = () => undefined
   isReady = true
+  isAlive = true
+  acceptsSsh = true
   isUpgrading = false
   hasOtherMachines = (): boolean => false
   #wasUsed = false
@@ -59,6 +61,8 @@ export class SimulatedSleep {
       },
       records: () => [...world.state.records.values()],
       hasOtherMachines: () => this.hasOtherMachines(),
+      isAlive: (record) => this.isAlive && world.isMember(record),
+      acceptsSsh: async () => this.acceptsSsh,
       isUpToDate: () => true,
       isUpgrading: () => this.isUpgrading,
       request: async (record, { idleMs }) => {

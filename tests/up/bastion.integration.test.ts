@@ -89,3 +89,28 @@ test.runIf(canRun)('ten logins wait for a sleeping head at its new address, and 
     'muster-bastion: No capacity.',
   ])
 })
+
+test.runIf(canRun)('a login waits for a head that is down, unless it is passive or the head was stopped', () => {
+  const [gate, routes] = ['gate.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
+  const script = `${GATEWAY}
+    hop head-0.other || true
+    echo head-0.lab 192.0.2.1 >${routes}
+    (export MUSTER_NO_WAKE=1; hop -oSendEnv=MUSTER_NO_WAKE head-0.lab 2>&1) || true
+    mkfifo notices; exec 5<>notices
+    log_in() { echo hello | hop head-0.lab 2>notices & head -n 1 <&5; }
+    log_in; echo refused Stopped. >${gate}; head -n 1 <&5
+    rm ${gate}
+    log_in; ip address add 192.0.2.1 dev lo; wait $!
+    echo restarting Soon. >${gate}
+    log_in; rm ${gate}; wait $!`
+  const { stdout, stderr } = spawnSync('unshare', [...ISOLATED, 'sh', '-ec', script], {
+    encoding: 'utf8',
+    timeout: 60_000,
+    killSignal: 'SIGKILL',
+  })
+  const notice = 'lab is not responding, and may be restarting. Waiting for it to come back.'
+  expect(stdout.trim().split('\n'), stderr).toEqual([
+    'muster-bastion: head-0.lab does not respond (Network is unreachable).',
+    ...[notice, 'muster-bastion: Stopped.', notice, 'hello', notice, 'hello'],
+  ])
+})

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { BACKUP_PROGRAM } from '@muster/contexts/resources/cluster-setup.ts'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { WAKE_NOTICE, WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
+import { isWaitNotice, WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
@@ -46,7 +46,7 @@ const SSH_FAILED = 255
 /** Lists a volume's backups, oldest first. @throws {CliError} restore-failed */
 export async function listSnapshots(deps: SshDeps, volume: BackedUpVolume): Promise<readonly Snapshot[]> {
   const onLine = (line: string) => {
-    if (line.endsWith(WAKE_NOTICE)) deps.terminal.note(printable(line))
+    if (isWaitNotice(line)) deps.terminal.note(printable(line))
   }
   const lines = await runOnMachine(deps, volume, { action: 'list', onLine, timeoutMs: LIST_TIMEOUT_MS })
   const listed = lines.map(parseJson).find((one) => Value.Check(Snapshots, one))

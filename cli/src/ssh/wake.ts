@@ -1,5 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { NO_WAKE_VARIABLE, SLEEP_MESSAGES, WAKE_NOTICE } from '@muster/protocol/wire/clusters/bastion.ts'
+import { isWaitNotice, NO_WAKE_VARIABLE, SLEEP_MESSAGES } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { CliDeps } from '../deps.ts'
 
 /** Makes ssh fail on a sleeping cluster, and not count as use of one that is awake. */
@@ -16,6 +16,6 @@ export function findSleepState(problem: string): 'asleep' | 'starting' | undefin
 
 /** Finds the gateway's message that a login waits for its cluster, in the errors of ssh. */
 export function findWakeNotice(errors: string): string | undefined {
-  const line = errors.split(/\r?\n/).find((one) => one.endsWith(WAKE_NOTICE))
+  const line = errors.split(/\r?\n/).find(isWaitNotice)
   return line && printable(line)
 }

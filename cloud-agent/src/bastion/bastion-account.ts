@@ -1,6 +1,7 @@
 import {
   BASTION_USER,
   NO_WAKE_VARIABLE,
+  RESTART_NOTICE,
   WAKE_NOTICE,
   WAKE_TIMEOUT_SECONDS,
 } from '@muster/protocol/wire/clusters/bastion.ts'
@@ -19,7 +20,10 @@ const MAX_CONNECTIONS = 40
 export const MAX_IDLE_LOGINS = 30
 /** How long a login waits for an agent that shows no sign of life. The gateway may just have booted. */
 const AGENT_TIMEOUT_SECONDS = 60
-const CONNECT_TIMEOUT_SECONDS = 10
+/** How long a login retries a head that accepts no connection. The agent needs a while to notice, and close the gate. */
+const RETRY_TIMEOUT_SECONDS = 90
+/** Shorter than a boot, or an attempt from before the gate closed could reach a head that is not ready. */
+const CONNECT_TIMEOUT_SECONDS = 3
 
 /** The account's settings, for the end of an sshd configuration. They override whatever an image or a site has set. */
 export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
@@ -61,7 +65,7 @@ exit 0
 /** The text of `RELAY_SCRIPT`. Its arguments are the key's accounts, as `USER@CLUSTER`. */
 export const RELAY_SCRIPT_TEXT = `#!/bin/sh
 export LC_ALL=C
-target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= address= advice=
+target=\${SSH_ORIGINAL_COMMAND:-} accounts=$* account= advice=
 log() { logger -p "authpriv.$1" -t muster-bastion "\${account:-$accounts} from \${SSH_CLIENT%% *}: $2" 2>/dev/null; }
 refuse() {
   log warning "refused \\"$(printf %.100s "$target" | tr -c '[:print:]' '?')\\": $1"
@@ -85,27 +89,37 @@ done
 cluster=\${target#*.} passive=\${${NO_WAKE_VARIABLE}:-} waited=0
 gate=${BASTION_FOLDER}/gate.$cluster
 report_use() { [ -n "$passive" ] || touch -c "${BASTION_FOLDER}/used.$cluster" 2>/dev/null; }
-# In this order, either the agent sees the login, or the login sees the gate.
-while report_use; { read -r state message <"$gate"; } 2>/dev/null; do
-  [ -z "$passive" ] || refuse "$message"
-  if [ -z "$(find "$gate" -mmin +1 2>/dev/null)" ]; then
-    [ "$state" != refused ] || refuse "$message"
-  elif [ $waited -ge ${AGENT_TIMEOUT_SECONDS} ]; then
-    # Somebody may have started the head in another way.
-    advice=' The cloud agent is down, and cannot wake it: its owner can repair that with "muster up".'
-    break
-  fi
-  [ $waited -lt ${WAKE_TIMEOUT_SECONDS} ] || refuse "$cluster is still waking up. Your files are safe. Try again later."
-  [ $waited != 0 ] || { echo "$cluster ${WAKE_NOTICE}" >&2; log info "waking $cluster"; }
+pause() {
+  [ $waited != 0 ] || { echo "$cluster $1" >&2; log info "waiting for $cluster"; }
   waited=$((waited + 1))
   sleep 1
-done
-
-while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
-[ -n "$address" ] || refuse "$target is not running, or is not a head. It may be starting, or being replaced.$advice"
-log info "connecting to $target"
+}
+deadline=$(($(date +%s) + ${RETRY_TIMEOUT_SECONDS}))
 exec 4>&1
-problem=$(socat -b 262144 - "TCP4:$address:22,nodelay,keepalive,connect-timeout=${CONNECT_TIMEOUT_SECONDS}" 2>&1 >&4)
-report_use
-case $problem in *' E connect'*) refuse "$target does not respond (\${problem##*: }).$advice" ;; esac
+while :; do
+  # In this order, either the agent sees the login, or the login sees the gate.
+  while report_use; { read -r state message <"$gate"; } 2>/dev/null; do
+    [ -z "$passive" ] || refuse "$message"
+    if [ -z "$(find "$gate" -mmin +1 2>/dev/null)" ]; then
+      [ "$state" != refused ] || refuse "$message"
+    elif [ $waited -ge ${AGENT_TIMEOUT_SECONDS} ]; then
+      # Somebody may have started the head in another way.
+      advice=' The cloud agent is down, and cannot start it: its owner can repair that with "muster up".'
+      break
+    fi
+    [ $waited -lt ${WAKE_TIMEOUT_SECONDS} ] || refuse "$cluster is still starting. Your files are safe. Try again later."
+    case $state in asleep | waking) pause '${WAKE_NOTICE}' ;; *) pause '${RESTART_NOTICE}' ;; esac
+  done
+
+  address=
+  while read -r name found _; do [ "$name" != "$target" ] || address=$found; done <${BASTION_FOLDER}/routes
+  [ -n "$address" ] || refuse "$target is not running, or is not a head. It may be starting, or being replaced.$advice"
+  log info "connecting to $target"
+  problem=$(socat -b 262144 - "TCP4:$address:22,nodelay,keepalive,connect-timeout=${CONNECT_TIMEOUT_SECONDS}" 2>&1 >&4)
+  report_use
+  case $problem in *' E connect'*) ;; *) exit 0 ;; esac
+  # socat has read nothing from the client yet, so another one can take over.
+  [ -z "$passive$advice" ] && [ "$(date +%s)" -lt $deadline ] || refuse "$target does not respond (\${problem##*: }).$advice"
+  pause '${RESTART_NOTICE}'
+done
 `

@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import type { BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
@@ -30,6 +32,8 @@ export interface BastionController {
   routeOf(record: InstanceRecord): BastionRoute | undefined
   /** Why a joined machine with public access has no route, as a lower-case clause. Undefined for all others. */
   whyNoRoute(record: InstanceRecord): string | undefined
+  /** Whether a machine's ssh port accepts a connection. Undefined if it has no route. */
+  acceptsSsh(record: InstanceRecord, signal: AbortSignal): Promise<boolean | undefined>
   /** Creates the gate at which a cluster's logins wait while it sleeps. */
   gateOf(cluster: BastionCluster): LoginGate
 }
@@ -76,6 +80,14 @@ export function createBastionController(deps: BastionDeps): BastionController {
   return {
     service: followPublicMachines('bastion', { ...deps, deploymentOf }, reconcile),
     routeOf,
+    async acceptsSsh({ name }, signal) {
+      const address = routes?.find(({ record }) => record === name)?.address
+      if (address === undefined) return undefined
+      const socket = connect(22, address).on('error', () => undefined)
+      return await once(socket, 'connect', { signal })
+        .then(Boolean, () => false)
+        .finally(() => socket.destroy())
+    },
     gateOf: (cluster) => createLoginGate(deps.clock, folder, labelOf(cluster, owner), reconcile),
     whyNoRoute: (record) =>
       record.phase === 'joined' && hasPublicAccess(record, { deploymentOf }) && routeOf(record) === undefined

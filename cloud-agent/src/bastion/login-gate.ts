@@ -6,7 +6,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 
 /** What the forced command does with a login: it waits, unless it is `refused`. The user sees the message. */
 export interface ClosedGate {
-  readonly state: 'asleep' | 'waking' | 'refused'
+  readonly state: 'asleep' | 'waking' | 'restarting' | 'refused'
   readonly message: string
 }
 

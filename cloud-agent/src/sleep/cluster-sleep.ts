@@ -20,6 +20,10 @@ export interface ClusterSleepDeps {
   records(): readonly InstanceRecord[]
   /** Whether the cluster has machines in other clouds, or some that were joined by hand. */
   hasOtherMachines(): boolean
+  /** Whether a machine is a live member of its mesh. */
+  isAlive(record: InstanceRecord): boolean
+  /** Undefined if that is not known. */
+  acceptsSsh(record: InstanceRecord): Promise<boolean | undefined>
   /** Whether a machine has reported since its last start, and has finished applying its current assignment. */
   isUpToDate(record: InstanceRecord): boolean
   isUpgrading(record: InstanceRecord): boolean
@@ -44,6 +48,8 @@ const MAX_CHECK_INTERVAL_MS = MINUTE_MS
 const CHECKS = 10
 /** Interval at which the cloud is polled while a login waits for a stop to finish. */
 const STOP_POLL_MS = 2000
+/** Interval at which the ssh port of a silent head is probed. sshd penalizes more than one probe a second. */
+const SSH_POLL_MS = 2000
 /** How long logins wait for a head that is running. After that they go through, so that somebody can repair it. */
 const READY_TIMEOUT_MS = 3 * MINUTE_MS
 
@@ -57,6 +63,9 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
   let wakeReason: string | undefined
   /** When the head was last off or starting. Undefined once logins go through again. */
   let offAt: number | undefined
+  /** Whether sleep is why logins wait. */
+  let hasSlept = false
+  let aliveAt = Number.NEGATIVE_INFINITY
   let reportedUse: string | undefined
 
   const serviceOf = ({ slot }: InstanceRecord) =>
@@ -90,27 +99,46 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
     return true
   }
 
+  /** Detects a reboot, which no cloud reports. If only the head's agent is down, logins must go through. */
+  async function hasGoneDown(head: InstanceRecord): Promise<boolean> {
+    if (deps.isAlive(head)) {
+      aliveAt = clock.monotonic()
+      return false
+    }
+    if (offAt !== undefined || !isWorking(head) || clock.monotonic() - aliveAt >= READY_TIMEOUT_MS) return false
+    return isCheckDue(SSH_POLL_MS) && (await deps.acceptsSsh(head)) === false
+  }
+
   /** Decides whether logins have to wait for the head. */
   async function gateFor(head: InstanceRecord): Promise<ClosedGate | undefined> {
     const { name } = deployment
+    hasSlept = isAsleep(head) || head.power?.isWaking === true || (hasSlept && offAt !== undefined)
     if (isStoppedOnPurpose(head))
       return { state: 'refused', message: `The head of ${name} was stopped on purpose, so ssh does not start it.` }
     const isReplacing = offAt !== undefined && head.phase !== 'joined' && head.phase !== 'pending'
-    if (isAsleep(head) || head.power?.action === 'start' || isReplacing) offAt = clock.monotonic()
+    if (isAsleep(head) || head.power?.action === 'start' || isReplacing || (await hasGoneDown(head)))
+      offAt = clock.monotonic()
     if (isAsleep(head)) return wakeReason === undefined ? asleepGate() : wakingGate()
     if (offAt === undefined) return undefined
-    const isReady = isWorking(head) && deps.isUpToDate(head) && (await request(head))?.isReady === true
+    const isReady =
+      isWorking(head) && deps.isAlive(head) && deps.isUpToDate(head) && (await request(head))?.isReady === true
     if (isReady || head.maintenance !== undefined || clock.monotonic() - offAt >= stretched(clock, READY_TIMEOUT_MS)) {
       // It may have another address now.
       await deps.refresh(head)
       offAt = undefined
       return undefined
     }
+    return startingGate(head)
+  }
+
+  function startingGate(head: InstanceRecord): ClosedGate {
+    const { name } = deployment
     const failure = whyStartFails(head)?.replace(/\.$/, '')
-    if (failure === undefined) return wakingGate()
+    if (failure === undefined)
+      return hasSlept ? wakingGate() : { state: 'restarting', message: `The head of ${name} is down or restarting.` }
     return {
       state: 'refused',
-      message: `${name} cannot wake up. Your files are safe, and Muster keeps trying: ${failure}.`,
+      message: `${name} cannot ${hasSlept ? 'wake up' : 'start its head'}. Your files are safe, and Muster keeps trying: ${failure}.`,
     }
   }
 

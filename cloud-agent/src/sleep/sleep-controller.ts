@@ -23,7 +23,7 @@ import { type ClusterSleep, createClusterSleep } from './cluster-sleep.ts'
 export interface SleepDeps {
   readonly clock: Clock
   readonly log: Log
-  readonly bastion: Pick<BastionController, 'gateOf'>
+  readonly bastion: Pick<BastionController, 'gateOf' | 'acceptsSsh'>
   readonly deployments: Pick<Deployments, 'all'>
   readonly reconciler: Pick<Reconciler, 'state' | 'dispatch'>
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
@@ -42,6 +42,7 @@ export interface SleepController {
 
 const INTERVAL_MS = 500
 const CALL_TIMEOUT_MS = 15_000
+const SSH_TIMEOUT_MS = 2000
 
 /** Creates the controller. Clusters take their steps independently, so a slow head delays only its own. */
 export function createSleepController(deps: SleepDeps): SleepController {
@@ -91,8 +92,8 @@ function openCluster(deployment: Deployment, deps: SleepDeps, signal: AbortSigna
   const records = () => recordsOf(reconciler.state(), cluster)
   const dispatch = (update: RecordUpdate) => reconciler.dispatch({ type: 'record', update })
   /** Other components report a machine or a cloud that does not respond. */
-  const attempt = <T>(call: (limit: AbortSignal) => Promise<T>) => {
-    const deadline = timeoutSignal(clock, CALL_TIMEOUT_MS, signal)
+  const attempt = <T>(call: (limit: AbortSignal) => Promise<T>, timeoutMs = CALL_TIMEOUT_MS) => {
+    const deadline = timeoutSignal(clock, timeoutMs, signal)
     return call(deadline.signal)
       .catch(() => undefined)
       .finally(deadline.cancel)
@@ -106,6 +107,9 @@ function openCluster(deployment: Deployment, deps: SleepDeps, signal: AbortSigna
           status === 'alive' && role !== 'cloud-agent' && role !== 'coordinator' && !own.has(peer),
       )
     },
+    isAlive: (record) =>
+      (node()?.mesh.members() ?? []).some(({ peer, status }) => peer === record.peer && status === 'alive'),
+    acceptsSsh: (record) => attempt((limit) => deps.bastion.acceptsSsh(record, limit), SSH_TIMEOUT_MS),
     isUpToDate(record) {
       const { at = 0, context } = assignments.statusOf(record.name) ?? {}
       const startedAt = Math.max(record.restartedAt ?? 0, record.stoppedSince ?? 0)

@@ -5,7 +5,7 @@ import { SimulatedSleep } from '../../simulator/simulated-sleep.ts'
 import { CLUSTER, World } from '../../simulator/world.ts'
 import { createPollPacer } from '../../src/health/member-updates.ts'
 import { clusterCosts } from '../../src/lifecycle/costs.ts'
-import { pollPower } from '../../src/lifecycle/power.ts'
+import { conditionOf, pollPower } from '../../src/lifecycle/power.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const HEAD = { name: 'head', kind: 'singleton', access: 'public', demand: { source: 'slurm' } } as const
@@ -184,4 +184,45 @@ test('an unreachable head is polled every few seconds', () => {
   const records = new Map([['head', sampleRecord({ slot: { service: 'head' } })]])
   const pollsAt = (now: number) => pace({ updates: [], unreachable: ['head'], suspected: [] }, records, now).length
   expect([0, 100, 5000].map(pollsAt)).toEqual([1, 0, 1])
+})
+
+test('logins wait for a head that was powered off, which is not called waking', async () => {
+  const { world, sleep, head, run } = await asleep()
+  await run(1, () => sleep.logIn())
+  world.cloud.stop(head.id)
+  sleep.isReady = false
+  await run(1)
+  expect(sleep.gate?.state).toBe('restarting')
+})
+
+test.each([
+  ['wait for a head that reboots, until it works', false, 'restarting'],
+  ["go through if only the head's agent restarts", true, undefined],
+])('logins %s', async (_, acceptsSsh, state) => {
+  const { sleep, run } = start()
+  const states = []
+  for (const change of [
+    {},
+    { isAlive: false, isReady: false, acceptsSsh },
+    { isAlive: true, acceptsSsh: true },
+    { isReady: true },
+  ]) {
+    Object.assign(sleep, change)
+    await run(0.5)
+    states.push(sleep.gate?.state)
+  }
+  expect(states).toEqual([undefined, state, state, undefined])
+})
+
+test('the gate does not stay closed for a head that hangs', async () => {
+  const { sleep, run } = start()
+  await run(1)
+  Object.assign(sleep, { isAlive: false, acceptsSsh: false })
+  await run(3.5)
+  await run(5, () => expect(sleep.gate).toBeUndefined())
+})
+
+test('a second outage is not dated from the restart before it', () => {
+  const record = { ...sampleRecord({}), phase: 'joined', restartedAt: 1000 } as const
+  expect(conditionOf(record, 240_000, 245_000)?.since).toBe(240_000)
 })

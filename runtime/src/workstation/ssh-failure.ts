@@ -1,5 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { WAKE_NOTICE } from '@muster/protocol/wire/clusters/bastion.ts'
+import { isWaitNotice } from '@muster/protocol/wire/clusters/bastion.ts'
 
 /** Where and why a chain of ssh connections has failed. */
 export interface SshFailure {
@@ -21,7 +21,7 @@ const MAX_REASON_CHARS = 300
 
 /** Finds the hop that has failed, in the standard error of an ssh that has exited with 255. It needs `LogLevel INFO`. */
 export function parseSshFailure(errors: string): SshFailure {
-  const lines = errors.split(/\r?\n/).filter((line) => !NOISE.test(line) && !line.endsWith(WAKE_NOTICE))
+  const lines = errors.split(/\r?\n/).filter((line) => !NOISE.test(line) && !isWaitNotice(line))
   const namesPeers = /^Connection (closed|reset) by \S+ port /m.test(errors)
   const ended = lines.filter((line) => (namesPeers ? PROXY_ENDED : NO_GREETING).test(line)).length
   const reason = lines

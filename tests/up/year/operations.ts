@@ -176,7 +176,8 @@ export const OPERATIONS = {
   'destroy-worker': loseWorker('delete', '--force'),
   'power-off-head': underJob(async (lab) => {
     const name = await lose(lab, 'stop', 'head-0')
-    await eventually(async () => expect((await findInstance(lab, 'head-0')).name).toBe(name))
+    expect(await lab.emmy.run('ssh lab "sinfo && cat notes" 2>&1')).not.toContain('asleep')
+    expect((await findInstance(lab, 'head-0')).name).toBe(name)
   }),
   'destroy-head': underJob((lab) => lose(lab, 'delete', 'head-0')),
   'power-off-gateway': underJob((lab) => lose(lab, 'stop', 'gateway').then(() => up(lab))),

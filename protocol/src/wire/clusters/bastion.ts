@@ -11,8 +11,15 @@ export const NO_WAKE_VARIABLE = 'MUSTER_NO_WAKE'
 export const SLEEP_MESSAGES = { asleep: 'is asleep.', waking: 'is waking up.' } as const
 /** What the gateway prints, after the cluster's name, when a login has to wait. */
 export const WAKE_NOTICE = 'was asleep and is waking up. This can take a few minutes.'
+/** The same, if the cluster was not asleep. */
+export const RESTART_NOTICE = 'is not responding, and may be restarting. Waiting for it to come back.'
 /** Maximum time that a login waits. It may have to wait for a shelve, and then for the unshelve. */
 export const WAKE_TIMEOUT_SECONDS = 1200
+
+/** Whether a line of ssh's errors is one of the gateway's notices that the login waits. */
+export function isWaitNotice(line: string): boolean {
+  return line.endsWith(WAKE_NOTICE) || line.endsWith(RESTART_NOTICE)
+}
 
 /** The public half of a gateway's host key. */
 export const BastionHostKey = Type.String({ pattern: '^ssh-ed25519 [A-Za-z0-9+/]{68}$' })
