@@ -35,7 +35,9 @@ if [ -z "$problem" ]; then
   echo TaskPlugin=task/cgroup
   # A device filter is a BPF program, which an unprivileged container cannot load.
   if grep -q ' 4294967295$' /proc/self/uid_map; then devices=yes; else devices=no; fi
-  generate cgroup.conf CgroupPlugin=cgroup/v2 ConstrainCores=yes ConstrainRAMSpace=yes ConstrainSwapSpace=yes ConstrainDevices=$devices
+  # By default, only a job's shell gets SIGTERM, and it runs no trap while it waits for a command.
+  if [ "$release" -ge 2311 ]; then signals=SignalChildrenProcesses=yes; else signals=; fi
+  generate cgroup.conf CgroupPlugin=cgroup/v2 ConstrainCores=yes ConstrainRAMSpace=yes ConstrainSwapSpace=yes ConstrainDevices=$devices $signals
 else
   echo "${NO_LIMITS_COMMENT}$problem, so CPUs are not limited, and memory only by polling"
   echo ProctrackType=proctrack/linuxproc
