@@ -72,7 +72,8 @@ run_command() {
   child=$!
   # shellcheck disable=SC2064
   for signal in INT HUP QUIT USR1 USR2; do trap "is_interrupted=yes; kill -$signal $child 2>/dev/null" $signal; done
-  trap 'is_interrupted=yes is_terminated=yes; kill -TERM $child 2>/dev/null' TERM
+  # See SCRIPT_TERMINATED in supervise.py.
+  trap 'is_interrupted=yes is_terminated=yes; kill -ALRM $child 2>/dev/null' TERM
   while [[ -n $is_interrupted ]]; do
     is_interrupted=
     wait $child

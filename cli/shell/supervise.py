@@ -14,12 +14,15 @@ import time
 # Input ends after this long without a CLI attached, so that a prompt cannot hold a worker forever.
 ABANDONED_SECONDS = 3600
 SAVE_USAGE_SECONDS = 60
-FORWARDED = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGTERM)
+# What job.sh sends when it gets SIGTERM, so that this can be told from a SIGTERM that every process gets.
+SCRIPT_TERMINATED = signal.SIGALRM
+FORWARDED = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGTERM, SCRIPT_TERMINATED)
 FROM_KEYBOARD = (signal.SIGINT, signal.SIGQUIT)
 
 run, usage_file, allocation, input_kind, columns, *command = sys.argv[1:]
 started = time.monotonic()
 peak_kib = 0
+is_terminated = False
 usage_lock = _thread.allocate_lock()
 
 
@@ -163,8 +166,15 @@ def feed_input(target):
 
 
 def forward(number, child):
-    # Slurm sends SIGTERM to every process, unless the job has asked it to signal only the batch script.
-    if input_kind == "session" or (number == signal.SIGTERM and "MUSTER_FORWARD_TERM" not in os.environ):
+    # Depending on its settings, Slurm sends SIGTERM to every process or only to job.sh. The command must get it once.
+    global is_terminated
+    if number == signal.SIGTERM:
+        is_terminated = True
+    elif number == SCRIPT_TERMINATED:
+        # Slurm may not have reached this process yet.
+        time.sleep(0.5)
+        number = signal.SIGTERM
+    if input_kind == "session" or (number == signal.SIGTERM and is_terminated):
         return
     for pid in process_tree(child) if number in FROM_KEYBOARD else [child]:
         try:

@@ -163,7 +163,6 @@ function filesOf(plan: JobPlan, streams: JobStreams): Map<string, string> {
   const { plain, secrets } = plan.variables
   const endpoint = plain.get('AWS_ENDPOINT_URL_S3') ?? plain.get('AWS_ENDPOINT_URL')
   const variables = Array.from(plain, ([name, value]) => `${name}=${value}`)
-  if (/B:(SIG)?(TERM|15)\b/.test(directives.options.get('signal') ?? '')) variables.push('MUSTER_FORWARD_TERM=1')
   const settings = formatAssignments({
     command: sweep === undefined ? argv : protectValues(argv, sweep),
     variables,
