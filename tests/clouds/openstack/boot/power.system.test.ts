@@ -3,7 +3,7 @@ import { until } from '../../../until.ts'
 import { type OpenstackRequest, signIn } from '../request.ts'
 import { openMember } from './member.ts'
 
-const TIMEOUT_MS = 2 * 3_600_000
+const TIMEOUT_MS = 3 * 3_600_000
 const SLOW = { timeoutMs: 30 * 60_000, everyMs: 5000 }
 /** Completes only when it finds its checkpoint, which takes a while to save. */
 const JOB = `[ ! -e checkpoint ] || exec cp checkpoint result
