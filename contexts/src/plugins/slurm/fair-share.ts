@@ -24,6 +24,8 @@ for user in $users; do
   case $known in *"|$user|"*) ;; *) missing=$missing,$user ;; esac
 done
 [ -n "$missing" ] || exit 0
+# While it starts, slurmctld misses changes. Without their account, all users would have the same priority.
+timeout 20 sh -c 'until sshare >/dev/null; do sleep 1; done' || exit
 echo "$known" | grep -qxF '${ACCOUNT}||' || manage add account name=${ACCOUNT} cluster=muster
 manage add user "name=\${missing#,}" account=${ACCOUNT} cluster=muster`
 
