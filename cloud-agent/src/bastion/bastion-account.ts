@@ -117,7 +117,8 @@ while :; do
   log info "connecting to $target"
   problem=$(socat -b 262144 - "TCP4:$address:22,nodelay,keepalive,connect-timeout=${CONNECT_TIMEOUT_SECONDS}" 2>&1 >&4)
   report_use
-  case $problem in *' E connect'*) ;; *) exit 0 ;; esac
+  # From version 1.8 on, socat gives the reason in a warning.
+  problem=$(echo "$problem" | grep -m 1 ' [EW] connect') || exit 0
   # socat has read nothing from the client yet, so another one can take over.
   [ -z "$passive$advice" ] && [ "$(date +%s)" -lt $deadline ] || refuse "$target does not respond (\${problem##*: }).$advice"
   pause '${RESTART_NOTICE}'
