@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { machineArguments } from '@muster/clouds/hypervisors/qemu/arguments.ts'
-import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
+import { createSeedImage } from '@muster/runtime/files/seed-image.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type Computer, computerMissing, createComputer } from '../own-computer/computer.ts'
 import type { Benchmark } from './report.ts'

@@ -8,7 +8,7 @@ import {
   SEED_FILE,
   type VmSpec,
 } from '@muster/clouds/hypervisors/hypervisor.ts'
-import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
+import { createSeedImage } from '@muster/runtime/files/seed-image.ts'
 import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { onTestFinished } from 'vitest'
