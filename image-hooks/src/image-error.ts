@@ -7,6 +7,8 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
  * - `no-root-tree`: the directory is not a Linux root file system
  * - `no-agent`: there is no executable to install
  * - `bad-option`: an option has an invalid value
+ * - `unsupported-image`, `image-too-small`: the agent cannot run in a disk image, or does not fit
+ * - `no-tool`: a program that opens disk images is not installed
  * - `foreign-file`: a file not installed by Muster is in the way
  * - `unsafe-path`: a path has a symlink loop or a non-directory component
  * - `not-installed`: the agent is not installed in the tree
@@ -20,6 +22,9 @@ export type ImageErrorCode =
   | 'no-root-tree'
   | 'no-agent'
   | 'bad-option'
+  | 'unsupported-image'
+  | 'image-too-small'
+  | 'no-tool'
   | 'foreign-file'
   | 'unsafe-path'
   | 'not-installed'

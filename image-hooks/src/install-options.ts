@@ -10,6 +10,7 @@ import { FULL_SCREEN_TERMINAL } from './layout.ts'
 export interface SettingFlags {
   readonly coordinator?: string | undefined
   readonly console?: string | undefined
+  readonly coordinatorPrompt?: boolean | undefined
 }
 
 const MAX_KEYS_BYTES = 64 * 1024
@@ -17,10 +18,11 @@ const MAX_KEYS_BYTES = 64 * 1024
 const KEY = /^[A-Za-z0-9_-]{43}$/
 
 /** Settings for `agent.conf`. @throws {ImageError} bad-option */
-export function settingsOf({ coordinator, console }: SettingFlags): Settings {
+export function settingsOf({ coordinator, console, coordinatorPrompt }: SettingFlags): Settings {
   return {
     ...(coordinator === undefined ? {} : { coordinator: coordinatorUrl(coordinator) }),
     ...(console === undefined ? {} : { console: FULL_SCREEN_TERMINAL, console_mode: 'screen' }),
+    ...(coordinatorPrompt === true ? { coordinator_prompt: 'on' } : {}),
   }
 }
 

@@ -20,6 +20,8 @@ export type ShippedFile =
   | 'muster_part_handler.py'
   | 'muster-environment.sh'
   | 'muster.fc'
+  | 'bake.sh'
+  | 'ssh-host-keys.conf'
 
 /** Reads a file that is shipped with this program. */
 export type ReadShipped = (name: ShippedFile) => Promise<Uint8Array>

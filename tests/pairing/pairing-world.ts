@@ -208,6 +208,7 @@ async function startAgent(clock: VirtualClock, root: string, fetch: typeof globa
     stateDir,
     console: 'none',
     consoleMode: 'auto',
+    promptsForCoordinator: false,
     issue: undefined,
     logFormat: 'json',
     logLevel: 'debug',

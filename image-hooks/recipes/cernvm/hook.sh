@@ -2,6 +2,7 @@
 # Build hook for CernVM 5 and other images that are built as containers. Call it with the root file system after
 # installing packages and before packing or publishing the image. In CernVM 5, it must run after the patchelf step, which
 # rewrites every executable in the tree, so that the agent would no longer match its manifest.
+# It has never been tried in CernVM's own build.
 #
 #   hook.sh ROOTFS
 #

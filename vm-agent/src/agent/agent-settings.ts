@@ -25,6 +25,8 @@ import { UPDATE_FIELDS, type UpdateSettings, updateSettingsOf } from '../update/
 export interface AgentSettings {
   /** Base URL without a trailing slash. */
   readonly coordinatorUrl: string
+  /** Whether the consoles prompt for a coordinator while there is none. */
+  readonly promptsForCoordinator: boolean
   /** `/`, or a directory that is treated as the machine's root. */
   readonly root: string
   readonly stateDir: string
@@ -86,6 +88,7 @@ const ipAddress: FieldDecoder<string> = (value) =>
 
 const FIELDS = {
   coordinator: { decode: url, default: '' },
+  coordinator_prompt: { decode: oneOf('on', 'off'), default: 'off' },
   root: { decode: absolutePath, default: '/' },
   state: { decode: absolutePath, default: '' },
   console: { decode: consoleTarget, default: 'stdout' },
@@ -123,6 +126,7 @@ export async function loadAgentSettings(
   }
   return Object.freeze({
     coordinatorUrl: merged.coordinator,
+    promptsForCoordinator: merged.coordinator_prompt === 'on',
     root,
     stateDir: merged.state === '' ? await defaultStateDirectory(root) : merged.state,
     console: merged.console,
@@ -141,8 +145,8 @@ export async function loadAgentSettings(
 }
 
 type Settings = ConfigOf<typeof FIELDS>
-/** Update settings have no flags; they come only from the file. */
-type FlagKey = Exclude<keyof Settings, keyof typeof UPDATE_FIELDS>
+/** The settings that have a flag. The others come only from the file. */
+type FlagKey = Exclude<keyof Settings, keyof typeof UPDATE_FIELDS | 'coordinator_prompt'>
 
 /** Flags are validated like the file's keys, except that paths may be relative to the working directory. */
 function decodeFlags(flags: AgentFlags): Partial<Settings> {

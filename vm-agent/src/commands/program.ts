@@ -10,6 +10,7 @@ export const COMMAND_LINE: CommandLine<CommandIo> = {
   commands: new Map([
     ['run', async () => (await import('./run.ts')).registerRun],
     ['pair', async () => (await import('./pair.ts')).registerPair],
+    ['connect', async () => (await import('./connect.ts')).registerConnect],
     ['plan', async () => (await import('./context/plan.ts')).registerPlan],
     ['apply', async () => (await import('./context/apply.ts')).registerApply],
     ['rollback', async () => (await import('./context/rollback.ts')).registerRollback],
@@ -24,6 +25,7 @@ export const COMMAND_LINE: CommandLine<CommandIo> = {
     ['self-test', async () => (await import('./self-test.ts')).registerSelfTest],
     ['doctor', async () => (await import('./doctor/doctor.ts')).registerDoctor],
     ['install', async () => (await import('./image/install.ts')).registerInstall],
+    ['bake', async () => (await import('./image/bake.ts')).registerBake],
     ['verify', async () => (await import('./image/verify.ts')).registerVerify],
     ['manifest', async () => (await import('./image/manifest.ts')).registerManifest],
     ['uninstall', async () => (await import('./image/uninstall.ts')).registerUninstall],

@@ -1,6 +1,7 @@
 import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { isatty } from 'node:tty'
+import { FULL_SCREEN_TERMINAL } from '@muster/image-hooks/layout.ts'
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
@@ -24,6 +25,7 @@ import { refuseJournal } from '../console/journal-guard.ts'
 import { type KeyStream, listenToKeys } from '../console/keys.ts'
 import { RESTORE_TERMINAL } from '../console/surface.ts'
 import { checkIdentity } from '../machine/detect-clone.ts'
+import { loadPairingRecord } from '../machine/pairing-record.ts'
 import { readFacts } from '../machine/read-facts.ts'
 import { createMachineWork } from '../orders/machine-work.ts'
 import { watchReachability } from '../update/reachability.ts'
@@ -93,12 +95,24 @@ async function run(flags: RunFlags, proxy: ProxyVariables): Promise<void> {
   }
 }
 
-/** A machine that joins a cluster or has a user-data context does not need a coordinator. */
 async function settingsFor(flags: RunFlags): Promise<AgentSettings> {
-  const settings = await loadAgentSettings(flags, { needsCoordinator: false })
-  if (settings.coordinatorUrl !== '' || (await hasJoinFile(settings.root))) return settings
-  if (settings.isUserDataUsed && (await searchUserData(settings.root)).kind === 'context') return settings
-  return loadAgentSettings(flags, { needsCoordinator: true })
+  const load = () => loadAgentSettings(flags, { needsCoordinator: false })
+  const settings = await load()
+  if (await isConfigured(settings)) return settings
+  const canPrompt = settings.promptsForCoordinator && flags.notifySocket !== undefined
+  if (!canPrompt || (await loadPairingRecord(settings.stateDir)) !== undefined)
+    return loadAgentSettings(flags, { needsCoordinator: true })
+  const { promptUntil } = await import('../console/coordinator-prompts.ts')
+  const log = createLog({ level: settings.logLevel, format: settings.logFormat })
+  const deps = { clock: systemClock, log, environment: notifyEnvironmentOf(flags) }
+  await promptUntil(deps, settings.console, async () => isConfigured(await load()))
+  return load()
+}
+
+/** A machine that joins a cluster or has a user-data context does not need a coordinator. */
+async function isConfigured(settings: AgentSettings): Promise<boolean> {
+  if (settings.coordinatorUrl !== '' || (await hasJoinFile(settings.root))) return true
+  return settings.isUserDataUsed && (await searchUserData(settings.root)).kind === 'context'
 }
 
 async function runHere(flags: RunFlags, settings: AgentSettings, proxy: ProxyVariables): Promise<void> {
@@ -153,7 +167,7 @@ function createTerminalUi(flags: RunFlags, settings: AgentSettings) {
       clock: systemClock,
       stdout: process.stdout,
       isUnicode: /utf-?8/i.test(flags.locale ?? ''),
-      renderOptions: () => ({ isSpelled, hasKeys }),
+      renderOptions: () => ({ isSpelled, hasKeys, hidesLogin: settings.console === FULL_SCREEN_TERMINAL }),
       reloadIssue: settings.root === '/' && process.geteuid?.() === 0 ? reloadPrompts : async () => undefined,
     },
     settings,

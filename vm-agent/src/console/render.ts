@@ -34,6 +34,8 @@ export interface RenderOptions {
   readonly isSpelled?: boolean
   /** Whether keyboard input is available, so that key hints are shown. @default false */
   readonly hasKeys?: boolean
+  /** Whether this screen is shown in place of the login prompt. @default false */
+  readonly hidesLogin?: boolean
 }
 
 /**
@@ -41,15 +43,15 @@ export interface RenderOptions {
  * important content comes first, in case a small screen truncates it.
  */
 export function renderConsole(view: ConsoleView, size: ConsoleSize, options: RenderOptions = {}): readonly string[] {
-  const head = header(view, size)
+  const head = header(view, size, options)
   const body = view.body.kind === 'pin' ? pinScreen(view, view.body, size, options) : textScreen(view, size)
   return [head, ...body]
     .slice(0, size.rows)
     .map((line) => safeText(line, size.isUnicode).slice(0, size.columns).trimEnd())
 }
 
-function header(view: ConsoleView, size: ConsoleSize): string {
-  const right = `agent ${view.facts.agentVersion}`
+function header(view: ConsoleView, size: ConsoleSize, { hidesLogin }: RenderOptions): string {
+  const right = `${hidesLogin === true ? 'Alt-F1: log in   ' : ''}agent ${view.facts.agentVersion}`
   const left = ` MUSTER   ${view.facts.hostname}`.slice(0, Math.max(0, size.columns - right.length - 2))
   return left.padEnd(size.columns - right.length - 1) + right
 }

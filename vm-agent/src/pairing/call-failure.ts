@@ -53,7 +53,7 @@ export function failureOn({ addresses, cards }: Network, failure: CallFailure): 
 type Network = Pick<NetworkFacts, 'addresses' | 'cards'>
 
 /** Formats the no-address message, with the state of each network card. */
-function formatNoAddress(cards: readonly NetworkCard[]): string {
+export function formatNoAddress(cards: readonly NetworkCard[]): string {
   if (cards.length === 0) return 'This machine has no network address yet: it has no network card.'
   return `This machine has no network address yet: ${cards.map(formatCard).join('; ')}.`
 }

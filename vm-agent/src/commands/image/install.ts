@@ -17,6 +17,7 @@ interface InstallFlags {
   readonly agent?: string
   readonly releaseKey?: string
   readonly console?: string
+  readonly coordinatorPrompt?: boolean
   readonly enable: boolean
   readonly start?: boolean
   readonly cloudInit: boolean
@@ -51,6 +52,11 @@ export function registerInstall(program: Command, io: CommandIo): void {
         '--console <where>',
         'full-screen: show the PIN and QR code on virtual terminal 8, and switch to it',
       ).choices(['full-screen']),
+    )
+    .addOption(
+      new Option('--coordinator-prompt', 'while no coordinator is set, let anyone at the console enter one').implies({
+        console: 'full-screen',
+      }),
     )
     .option('--no-enable', 'do not start the agent at boot')
     .option('--start', 'start the agent now (this machine only)')
