@@ -52,7 +52,7 @@ const TASKS = {
     needsPages: false,
     script: 'packaging/src/release/main.ts',
   },
-  'build:image': { needsPages: true, script: 'tests/image/main.ts' },
+  'build:image': { needsPages: true, script: 'packaging/src/release/main.ts', args: ['build-image'] },
   'build:release': { needsPages: true, script: 'packaging/src/release/main.ts', args: ['build'] },
   'build:bin': { needsPages: true, script: 'packaging/src/main.ts' },
 }

@@ -32,7 +32,7 @@ jobs:
           apt-get update
           apt-get upgrade --yes
           apt-get install --yes --no-install-recommends \
-            xz-utils rpm buildah qemu-user libstdc++6-arm64-cross
+            xz-utils rpm buildah qemu-user libstdc++6-arm64-cross mmdebstrap genimage mtools dosfstools qemu-utils
           npm ci --ignore-scripts
       - name: Check that the pinned Node.js packages have the official binaries
         run: |

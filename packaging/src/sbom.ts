@@ -55,6 +55,25 @@ export function renderSbom(subject: SbomSubject, packages: readonly BundledPacka
   return `${serializer.serialize(bom, { sortLists: true, space: 2 })}\n`
 }
 
+/**
+ * Extends the agent's SBOM to the appliance.
+ *
+ * @param packages - the output of `dpkg-query --show`
+ */
+export function renderImageSbom(agentSbom: string, packages: string): string {
+  const bom = JSON.parse(agentSbom)
+  const agent = bom.metadata.component
+  const debian = [...packages.matchAll(/^([^:\t]+)\S*\t(.+)$/gm)].map(([, name = '', version = '']) => {
+    const purl = `pkg:deb/debian/${encodeURIComponent(name)}@${encodeURIComponent(version)}?distro=debian-13`
+    return { type: 'library', name, version, purl, 'bom-ref': purl }
+  })
+  const name = 'muster-appliance'
+  bom.metadata.component = { type: 'operating-system', name, version: agent.version, 'bom-ref': name }
+  bom.components.push(agent, ...debian)
+  bom.dependencies.push({ ref: name, dependsOn: [agent, ...debian].map((part) => part['bom-ref']) })
+  return `${JSON.stringify(bom, undefined, 2)}\n`
+}
+
 function componentOf(type: Enums.ComponentType, part: BundledPackage): Models.Component {
   const purl = `pkg:${type === Enums.ComponentType.Library ? 'npm' : 'generic'}/${part.name.replace('@', '%40')}@${part.version}`
   const component = new Models.Component(type, part.name, { version: part.version, purl, bomRef: purl })

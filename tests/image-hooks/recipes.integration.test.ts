@@ -7,7 +7,7 @@ import { hasProgram } from '../capabilities.ts'
 import { PROJECT_ROOT } from '../program.ts'
 
 const RECIPES = join(PROJECT_ROOT, 'image-hooks/recipes')
-const SCRIPTS = ['install-into-tree.sh', 'cernvm/hook.sh', 'mkosi/mkosi.finalize', 'virt-customize/customize.sh']
+const SCRIPTS = ['install-into-tree.sh', 'cernvm/hook.sh', '../appliance/make-tree.sh', '../appliance/make-disk.sh']
 
 describe('the recipes for image builders', () => {
   let folder = ''
@@ -36,9 +36,6 @@ describe('the recipes for image builders', () => {
       `#!/bin/sh\ncase $1 in install) exec '${agent}' "$@" --agent '${folder}/executable' ;; *) exec '${agent}' "$@" ;; esac\n`,
     )
     chmodSync(join(folder, 'bin/muster-agent'), 0o755)
-    // The stub prints its arguments.
-    write('bin/virt-customize', '#!/bin/sh\nprintf "%s\\n" "$@"\n')
-    chmodSync(join(folder, 'bin/virt-customize'), 0o755)
   })
   afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -47,10 +44,14 @@ describe('the recipes for image builders', () => {
     expect(status, stdout).toBe(0)
     for (const script of SCRIPTS) expect(statSync(join(RECIPES, script)).mode & 0o111, script).toBe(0o111)
     const files = join(PROJECT_ROOT, 'image-hooks/files')
-    const shipped = spawnSync('shellcheck', ['muster-agent.sh', 'muster-environment.sh', 'muster-starting.sh'], {
-      cwd: files,
-      encoding: 'utf8',
-    })
+    const shipped = spawnSync(
+      'shellcheck',
+      ['muster-agent.sh', 'muster-environment.sh', 'muster-starting.sh', 'bake.sh'],
+      {
+        cwd: files,
+        encoding: 'utf8',
+      },
+    )
     expect(shipped.status, shipped.stdout).toBe(0)
   })
 
@@ -70,19 +71,10 @@ describe('the recipes for image builders', () => {
     writeFileSync(join(tree(), 'etc/muster/join.conf'), '[muster]\n')
     expect(run('install-into-tree.sh', [tree()])).toMatchObject({ status: 2, stdout: expect.stringContaining('token') })
     rmSync(join(tree(), 'etc/muster/join.conf'))
-    for (const script of ['install-into-tree.sh', 'cernvm/hook.sh', 'virt-customize/customize.sh'])
+    for (const script of ['install-into-tree.sh', 'cernvm/hook.sh'])
       expect(run(script, ['/nonexistent']), script).toMatchObject({
         status: 64,
         stderr: expect.stringContaining('usage'),
       })
-  })
-
-  test('virt-customize is called to install, remove the machine identity and verify', () => {
-    const requests = run('virt-customize/customize.sh', ['executable', 'executable', 'https://muster.example.org'])
-    expect(requests.stdout).toContain('install --coordinator https://muster.example.org --reset')
-    expect(requests.stdout).toContain('muster-agent verify --image')
-    expect(run('virt-customize/customize.sh', ['executable', 'executable', 'https://a; reboot'])).toMatchObject({
-      status: 64,
-    })
   })
 })

@@ -44,6 +44,7 @@ describe.skipIf(!canRun)('a release', { timeout: TIMEOUT_MS }, () => {
   test('has a checksum for every file', async () => {
     const checked = await outputOf(startProgram('sha256sum', ['--check', 'SHA256SUMS'], { cwd: release }))
     const files = readdirSync(release).filter((name) => name !== 'SHA256SUMS')
+    expect(files.filter((name) => /^muster-appliance-.*\.(ova|qcow2|cdx\.json)$/.test(name))).toHaveLength(3)
     expect(checked.trim().split('\n')).toEqual(files.sort().map((name) => `${name}: OK`))
   })
 

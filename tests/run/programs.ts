@@ -128,6 +128,15 @@ export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'cloud-init seeds for QEMU machines' },
 ]
 
+/** Additional programs for building, booting and baking the appliance. */
+export const APPLIANCE_PROGRAMS: readonly NeededProgram[] = [
+  { program: 'genimage', debianPackage: 'genimage', neededFor: "the appliance's disk" },
+  { program: 'mcopy', debianPackage: 'mtools', neededFor: "the appliance's EFI partition" },
+  { program: 'mkdosfs', debianPackage: 'dosfstools', neededFor: "the appliance's EFI partition" },
+  { program: 'OVMF', debianPackage: 'ovmf', neededFor: 'booting with UEFI', onlyIn: '/usr/share' },
+  { program: 'guestfish', debianPackage: 'guestfish', neededFor: 'baking the agent into an image' },
+]
+
 /** Needed only to look at a VM's window. */
 export const WINDOW_PROGRAMS: readonly NeededProgram[] = [
   { program: 'Xtigervnc', debianPackage: 'tigervnc-standalone-server', neededFor: "the computer's screen" },

@@ -19,6 +19,7 @@ import { hasPublicContexts } from '../public-contexts/public-context.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { RECIPES } from '../trees/recipe.ts'
 import {
+  APPLIANCE_PROGRAMS,
   EVERYDAY_PROGRAMS,
   installMissingPrograms,
   NEEDED_PROGRAMS,
@@ -102,8 +103,10 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
   const isSystem = tier === 'system'
-  const bootsGuests = args.some((arg) => /^tests\/(real-kernel|hypervisors|own-computer)\//.test(arg))
-  const needed = isSystem ? [...NEEDED_PROGRAMS, ...(bootsGuests ? VM_PROGRAMS : [])] : EVERYDAY_PROGRAMS
+  const bootsGuests = args.some((arg) => /^tests\/(real-kernel|hypervisors|own-computer|appliance)\//.test(arg))
+  const buildsAppliance = args.some((arg) => /^tests\/(appliance\/|packaging\/install)/.test(arg))
+  const extra = [...(bootsGuests ? VM_PROGRAMS : []), ...(buildsAppliance ? APPLIANCE_PROGRAMS : [])]
+  const needed = isSystem ? [...NEEDED_PROGRAMS, ...extra] : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.
   if (hasFilter(args) && !isSystem) return { missing: await installing, built: {} }

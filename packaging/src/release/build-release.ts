@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { ReleaseSigner } from '@muster/protocol/release/channel.ts'
 import { PORTABLE_FILES } from '@muster/protocol/release/installers.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { APPLIANCE_TOOLS, buildAppliance } from '../appliance.ts'
 import { ARCHITECTURES, type Architecture, architectureOf, HOST, runExecutable, tripletOf } from '../architecture.ts'
 import { BuildError } from '../build-error.ts'
 import { type BuildInput, type BuiltProgram, buildPrograms } from '../build-program.ts'
@@ -12,7 +13,7 @@ import { makeContainerImage } from '../container-image.ts'
 import { makeCliPackage } from '../npm-packages.ts'
 import { makeDebianPackage, makeTarball, type PackageInput } from '../packages.ts'
 import { makeRpmPackage } from '../rpm-package.ts'
-import { SHIPPED_PROGRAMS } from '../shipped-program.ts'
+import { SHIPPED_PROGRAMS, shippedProgram } from '../shipped-program.ts'
 import { cloudAgentFiles, portableFile, readProgramFile } from './program-file.ts'
 import { publish } from './publish.ts'
 
@@ -20,6 +21,7 @@ import { publish } from './publish.ts'
 export interface ReleaseInput extends Pick<BuildInput, 'root' | 'out' | 'commit' | 'epoch'> {
   readonly architectures: readonly Architecture[]
   readonly signer: ReleaseSigner
+  readonly hasAppliance: boolean
   readonly compression: NonNullable<PackageInput['compression']>
   readonly report: (line: string) => void
 }
@@ -32,9 +34,7 @@ export interface ReleaseInput extends Pick<BuildInput, 'root' | 'out' | 'commit'
 export async function buildRelease(input: ReleaseInput): Promise<void> {
   const { root, out, report } = input
   if (input.commit === undefined) throw new BuildError('a release needs a commit', 'Build it in a Git checkout.')
-  requireTools(input.architectures)
-  mkdirSync(out, { recursive: true })
-  if (readdirSync(out).length > 0) throw new BuildError(`${out} is not empty`, 'Remove it, or choose another --out.')
+  prepare(input, packagingTools(input.architectures))
   using work = mkdtempDisposableSync(join(tmpdir(), 'muster-release-'))
 
   const programs: BuiltProgram[] = []
@@ -55,31 +55,56 @@ export async function buildRelease(input: ReleaseInput): Promise<void> {
     copyFileSync(sbom, join(out, `${program.name}-${version}-linux-${architectureOf(file)}.cdx.json`))
   }
   copyFileSync(join(root, 'packaging/container/compose.yaml'), join(out, 'compose.yaml'))
-  await writeChecksums(
-    out,
-    readdirSync(out)
-      .sort()
-      .map((name) => join(out, name)),
-  )
+  await finish(input, programs)
 }
 
-/** Fails at once, instead of many minutes into the build. */
-function requireTools(architectures: readonly Architecture[]): void {
-  const foreign = architectures.filter((architecture) => architecture !== HOST)
-  const tools = ['xz', 'dpkg-deb', 'rpmbuild', 'buildah']
-  const packages = ['xz-utils', 'rpm', 'buildah']
-  for (const architecture of foreign) {
-    const { gnu, debian } = ARCHITECTURES[architecture]
-    tools.push(`qemu-${gnu}`)
-    packages.push('qemu-user', `libstdc++6-${debian}-cross`)
+/** Builds only the appliance of a release, with its checksums. @throws {BuildError} */
+export async function buildReleaseImage(input: ReleaseInput): Promise<void> {
+  prepare(input, {})
+  using work = mkdtempDisposableSync(join(tmpdir(), 'muster-release-'))
+  input.report('building the agent')
+  const agents = await buildPrograms({ ...input, out: work.path, architecture: 'x64' }, [
+    shippedProgram('muster-agent'),
+  ])
+  await finish(input, agents)
+}
+
+/** Fails at once, instead of many minutes into the build. @param tools - Debian packages by one of their files */
+function prepare({ out, hasAppliance }: ReleaseInput, tools: Readonly<Record<string, string>>): void {
+  if (hasAppliance && (HOST !== 'x64' || process.geteuid?.() !== 0))
+    throw new BuildError('building the appliance requires root on x64', 'A release can omit it with --no-appliance.')
+  const missing = Object.entries({ ...tools, ...(hasAppliance && APPLIANCE_TOOLS) }).filter(
+    ([path]) => !existsSync(path),
+  )
+  if (missing.length > 0) {
+    const hint = `Run "apt install ${missing.map(([, name]) => name).join(' ')}".`
+    throw new BuildError(`missing: ${missing.map(([path]) => path).join(', ')}`, hint)
   }
-  const needed = [
-    ...tools.map((tool) => `/usr/bin/${tool}`),
-    ...foreign.map((one) => `/usr/${tripletOf(one)}/lib/libstdc++.so.6`),
-  ]
-  const missing = needed.filter((path) => !existsSync(path))
-  if (missing.length > 0)
-    throw new BuildError(`missing: ${missing.join(', ')}`, `Run "apt install ${packages.join(' ')}".`)
+  mkdirSync(out, { recursive: true })
+  if (readdirSync(out).length > 0) throw new BuildError(`${out} is not empty`, 'Remove it, or choose another --out.')
+}
+
+async function finish(input: ReleaseInput, programs: readonly BuiltProgram[]): Promise<void> {
+  const { out, hasAppliance, signer } = input
+  const agent = programs.find(({ program, file }) => program.name === 'muster-agent' && architectureOf(file) === 'x64')
+  if (hasAppliance && agent !== undefined) buildAppliance({ ...input, agent, releaseKey: signer.x })
+  const files = readdirSync(out).map((name) => join(out, name))
+  await writeChecksums(out, files.sort())
+}
+
+function packagingTools(architectures: readonly Architecture[]): Record<string, string> {
+  const tools: Record<string, string> = {
+    '/usr/bin/xz': 'xz-utils',
+    '/usr/bin/dpkg-deb': 'dpkg',
+    '/usr/bin/rpmbuild': 'rpm',
+    '/usr/bin/buildah': 'buildah',
+  }
+  for (const foreign of architectures.filter((architecture) => architecture !== HOST)) {
+    const { gnu, debian } = ARCHITECTURES[foreign]
+    tools[`/usr/bin/qemu-${gnu}`] = 'qemu-user'
+    tools[`/usr/${tripletOf(foreign)}/lib/libstdc++.so.6`] = `libstdc++6-${debian}-cross`
+  }
+  return tools
 }
 
 /** Builds the executables of one architecture into a folder, and runs each once. */

@@ -12,18 +12,22 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Architecture } from '../architecture.ts'
 import { BuildError } from '../build-error.ts'
 import { readCheckout } from '../checkout.ts'
-import { buildRelease } from './build-release.ts'
+import { buildRelease, buildReleaseImage } from './build-release.ts'
 import { readProgramFile } from './program-file.ts'
 import { publish } from './publish.ts'
 import { PublishError } from './publish-error.ts'
 import { makeSigningKey, readSigningKey } from './signing-key.ts'
 import { verifyDist } from './verify.ts'
 
-const HELP = `npm run build:release -- [--key FILE] [--arch x64|arm64] [--fast] [--out FOLDER]
+const HELP = `npm run build:release -- [--key FILE] [--arch x64|arm64] [--fast] [--no-appliance] [--out FOLDER]
 
   Build the tarballs, packages, container images, SBOMs and checksums of both architectures into dist/artifacts.
   --key signs the programs that the coordinator hands out (default: ~/.config/muster/release.key, created if missing).
-  --fast skips most compression.
+  --fast skips most compression. --no-appliance omits the VM image, whose build requires root on x64.
+
+npm run build:image -- [--key FILE] [--out FOLDER]
+
+  Build only the appliance, as qcow2 and OVA, into dist/appliance. Takes about five minutes.
 
 npm run release -- COMMAND
 
@@ -68,7 +72,8 @@ async function run(command: string | undefined, args: readonly string[]): Promis
   }
   switch (command) {
     case 'build':
-      return build(values)
+    case 'build-image':
+      return build(values, command === 'build-image')
     case 'keygen':
       print(await makeSigningKey(resolve(needed(values.out, '--out'))))
       return EXIT.done
@@ -92,6 +97,7 @@ function readFlags(args: readonly string[]) {
       options: {
         help: { type: 'boolean', default: false },
         fast: { type: 'boolean', default: false },
+        'no-appliance': { type: 'boolean', default: false },
         out: text,
         key: text,
         keys: text,
@@ -107,19 +113,20 @@ function readFlags(args: readonly string[]) {
   }
 }
 
-async function build(flags: Flags): Promise<number> {
+async function build(flags: Flags, isImage: boolean): Promise<number> {
   const arch = architectureIn(flags)
   const checkout = readCheckout()
-  const out = resolve(flags.out ?? join(checkout.root, 'dist/artifacts'))
-  await buildRelease({
+  const out = resolve(flags.out ?? join(checkout.root, isImage ? 'dist/appliance' : 'dist/artifacts'))
+  await (isImage ? buildReleaseImage : buildRelease)({
     ...checkout,
     out,
     architectures: arch === undefined ? ['x64', 'arm64'] : [arch],
     signer: await readSigningKey(flags.key ?? (await defaultKey())),
+    hasAppliance: isImage || (arch !== 'arm64' && !flags['no-appliance']),
     compression: flags.fast ? 'fast' : 'small',
     report: print,
   })
-  print(`the release is in ${out}`)
+  print(`the ${isImage ? 'appliance' : 'release'} is in ${out}`)
   return EXIT.done
 }
 
