@@ -82,6 +82,8 @@ export interface AppDeps {
   readonly meshes?: ClusterMeshes
   /** @default none: no agents are served */
   readonly releases?: ReleaseFolder
+  /** @default none: no VM image is served */
+  readonly applianceFolder?: string | undefined
 }
 
 /** The server's options. */
@@ -241,6 +243,7 @@ async function createParts(
     metrics,
     meshes: deps.meshes,
     releases: deps.releases,
+    applianceFolder: deps.applianceFolder,
     isRegistrationOpen: options.isRegistrationOpen ?? true,
     isMarketPublic: options.isMarketPublic ?? false,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),

@@ -33,6 +33,7 @@ const FIELDS = {
   'public-url': { decode: httpUrl, default: '' },
   'web-root': { decode: text, default: '' },
   'dist-dir': { decode: text, default: '' },
+  'appliance-dir': { decode: text, default: '' },
   'release-keys': { decode: text, default: '' },
   registration: { decode: oneOf('open', 'closed'), default: 'closed' },
   'setup-link': { decode: flag, default: true },
@@ -66,6 +67,8 @@ export interface CoordinatorConfig {
   readonly readyTexts: string
   /** Undefined when no agents are served. */
   readonly releases: ReleaseConfig | undefined
+  /** The folder with the VM images to hand out, if any. */
+  readonly applianceFolder: string | undefined
   readonly isRegistrationOpen: boolean
   /** Whether the market can be read without signing in. */
   readonly isMarketPublic: boolean
@@ -152,6 +155,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     webRoot: file['web-root'] || facts.builtPages,
     readyTexts: facts.readyTexts,
     releases: releasesOf(options.distDir ?? file['dist-dir'], file['release-keys']),
+    applianceFolder: file['appliance-dir'] || undefined,
     isRegistrationOpen: (options.registration ?? file.registration) === 'open',
     isMarketPublic: file.market === 'public',
     hasSetupLink: file['setup-link'],

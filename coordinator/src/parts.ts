@@ -48,6 +48,7 @@ export interface Parts {
   readonly meshes: ClusterMeshes | undefined
   /** Undefined if no release folder is configured. */
   readonly releases: ReleaseFolder | undefined
+  readonly applianceFolder: string | undefined
   readonly notifications: NotificationConfig
   /** The coordinator's public origin, without a trailing slash. */
   publicUrl(): string

@@ -50,6 +50,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       passwordHasher: createArgon2Hasher(random),
       ...(mesh === undefined ? {} : { meshes: mesh.meshes }),
       ...(releases === undefined ? {} : { releases }),
+      applianceFolder: config.applianceFolder,
     },
     {
       webRoot: config.webRoot,

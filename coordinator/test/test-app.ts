@@ -96,6 +96,7 @@ export interface TestAppOptions extends AppOptions {
   readonly passwordHasher?: PasswordHasher
   /** @default none */
   readonly releases?: ReleaseFolder
+  readonly applianceFolder?: string
   /** Data folder of an earlier server in the same test, to restart on its data. */
   readonly folder?: string
   /** Location of a migrated store. @default a new store, or that of the earlier server */
@@ -136,6 +137,7 @@ export async function createTestApp(options: TestAppOptions = {}): Promise<TestA
       passwordHasher,
       ...(meshes === undefined ? {} : { meshes }),
       ...(options.releases === undefined ? {} : { releases: options.releases }),
+      applianceFolder: options.applianceFolder,
     },
     options,
   )

@@ -7,7 +7,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { readKeyFile } from '../clusters/mesh/key-file.ts'
 import type { CoordinatorConfig } from '../config.ts'
 import { examineProviders } from '../providers/examine.ts'
-import { examineReleases } from '../releases/examine.ts'
+import { examineAppliance, examineReleases } from '../releases/examine.ts'
 import { SQLITE_FILE, type Store } from '../store/store.ts'
 import { examineMail } from './examine-mail.ts'
 import { createHealthCheck } from './health.ts'
@@ -83,6 +83,7 @@ async function examineSettings(
     checkPublicUrl(config),
     await checkMesh(config, store),
     ...(await examineReleases(config.releases)),
+    ...(config.applianceFolder === undefined ? [] : [await examineAppliance(config.applianceFolder)]),
     ...(await examineProviders(config, store, clock)),
     await examineMail(config.notifications, clock),
     checkClock(clock),

@@ -11,6 +11,7 @@ const WAITING = new Set([
   '/api/v2/events',
   '/api/v2/administration/audit-log',
   '/dist/sha256/:sha256',
+  '/dist/appliance/:file',
 ])
 const KNOWN_METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
 

@@ -3,6 +3,7 @@ import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import type { ReleaseConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'
+import { listAppliance, openAppliance } from './appliance.ts'
 import { openReleases } from './open-releases.ts'
 import type { Channel, ReleaseFolder } from './release-folder.ts'
 
@@ -23,6 +24,19 @@ export async function examineReleases(config: ReleaseConfig | undefined): Promis
     return findings
   } catch (error) {
     return [{ check, severity: 'error', detail: messageOf(error), fix: 'Check "dist-dir" and "release-keys".' }]
+  }
+}
+
+/** Checks that the folder has images, and that the seed can be added to the OVA. */
+export async function examineAppliance(folder: string): Promise<Finding> {
+  const problem = { check: 'appliance', fix: `Copy muster-appliance-* from a release into ${folder}.` }
+  try {
+    const formats = (await listAppliance(folder)).map(({ format }) => format)
+    if (formats.length === 0) return { ...problem, severity: 'warning', detail: `there is no image in ${folder}` }
+    await (await openAppliance(folder, 'ova', new Uint8Array()))?.handle.close()
+    return { check: 'appliance', severity: 'ok', detail: formats.join(', ') }
+  } catch (error) {
+    return { ...problem, severity: 'error', detail: messageOf(error) }
   }
 }
 

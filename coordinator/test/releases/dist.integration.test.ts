@@ -71,7 +71,7 @@ describe('a channel', () => {
     const { call } = await createTestApp()
     expect((await call('GET', '/dist/channels/stable.jws')).status).toBe(404)
     expect((await call('GET', `/dist/sha256/${'0'.repeat(64)}`)).status).toBe(404)
-    expect((await call('GET', '/api/v2/releases')).json).toEqual({ items: [], broken: [] })
+    expect((await call('GET', '/api/v2/releases')).json).toEqual({ items: [], broken: [], appliance: [] })
   })
 })
 

@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto'
-import { CHANNEL_PATTERN } from '@muster/protocol/wire/releases/release-manifest.ts'
-import type { OpenedFile } from '@muster/runtime/files/read-file.ts'
+import { Readable } from 'node:stream'
+import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { problems } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
+import { createSeed, openAppliance } from '../../releases/appliance.ts'
 import { decodeRange } from '../../releases/byte-range.ts'
+import { type Content, readContent, wholeFile } from '../../releases/content.ts'
 import { createDownloads, type Downloads } from '../../releases/downloads.ts'
 
 /** A download that makes no progress for this long is aborted. */
 const STALL_MS = 60_000
 /** Maximum duration of a download. The client can resume with Range. */
 const DOWNLOAD_MS = 30 * 60_000
-/** Bytes read and sent at a time. */
-const CHUNK_BYTES = 64 * 1024
 const tags = ['releases']
 const BySum = Type.Object({ sha256: Type.String({ pattern: '^[0-9a-f]{64}$' }) })
 const binary = { 'application/octet-stream': { schema: Type.String({ format: 'binary' }) } }
@@ -69,40 +69,76 @@ export function registerDistRoutes(app: App, parts: Parts): void {
         },
       },
       handler: async (request, reply) => {
-        await sendFile(parts, downloads, request, reply, request.params.sha256)
+        const { sha256 } = request.params
+        const file = await parts.releases?.open(sha256)
+        if (file === undefined) throw notFound()
+        reply.header('cache-control', 'public, max-age=31536000, immutable')
+        await sendContent(parts, downloads, request, reply, wholeFile(file, sha256))
         return reply
       },
     })
+    registerAppliance(app, parts, downloads, method)
   }
 }
 
-async function sendFile(
+function registerAppliance(app: App, parts: Parts, downloads: Downloads, method: 'GET' | 'HEAD'): void {
+  app.route({
+    method,
+    url: '/dist/appliance/:file',
+    exposeHeadRoute: false,
+    schema: {
+      tags,
+      operationId: 'downloadAppliance',
+      summary: 'Download the VM image, or the seed ISO with this coordinator’s address; supports Range',
+      params: Type.Object({ file: Type.Enum(['muster.ova', 'muster.qcow2', 'seed.iso']) }),
+      response: {
+        200: { description: 'The file. The OVA contains the seed ISO.', content: binary },
+        206: { description: 'The requested range.', content: binary },
+        304: Type.Null({ description: 'Not modified.' }),
+        ...problems('not-found', 'release-broken', 'range-not-satisfiable', 'too-many-downloads'),
+      },
+    },
+    handler: async (request, reply) => {
+      const { file } = request.params
+      const channel = await parts.releases?.channel(DEFAULT_CHANNEL)
+      const keys = channel?.state === 'usable' ? channel.keys : []
+      const seed = await createSeed(parts.applianceFolder, parts.publicUrl(), keys)
+      reply.header('cache-control', 'no-cache')
+      if (file === 'seed.iso') return (reply as FastifyReply).type('application/octet-stream').send(Buffer.from(seed))
+      const content = await openAppliance(parts.applianceFolder, file === 'muster.ova' ? 'ova' : 'qcow2', seed)
+      if (content === undefined) throw notFound()
+      await sendContent(parts, downloads, request, reply, content)
+      return reply
+    },
+  })
+}
+
+async function sendContent(
   parts: Parts,
   downloads: Downloads,
   request: FastifyRequest,
   reply: FastifyReply,
-  sha256: string,
+  content: Content,
 ): Promise<void> {
-  const etag = `"${sha256}"`
-  const file = await parts.releases?.open(sha256)
-  if (file === undefined) throw notFound()
+  const etag = `"${content.etag}"`
+  const sizeBytes = content.parts.reduce((sum, { length }) => sum + length, 0)
   let isSent = false
   try {
-    reply.headers({ etag, 'cache-control': 'public, max-age=31536000, immutable', 'accept-ranges': 'bytes' })
+    reply.headers({ etag, 'accept-ranges': 'bytes' })
     if (isNamed(request.headers['if-none-match'], etag)) {
       reply.code(304).send()
       return
     }
-    const { start, end } = choosePart(request, reply, etag, file.sizeBytes)
+    const { start, end } = choosePart(request, reply, etag, sizeBytes)
     reply.headers({ 'content-length': end - start + 1 }).type('application/octet-stream')
     if (request.method === 'HEAD' || end < start) {
       reply.send()
       return
     }
     isSent = true
-    sendPart(parts, downloads, request, reply, file, { start, end })
+    sendPart(parts, downloads, request, reply, content, { start, end })
   } finally {
-    if (!isSent) await file.handle.close()
+    if (!isSent) await content.handle.close()
   }
 }
 
@@ -112,13 +148,21 @@ function sendPart(
   downloads: Downloads,
   { ip: address }: FastifyRequest,
   reply: FastifyReply,
-  { handle }: OpenedFile,
+  content: Content,
   { start, end }: { readonly start: number; readonly end: number },
 ): void {
-  const stream = handle.createReadStream({ start, end, highWaterMark: CHUNK_BYTES })
+  let bytesRead = 0
+  async function* read() {
+    for await (const chunk of readContent(content, start, end)) {
+      bytesRead += chunk.length
+      yield chunk
+    }
+  }
+  const stream = Readable.from(read(), { objectMode: false })
+  stream.once('close', () => content.handle.close().catch(() => undefined))
   const breakOff = () => reply.raw.destroy()
   try {
-    const giveBack = downloads.take({ address, bytesRead: () => stream.bytesRead, breakOff })
+    const giveBack = downloads.take({ address, bytesRead: () => bytesRead, breakOff })
     const deadline = timeoutSignal(clock, DOWNLOAD_MS, stopping)
     deadline.signal.addEventListener('abort', breakOff)
     stream.once('close', () => {

@@ -18,6 +18,7 @@ import { problems } from '../../http/route-schemas.ts'
 import { createRouter } from '../../http/router.ts'
 import { findReadable } from '../../market/readable-context.ts'
 import type { App, Parts } from '../../parts.ts'
+import { listAppliance } from '../../releases/appliance.ts'
 import { renderInstallScript } from '../../releases/install-script.ts'
 import type { Channel } from '../../releases/release-folder.ts'
 
@@ -38,6 +39,8 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
           one.state === 'usable' ? [{ ...one.release, releaseKeys: [...one.keys] }] : [],
         ),
         broken: channels.flatMap((one) => (one.state === 'broken' ? [{ channel: one.name, detail: one.detail }] : [])),
+        // An unreadable folder must not hide the releases. `doctor` reports it.
+        appliance: await listAppliance(parts.applianceFolder).catch(() => []),
       }
     },
   })

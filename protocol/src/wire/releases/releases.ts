@@ -19,10 +19,19 @@ export const BrokenChannel = Type.Object({
   detail: Type.String({ description: 'Why the channel cannot be used' }),
 })
 
+/** The formats of the appliance. */
+export const APPLIANCE_FORMATS = ['ova', 'qcow2'] as const
+export type ApplianceFormat = (typeof APPLIANCE_FORMATS)[number]
+
+/** An image that can be downloaded from `/dist/appliance/muster.FORMAT`. */
+export const ApplianceImage = Type.Object({ format: Type.Enum(APPLIANCE_FORMATS), sizeBytes: Type.Integer() })
+export type ApplianceImage = Static<typeof ApplianceImage>
+
 /** Response to `GET /releases`. */
 export const ReleaseList = Type.Object({
   items: Type.Array(AvailableRelease),
   broken: Type.Array(BrokenChannel),
+  appliance: Type.Array(ApplianceImage),
 })
 export type ReleaseList = Static<typeof ReleaseList>
 

@@ -1,9 +1,9 @@
 import { Navigate, useSearch } from '@tanstack/react-router'
 import { useState } from 'react'
 import { Steps } from '../../applying/steps.tsx'
-import { InstallCommand } from '../../install/install-command.tsx'
 import { useOwner } from '../../orders/owner-query.ts'
 import { ClosedGatewayAlert } from '../../overview/gateways.tsx'
+import { GetAMachine } from '../../pairing/get-a-machine.tsx'
 import { forgetLinkedPin, linkedPin } from '../../pairing/linked-pin.ts'
 import { MachineCard } from '../../pairing/machine-card.tsx'
 import type { PairState } from '../../pairing/pair-state.ts'
@@ -59,9 +59,7 @@ export function PairPage() {
           }}
         />
       )}
-      {POSITION[state.step] === 0 && (
-        <InstallCommand installer="agent" lead="No agent yet? Run this on any Linux machine with systemd:" />
-      )}
+      {POSITION[state.step] === 0 && <GetAMachine />}
       {(state.step === 'machine' || state.step === 'connecting') && (
         <QueryView query={owner} what="browser keys">
           {(self) => (

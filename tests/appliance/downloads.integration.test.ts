@@ -1,0 +1,55 @@
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createTestApp } from '@muster/coordinator/test/test-app.ts'
+import { packOva } from '@muster/packaging/appliance.ts'
+import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
+import { expect, onTestFinished, test } from 'vitest'
+
+async function servingApp() {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-downloads-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const ova = join(folder, 'muster-appliance-1.0.0-x64.ova')
+  writeFileSync(join(folder, 'disk.vmdk'), randomBytes(200_001))
+  packOva(folder, ova)
+  const { app } = await createTestApp({ applianceFolder: folder })
+  const get = (file: string, headers = {}) => app.inject({ url: `/dist/appliance/${file}`, headers })
+  return { folder, ova, app, get }
+}
+
+test('the OVA has the same disk, and the seed as a CD', async () => {
+  const { folder, get } = await servingApp()
+  const input = (await get('muster.ova')).rawPayload
+  const extract = (name: string) => execFileSync('tar', ['-xO', name], { input })
+  expect(extract('disk.vmdk').equals(readFileSync(join(folder, 'disk.vmdk')))).toBe(true)
+  expect(extract('seed.iso').equals((await get('seed.iso')).rawPayload)).toBe(true)
+  expect(String(extract('muster.ovf'))).toMatch(/\n +<File [^>]*"seed.iso"/)
+})
+
+test('a download resumes at any byte, and starts again if the seed has changed', async () => {
+  const { folder, get } = await servingApp()
+  const { rawPayload: whole, headers } = await get('muster.ova')
+  const resume = (start: number) => get('muster.ova', { range: `bytes=${start}-`, 'if-range': headers.etag })
+  for (const start of [1, 5000, 70_000, whole.length - 2000, whole.length - 1])
+    expect((await resume(start)).rawPayload.equals(whole.subarray(start))).toBe(true)
+  const { cert, key } = createSelfSignedCertificate('Campus')
+  writeFileSync(join(folder, 'ca.pem'), key.reveal() + cert)
+  const changed = await resume(1)
+  expect(changed.statusCode).toBe(200)
+  expect(changed.payload.match(/BEGIN [A-Z ]+/g)).toEqual(['BEGIN CERTIFICATE'])
+})
+
+test('the newest version is served, and a half-copied OVA is not', async () => {
+  const { folder, ova, app, get } = await servingApp()
+  expect((await get('muster.qcow2')).statusCode).toBe(404)
+  for (const version of ['1.9.0', '1.10.0'])
+    writeFileSync(join(folder, `muster-appliance-${version}-x64.qcow2`), version)
+  expect((await get('muster.qcow2')).payload).toBe('1.10.0')
+  expect((await app.inject('/api/v2/releases')).json().appliance).toContainEqual({ format: 'qcow2', sizeBytes: 6 })
+  for (const size of [statSync(ova).size - 512, 0]) {
+    truncateSync(ova, size)
+    expect((await get('muster.ova')).json()).toMatchObject({ code: 'release-broken' })
+  }
+})
