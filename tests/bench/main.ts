@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { PROJECT_ROOT } from '../program.ts'
 import { agentStart } from './agent-start.ts'
+import { applianceBoot } from './appliance.ts'
 import { applyBesideCloudInit } from './apply-beside-cloud-init.ts'
 import { autonomy } from './autonomy/autonomy.ts'
-import { bootCost } from './boot-cost.ts'
 import { claimToApplied } from './claim-to-applied.ts'
 import { clouds } from './cloud-agent/clouds.ts'
 import { greedyGuest } from './cloud-agent/greedy-guest.ts'
@@ -45,7 +45,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
   applyBesideCloudInit,
   agentStart,
-  bootCost,
+  applianceBoot,
   claimToApplied,
   coordinatorRequests,
   signIn,

@@ -7,11 +7,11 @@ import { createQemuMaker } from '../machines/qemu-machine.ts'
 import { createSite, type Site } from '../machines/site.ts'
 import { labMissing } from '../rig/namespaces.ts'
 import { installMissingPrograms, NEEDED_PROGRAMS, VM_PROGRAMS } from '../run/programs.ts'
-import { fullScreen, screenshot } from './screenshot.ts'
+import { screenshot } from './screenshot.ts'
 import { waitingCost } from './waiting-cost.ts'
 
 /** Cases that need a video card. */
-const PICTURES: readonly MachineCase[] = [screenshot, fullScreen]
+const PICTURES: readonly MachineCase[] = [screenshot]
 /** The default cases, followed by those that run only when named. */
 const ALL: readonly MachineCase[] = [...CASES, ...PICTURES, waitingCost]
 

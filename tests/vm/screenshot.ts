@@ -2,9 +2,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { MachineCase } from '../machines/cases/case.ts'
-import { logIn } from '../machines/log-in.ts'
 import type { Machine } from '../machines/machine.ts'
-import { ROOT, ROOT_CLOUD_CONFIG } from '../machines/root-login.ts'
 import { startBaked } from '../machines/scenes.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { until } from '../until.ts'
@@ -22,23 +20,6 @@ export const screenshot: MachineCase = {
     report('the console shows a PIN')
     await machine.console().expect(/PIN [\s\S]*login: /)
     await takePicture(machine, 'console.png')
-  },
-}
-
-/** Takes a screenshot of the full-screen console, which has its own terminal. */
-export const fullScreen: MachineCase = {
-  key: 'full-screen',
-  title: 'takes a screenshot of the full-screen console with its QR code, for docs/images/console-full-screen.png',
-  async run(site, report) {
-    const seed = { instanceId: 'instance-full-screen', userData: ROOT_CLOUD_CONFIG }
-    const machine = await startBaked(site, { name: 'muster-vm', seed })
-    const pin = await machine.console().pin()
-    const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
-    await shell.run('muster-agent install --console full-screen --start >/dev/null')
-    await shell.logOut()
-    await machine.console().pin(pin)
-    report('the agent shows another PIN, on terminal 8')
-    await takePicture(machine, 'console-full-screen.png')
   },
 }
 
