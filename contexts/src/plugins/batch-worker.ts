@@ -1,6 +1,25 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { textFile } from '../resources/cluster-setup.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
+import type { KeySchema } from '../sections/schema.ts'
+
+/** The keys that every batch system has, for what its jobs need of a machine. */
+export const JOB_KEYS: readonly KeySchema[] = [
+  {
+    key: 'build_tools',
+    type: 'boolean',
+    description:
+      'Whether to install `cc`, `c++`, `make`, `git` and `python3 -m venv` in the background. It is on by default in a cluster with users.',
+    example: 'off',
+  },
+  {
+    key: 'user_namespaces',
+    type: 'boolean',
+    description:
+      "Whether a worker lifts Ubuntu's restriction of user namespaces, which jobs need for containers. It is on by default in a cluster with users.",
+    example: 'off',
+  },
+]
 
 /** Stops a worker from taking jobs, and signals and requeues those that run there. The VM agent also runs it. */
 export function requeueScriptOf(unit: string): string {

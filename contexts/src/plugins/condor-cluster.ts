@@ -6,6 +6,9 @@ import type { Resource, ServiceResource } from '../resources/resource.ts'
 import { afterSetup, planRequeue, type RequeueCommands } from './batch-worker.ts'
 import { planLoginLimits } from './login-limits.ts'
 import { planSelinuxLabel } from './selinux-label.ts'
+import { planBuildTools } from './slurm/build-tools.ts'
+import { ALLOW_USER_NAMESPACES } from './slurm/isolation.ts'
+import { planSecretCleanup } from './slurm/job-secrets.ts'
 
 /*
  * What HTCondor takes from the machine's cluster: its network, its home, its users and its volume. None of it names a
@@ -13,6 +16,13 @@ import { planSelinuxLabel } from './selinux-label.ts'
  */
 
 type Role = 'head' | 'worker'
+
+/** What a context decides about a machine. What it leaves undefined is on in a cluster with users. */
+export interface CondorMachine {
+  readonly role: Role
+  readonly hasBuildTools: boolean | undefined
+  readonly hasUserNamespaces: boolean | undefined
+}
 
 /** The settings that the `[condor]` plugin writes. */
 export const CONDOR_CONFIG = '/etc/condor/config.d/50-muster'
@@ -60,12 +70,23 @@ export function clusterLines(role: Role, cluster: MachineSetup | undefined): rea
 }
 
 /** Plans HTCondor's service so that it starts only once its address, its spool and the home are there, also after a reboot. */
-export function planCondorService(service: ServiceResource, role: Role, facts: InstanceFacts): readonly Resource[] {
+export function planCondorService(
+  service: ServiceResource,
+  machine: CondorMachine,
+  facts: InstanceFacts,
+): readonly Resource[] {
   const { cluster } = facts
+  const hasUsers = cluster?.users !== undefined
+  const { role, hasBuildTools = hasUsers, hasUserNamespaces = hasUsers } = machine
   const [address, spool] = [cluster?.network?.address, role === 'head' ? spoolOf(cluster) : undefined]
   const steps = [
     ...(address === undefined ? [] : [waitForAddress(address)]),
     ...(spool === undefined ? [] : [ownSpool(spool)]),
+    ...(role === 'worker' && hasUserNamespaces && facts.os.id === 'ubuntu' ? [ALLOW_USER_NAMESPACES] : []),
+  ]
+  const forJobs = [
+    ...(hasBuildTools ? planBuildTools(facts) : []),
+    ...(role === 'head' && hasUsers ? planSecretCleanup('htcondor', cluster.cluster) : []),
   ]
   const files =
     steps.length === 0
@@ -80,7 +101,7 @@ export function planCondorService(service: ServiceResource, role: Role, facts: I
       ? []
       : planSelinuxLabel({ name: 'condor-spool', path: spool, original: '/var/lib/condor/spool' }, facts, origin)
   return [
-    ...files.map((file) => ({ ...file, origin })),
+    ...[...files, ...forJobs].map((one) => ({ ...one, origin })),
     ...label.map((one) => ({ ...one, needs: stateNeeds(cluster) })),
     ...(role === 'worker' ? planRequeue(service, REQUEUE) : []),
     ...planned,

@@ -4,11 +4,12 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { planPorts, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
-import { optionFinder, parseInteger, splitEntries } from '../sections/option-values.ts'
+import { optionFinder, parseBoolean, parseInteger, splitEntries } from '../sections/option-values.ts'
 import type { KeySchema, PluginSchema } from '../sections/schema.ts'
 import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
 import type { Option, Section } from '../userdata/ini/ini.ts'
-import { CONDOR_CONFIG, clusterLines, planCondorService, spoolOf } from './condor-cluster.ts'
+import { JOB_KEYS } from './batch-worker.ts'
+import { CONDOR_CONFIG, type CondorMachine, clusterLines, planCondorService, spoolOf } from './condor-cluster.ts'
 import { isHostName } from './names.ts'
 import { type Decoded, defineContextPlugin } from './plugin.ts'
 import { checkSoftware, withSoftware } from './software.ts'
@@ -101,6 +102,7 @@ const KEYS: readonly KeySchema[] = [
     description: `Highest port that HTCondor may use. Defaults to ${DEFAULT_PORTS.high} if only "lowport" is set.`,
     example: '9700',
   },
+  ...JOB_KEYS,
   {
     key: 'extra_vars',
     reviewAs: 'HTCondor settings, which can run programs as root',
@@ -163,8 +165,7 @@ interface Setting {
   readonly value: string
 }
 
-interface CondorSettings {
-  readonly role: 'head' | 'worker'
+interface CondorSettings extends CondorMachine {
   readonly head: string | undefined
   readonly secret: Secret
   readonly attributes: readonly Setting[]
@@ -207,6 +208,8 @@ function decodeCondor(section: Section): Decoded<CondorSettings> {
     role: role === 'worker' ? 'worker' : 'head',
     head,
     secret: new Secret(secret?.value ?? ''),
+    hasBuildTools: parseBoolean(find('build_tools')?.value ?? ''),
+    hasUserNamespaces: parseBoolean(find('user_namespaces')?.value ?? ''),
     attributes: readSettings(find('attributes'), problems),
     lines: [...readLines(find, problems), ...readSettings(find('extra_vars'), problems)],
   }
@@ -300,7 +303,7 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
         reloadOn: [HEAD_CONFIG],
         origin: ORIGIN,
       },
-      settings.role,
+      settings,
       facts,
     ),
   ]
@@ -382,6 +385,9 @@ function headLines(spool: string | undefined): readonly string[] {
     'QUEUE_CLEAN_INTERVAL = 3600',
     '# Seconds until the machines of a finished parallel job are released to other jobs.',
     'UNUSED_CLAIM_TIMEOUT = 30',
+    '# By default, a new job would wait up to 20 seconds for an idle worker, and a new worker a minute for its jobs.',
+    'NEGOTIATOR_CYCLE_DELAY = 2',
+    'NEGOTIATOR_INTERVAL = 15',
   ]
 }
 

@@ -6,9 +6,9 @@ import { planText } from './plan-text.ts'
 const CONTEXT = '[amiconfig]\nplugins=slurm apptainer\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=on\n'
 
 test.runIf(spawnSync('shellcheck', ['--version']).status === 0).each([
-  ['/etc/slurm/muster/build-tools', 'debian-13'],
-  ['/etc/slurm/muster/build-tools', 'rocky-9'],
-  ['/etc/slurm/muster/delete-job-secrets', 'debian-13'],
+  ['/usr/local/lib/muster-build-tools', 'debian-13'],
+  ['/usr/local/lib/muster-build-tools', 'rocky-9'],
+  ['/usr/local/lib/muster-job-secrets', 'debian-13'],
   ['/usr/local/sbin/muster-install-apptainer', 'debian-13'],
 ] as const)('%s for %s passes ShellCheck', (path, id) => {
   const input = planText(CONTEXT, factsOf(id)).file(path) ?? '?'

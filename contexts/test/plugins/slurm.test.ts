@@ -29,7 +29,7 @@ describe('slurm', () => {
     const added = (text: string, more = {}) => {
       const { file } = planText(text, { ...factsOf('ubuntu-24.04'), cluster: { ...cluster, ...more } })
       return [
-        file('/etc/slurm/muster/build-tools') !== undefined,
+        file('/usr/local/lib/muster-build-tools') !== undefined,
         file('/etc/slurm/muster/prepare')?.includes('userns=0'),
       ]
     }

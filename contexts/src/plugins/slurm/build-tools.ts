@@ -3,7 +3,7 @@ import { findLayout } from '../../distributions/distributions.ts'
 import type { InstanceFacts } from '../../resources/facts.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { EXPORT_PROXY } from '../proxy-script.ts'
-import { ORIGIN, planTimer, SCRIPT_FOLDER, scriptFile } from './layout.ts'
+import { ORIGIN, planTimer, scriptFile } from './layout.ts'
 
 /*
  * Compilers take longer to install than everything else on a worker, and most jobs need none. So they are no part of
@@ -18,7 +18,7 @@ export const BUILD_PACKAGES: Readonly<Record<PackageManager, readonly string[]>>
 }
 
 const UNIT = 'muster-build-tools'
-const SCRIPT = `${SCRIPT_FOLDER}/build-tools`
+const SCRIPT = `/usr/local/lib/${UNIT}`
 const STATE = `/var/lib/${UNIT}`
 const RETRY_SECONDS = 120
 /** Timeout of the installation, and of a program that waits for it. */

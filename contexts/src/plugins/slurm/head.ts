@@ -74,7 +74,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...(onVolume === undefined ? [local] : []),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
-    ...planSecretCleanup(facts.cluster?.cluster),
+    ...planSecretCleanup('slurm', facts.cluster?.cluster),
     ...(hasOwnDatabase(ownLines)
       ? withSoftware('slurm-accounting', facts, ORIGIN, planAccounting(folder, facts.cluster))
       : []),

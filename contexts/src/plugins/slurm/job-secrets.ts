@@ -1,15 +1,24 @@
 import { HOME, JOB_SECRETS } from '../../resources/cluster-setup.ts'
 import type { Resource } from '../../resources/resource.ts'
-import { planTimer, SCRIPT_FOLDER, scriptFile, textFile } from './layout.ts'
+import { planTimer, scriptFile, textFile } from './layout.ts'
 
-const SCRIPT = `${SCRIPT_FOLDER}/delete-job-secrets`
+const SCRIPT = '/usr/local/lib/muster-job-secrets'
 /** Has the cluster's name. Each run has a copy of it, because several clusters can share a home. */
 const CLUSTER_FILE = '/etc/muster-cluster'
 const PAUSE_SECONDS = 45
 /** Age at which a run without a job counts as an abandoned submission. */
 const ABANDONED_MINUTES = 60
 
-const DELETE_SECRETS = `if [ $# = 0 ]; then
+/** Commands that set `jobs` to the IDs in the queue, each between commas. */
+const LIST_JOBS = {
+  slurm: `# A new head has no accounts for former users, and Slurm cannot filter by those.
+if id -un >/dev/null 2>&1; then filter=--me; else filter=--all; fi
+jobs=$(squeue --noheader --all $filter --format=,%F,)`,
+  htcondor: `# Between two tasks, only the factory of a sweep may be in the queue.
+jobs=$(condor_q -allusers -factory -format ,%d, ClusterId && condor_q -allusers -format ,%d, ClusterId)`,
+}
+
+const deleteSecrets = (batch: keyof typeof LIST_JOBS) => `if [ $# = 0 ]; then
   for home in ${HOME}/*; do
     # Root may be unable to look into a home on NFS.
     [ -d "$home/muster-runs" ] || [ ! -x "$home" ] || continue
@@ -34,19 +43,17 @@ for secrets in "$home"/muster-runs/*/${JOB_SECRETS}; do
   set -- "$@" "\${job:-none}" "$secrets"
 done
 [ $# -gt 0 ] || exit 0
-# A new head has no accounts for former users, and Slurm cannot filter by those.
-if id -un >/dev/null 2>&1; then filter=--me; else filter=--all; fi
-jobs=$(squeue --noheader --all $filter --format=,%F,) || exit
+${LIST_JOBS[batch]} || exit
 while [ $# -gt 0 ]; do
   case $jobs in *",$1,"*) ;; *) rm -rf "$2" ;; esac
   shift 2
 done`
 
 /** Plans the deletion of the secrets that jobs of `muster run` have left behind, as when the head was replaced. */
-export function planSecretCleanup(cluster = 'muster'): readonly Resource[] {
+export function planSecretCleanup(batch: keyof typeof LIST_JOBS, cluster = 'muster'): readonly Resource[] {
   return [
     textFile(CLUSTER_FILE, [cluster]),
-    scriptFile(SCRIPT, DELETE_SECRETS),
+    scriptFile(SCRIPT, deleteSecrets(batch)),
     ...planTimer('muster-job-secrets', PAUSE_SECONDS, [`ExecStart=/usr/bin/env sh ${SCRIPT}`]),
   ]
 }

@@ -3,6 +3,7 @@ import { optionFinder, parseBoolean, splitEntries } from '../../sections/option-
 import type { PluginSchema } from '../../sections/schema.ts'
 import { createProblemList } from '../../userdata/diagnostics/problem.ts'
 import type { Section } from '../../userdata/ini/ini.ts'
+import { JOB_KEYS } from '../batch-worker.ts'
 import { isHostName } from '../names.ts'
 import type { Decoded } from '../plugin.ts'
 import { decodeOwnLines } from './own-lines.ts'
@@ -46,20 +47,7 @@ export const schema: PluginSchema = {
       description: 'Worker features that jobs can request with `--constraint`.',
       example: '{{self.cloud}},fast',
     },
-    {
-      key: 'build_tools',
-      type: 'boolean',
-      description:
-        'Whether to install `cc`, `c++`, `make`, `git` and `python3 -m venv` in the background. It is on by default in a cluster with users.',
-      example: 'off',
-    },
-    {
-      key: 'user_namespaces',
-      type: 'boolean',
-      description:
-        "Whether a worker lifts Ubuntu's restriction of user namespaces, which jobs need for containers. It is on by default in a cluster with users.",
-      example: 'off',
-    },
+    ...JOB_KEYS,
     {
       key: 'settings',
       reviewAs: 'Slurm settings, which can run programs as root',
