@@ -59,11 +59,14 @@ export interface BatchQueue {
    */
   removeMachines?(addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
   /**
-   * Declares the workers that could be launched. Needed only if the batch system rejects jobs that no existing machine
-   * can run. Rejects only with the signal's reason.
+   * Declares the workers that could be launched. The batch system or `muster run` then rejects only jobs that none of
+   * them could run. Rejects only with the signal's reason.
    */
   reconcilePlaceholders?(shapes: readonly WorkerShape[], signal: AbortSignal): Promise<void>
 }
+
+/** Memory to declare for a flavor of unknown size, large enough that no job is rejected. */
+export const ANY_MEMORY_MIB = 16 * 1024 * 1024
 
 /** The result of one poll of the queue. */
 export interface QueuePoll extends QueueReport {

@@ -86,3 +86,34 @@ export function withoutPredecessors(
     return decode(lines.filter((line) => ofAbsent.has(line) || !former.has(line)).join('\n'))
   }
 }
+
+/** A finished job of `muster run`. */
+export interface EndedRun {
+  readonly machine: string | undefined
+  /** Epoch milliseconds. */
+  readonly endedAt: number
+  readonly hasGpus: boolean
+}
+
+/** Creates a function that adds `lastRunAt` from a list of finished jobs. It remembers runs for longer than they are listed. */
+export function createRunTracker(
+  decode: (line: string) => EndedRun | undefined,
+): (report: QueueReport, text: string) => QueueReport {
+  let previous: ReadonlyMap<string | undefined, { readonly lastRunAt?: number }> = new Map()
+  return (report, text) => {
+    const machines = new Map(
+      report.machines.map((machine) => {
+        const { lastRunAt } = previous.get(machine.name) ?? {}
+        return [machine.name, { ...machine, ...(lastRunAt !== undefined && { lastRunAt }) }]
+      }),
+    )
+    for (const run of text.split('\n').flatMap((line) => decode(line) ?? [])) {
+      const machine = machines.get(run.machine)
+      if (machine === undefined || !(run.endedAt > (machine.lastRunAt ?? 0))) continue
+      // Jobs without GPUs must not keep a GPU worker running.
+      if (machine.gpus === undefined || run.hasGpus) machine.lastRunAt = run.endedAt
+    }
+    previous = machines
+    return { ...report, machines: [...machines.values()] }
+  }
+}

@@ -1,4 +1,4 @@
-import { countJobs, type EndedByMachine, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
+import { countJobs, type EndedByMachine, type EndedRun, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
 import { asInteger, asText } from './parse-jobs-and-slots.ts'
 
 /** How far back to list finished jobs. */
@@ -11,6 +11,7 @@ export function condorEnded(now: number): readonly string[] {
     asText('LastRemoteHost ?: "-"', 300),
     ...['ExitCode ?: -1', 'RemoteWallClockTime'].map(asInteger),
     asText('Owner ?: "-"', 64),
+    asInteger('MusterRun is undefined ? 0 : min({EnteredCurrentStatus, time()})'),
   ]
   return ['condor_history', '-completedsince', String(since), '-autoformat', ...columns, 'ClusterId', 'ProcId']
 }
@@ -19,7 +20,7 @@ export function condorEnded(now: number): readonly string[] {
 export function decodeCondorEnded(text: string): EndedByMachine {
   return countJobs(text, (line) => {
     const [host = '', code, seconds, user = ''] = line.trim().split(' ')
-    const [machine = ''] = host.slice(host.lastIndexOf('@') + 1).split('.')
+    const machine = machineOf(host)
     return {
       machine: machine === '-' ? '' : machine,
       user,
@@ -27,3 +28,11 @@ export function decodeCondorEnded(text: string): EndedByMachine {
     }
   })
 }
+
+/** Parses a line of `condorEnded` for `createRunTracker`. A worker with GPUs takes only jobs that request some. */
+export function decodeCondorRun(line: string): EndedRun {
+  const [host = '', , , , end] = line.trim().split(' ')
+  return { machine: machineOf(host), endedAt: Number(end) * 1000, hasGpus: true }
+}
+
+const machineOf = (slot: string) => slot.slice(slot.lastIndexOf('@') + 1).split('.')[0] ?? ''

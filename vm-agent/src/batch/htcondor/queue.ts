@@ -1,12 +1,12 @@
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
-import type { BatchQueue, QueueDeps } from '../batch-system.ts'
-import { ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
+import { ANY_MEMORY_MIB, type BatchQueue, type QueueDeps } from '../batch-system.ts'
+import { createRunTracker, ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
 import { createJobDescriber } from '../job-details.ts'
 import { createJobLister } from '../job-lister.ts'
 import type { RunQueueProgram } from '../queue-program.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createWorkerProbes, withProbeResults } from '../worker-probes.ts'
-import { condorEnded, decodeCondorEnded } from './parse-history.ts'
+import { condorEnded, decodeCondorEnded, decodeCondorRun } from './parse-history.ts'
 import {
   CONDOR_JOB_COMMANDS,
   CONDOR_LISTED_JOBS,
@@ -22,6 +22,8 @@ import { readCondorUsage } from './usage.ts'
  * needs this long to find out that the machine is gone.
  */
 const SHADOW_SECONDS = 120
+/** Publishes the workers' sizes for `muster run`, because HTCondor accepts a job of any size. */
+const WRITE_SIZES = ['sh', '-c', 'umask 022; cat >"$0~" && mv "$0~" "$0"', '/run/muster-worker-sizes']
 
 /** Creates the head's access to HTCondor. */
 export function createCondorQueue(deps: QueueDeps): BatchQueue {
@@ -29,6 +31,8 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
   const probeWorkers = createWorkerProbes('condor_startd', deps)
   const decodeEnded = withoutPredecessors(decodeCondorEnded)
   const lister = createJobLister(deps, CONDOR_JOB_COMMANDS)
+  const withLastRuns = createRunTracker(decodeCondorRun)
+  let writtenSizes = ''
   let memory = INITIAL_CONDOR_STATE
   return {
     async read(_demand, signal) {
@@ -37,13 +41,33 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
       const snapshot = decodeCondorQueue({ machines, jobs }, memory, clock.now())
       memory = snapshot.memory
       if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
-      const ended = decodeEnded(await run(condorEnded(clock.now()), signal, ENDED_OPTIONS), snapshot.report)
+      const history = await run(condorEnded(clock.now()), signal, ENDED_OPTIONS)
+      const ended = decodeEnded(history, snapshot.report)
       const targets = condorTargets(machines)
-      const report = withProbeResults(snapshot.report, targets, await probeWorkers(targets, signal))
+      const report = withProbeResults(
+        withLastRuns(snapshot.report, history),
+        targets,
+        await probeWorkers(targets, signal),
+      )
       return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: condorAddresses(machines, jobs) }
     },
     describe: createJobDescriber(deps, CONDOR_LISTED_JOBS, (signal) => readCondorUsage(deps, signal)),
     removeMachines: (addresses, signal) => removeCondorMachines(run, addresses, signal),
+    async reconcilePlaceholders(shapes, signal) {
+      const input = shapes
+        .map(
+          ({ service, memoryMiB = ANY_MEMORY_MIB, gpus }) =>
+            `${service.slots}\t${memoryMiB}\tgpu:${gpus?.count ?? 0}\n`,
+        )
+        .join('')
+      try {
+        if (input !== writtenSizes) await run(WRITE_SIZES, signal, { input })
+        writtenSizes = input
+      } catch (error) {
+        signal.throwIfAborted()
+        deps.log.debug({ err: error }, 'cannot publish the sizes of the workers; retrying')
+      }
+    },
   }
 }
 

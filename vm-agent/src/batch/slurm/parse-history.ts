@@ -1,5 +1,4 @@
-import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
-import { countJobs, type EndedByMachine, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
+import { countJobs, type EndedByMachine, type EndedRun, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
 import { decodeJobGpus, JOB_GPU_FIELDS } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
 
@@ -30,25 +29,10 @@ export function decodeSlurmEnded(text: string): EndedByMachine {
   })
 }
 
-/** Creates a function that adds `lastRunAt` from the output of `SLURM_ENDED`. It remembers runs for longer than Slurm does. */
-export function createRunTracker(): (report: QueueReport, text: string) => QueueReport {
-  let previous: ReadonlyMap<string | undefined, { readonly lastRunAt?: number }> = new Map()
-  return (report, text) => {
-    const machines = new Map(
-      report.machines.map((machine) => {
-        const { lastRunAt } = previous.get(machine.name) ?? {}
-        return [machine.name, { ...machine, ...(lastRunAt !== undefined && { lastRunAt }) }]
-      }),
-    )
-    for (const line of text.split('\n')) {
-      const [, , nodes = '', , , end, gpus = '', comment] = line.split('|')
-      if (comment?.trimEnd() !== RUN_COMMENT) continue
-      const [machine, endedAt] = [machines.get(decodeHostlist(nodes)[0]), Number(end) * 1000]
-      if (machine === undefined || !(endedAt > (machine.lastRunAt ?? 0))) continue
-      // Jobs without GPUs must not keep a GPU worker running.
-      if (machine.gpus === undefined || decodeJobGpus(gpus.split(';'), 1) !== undefined) machine.lastRunAt = endedAt
-    }
-    previous = machines
-    return { ...report, machines: [...machines.values()] }
-  }
+/** Parses a line of `SLURM_ENDED` for `createRunTracker`. */
+export function decodeSlurmRun(line: string): EndedRun | undefined {
+  const [, , nodes = '', , , end, gpus = '', comment] = line.split('|')
+  if (comment?.trimEnd() !== RUN_COMMENT) return undefined
+  const hasGpus = decodeJobGpus(gpus.split(';'), 1) !== undefined
+  return { machine: decodeHostlist(nodes)[0], endedAt: Number(end) * 1000, hasGpus }
 }

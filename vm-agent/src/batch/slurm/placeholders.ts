@@ -1,6 +1,6 @@
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { QueueDeps } from '../batch-system.ts'
+import { ANY_MEMORY_MIB, type QueueDeps } from '../batch-system.ts'
 import { QueueError, type RunQueueProgram } from '../queue-program.ts'
 
 /**
@@ -29,8 +29,6 @@ const MAX_PER_GROUP = 64
  * 10,000.
  */
 const MAX_PLACEHOLDERS = 512
-/** Memory assumed for a flavor of unknown size, large enough that Slurm rejects no job. */
-const ANY_MEMORY_MIB = 16 * 1024 * 1024
 /** Interval for rechecking the placeholders, in case someone deleted them or Slurm's state. */
 const RECHECK_INTERVAL_MS = 600_000
 const RETRY_MS = 60_000

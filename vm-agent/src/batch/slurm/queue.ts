@@ -1,13 +1,13 @@
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
-import { ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
+import { createRunTracker, ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
 import { createJobDescriber } from '../job-details.ts'
 import { createJobLister } from '../job-lister.ts'
 import type { RunQueueProgram } from '../queue-program.ts'
 import type { Unexplained } from '../used-slots.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createJobDefaults, type KnownWorkers } from './defaults.ts'
-import { createRunTracker, decodeSlurmEnded, SLURM_ENDED, SLURM_ENDED_ENVIRONMENT } from './parse-history.ts'
+import { decodeSlurmEnded, decodeSlurmRun, SLURM_ENDED, SLURM_ENDED_ENVIRONMENT } from './parse-history.ts'
 import { decodeSlurmQueue, SLURM_JOB_COMMANDS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
 import { createPlaceholderReconciler } from './placeholders.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
@@ -29,7 +29,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const { run } = deps
   const guardNodes = createUnreachableNodeGuard(deps)
   const decodeEnded = withoutPredecessors(decodeSlurmEnded)
-  const withLastRuns = createRunTracker()
+  const withLastRuns = createRunTracker(decodeSlurmRun)
   const lister = createJobLister(deps, SLURM_JOB_COMMANDS)
   const defaults = createJobDefaults(deps)
   const reconcilePlaceholders = createPlaceholderReconciler(deps)

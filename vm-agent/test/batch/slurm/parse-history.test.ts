@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { createRunTracker, decodeSlurmEnded } from '../../../src/batch/slurm/parse-history.ts'
+import { createRunTracker } from '../../../src/batch/ended-jobs.ts'
+import { decodeSlurmEnded, decodeSlurmRun } from '../../../src/batch/slurm/parse-history.ts'
 
 const IDLE = { slots: 1, usedSlots: 0 }
 const REPORT = {
@@ -11,7 +12,7 @@ const REPORT = {
 }
 
 test('runs are remembered, and on a GPU worker only those with GPUs count', () => {
-  const track = createRunTracker()
+  const track = createRunTracker(decodeSlurmRun)
   const read = (...lines: string[]) => track(REPORT, lines.join('\n')).machines.map(({ lastRunAt }) => lastRunAt)
   expect(
     read(
