@@ -32,3 +32,20 @@ find_python() {
   done
   system_python=$(command -v python3)
 }
+
+MUSTER_CONDOR_CONFIG=/etc/condor/config.d/50-muster
+
+# Sets `batch` to slurm, htcondor or nothing. On a host that has both, the user's choice is in a file.
+# shellcheck disable=SC2034
+find_batch() {
+  batch='' is_batch_ambiguous=''
+  if [[ -e $MUSTER_CONDOR_CONFIG && ! -e /etc/slurm/slurm.conf ]]; then batch=htcondor && return; fi
+  # Many sites add their batch system to the PATH only in login shells.
+  command -v sbatch >/dev/null || PATH=$PATH:$(bash -lc 'echo; echo "$PATH"' 2>/dev/null | tail -n 1)
+  # A user's defaults could hide her job from us, or keep sbatch from returning.
+  unset "${!SQUEUE_@}" "${!SCANCEL_@}" SBATCH_WAIT
+  if command -v condor_submit >/dev/null; then batch=htcondor; fi
+  command -v sbatch >/dev/null || return 0
+  [[ -z $batch || -s ~/.config/muster/batch ]] || is_batch_ambiguous=yes
+  if [[ -z $batch ]] || ! grep -qsi condor ~/.config/muster/batch; then batch=slurm; fi
+}

@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # What the CLI calls on the login node to submit and follow a run. Each call can be repeated after a lost connection.
 set -eu -o pipefail
 export LC_ALL=C
@@ -8,8 +8,6 @@ index=$HOME/muster-runs
 # Where new runs go. `.store` is a link to the folder that --runs-folder has chosen.
 runs=$index
 [[ ! -L $index/.store ]] || runs=$(readlink "$index/.store")
-has_batch=yes
-batch_is_available || has_batch=
 
 MAX_LISTED_RUNS=500
 # How long a run's output is kept after its results were fetched, and an upload after its last use.
@@ -31,7 +29,10 @@ is_ours() {
 
 # prepare PROJECT [RUNS_FOLDER]: reports `missing` programs, a `bad-folder`, or what kind of cluster this is.
 prepare() {
-  [[ -n $has_batch ]] || { report missing Slurm && return; }
+  [[ -n $batch ]] || return 0
+  report batch "$batch"
+  [[ -z $is_batch_ambiguous ]] ||
+    report notice 'This host has both Slurm and HTCondor, so Slurm is used. To choose, write "slurm" or "htcondor" into ~/.config/muster/batch there.'
   command -v rsync >/dev/null || report missing rsync
   find_python || report missing python3
   [[ -d $index ]] || claim_folder "$index"
@@ -49,6 +50,7 @@ prepare() {
   fi
   prepare_upload "$1"
   if batch_is_managed; then report managed && batch_report_sizes; fi
+  batch_report_site
   delete_old_secrets
   delete_old_runs
   # Only an interactive login shows the cluster's warnings by itself.
@@ -120,7 +122,7 @@ submit() {
   # A job that is killed, or never starts, cannot delete its own secrets.
   if [[ -e .muster-secrets/variables ]]; then
     # shellcheck disable=SC2016
-    setsid bash -c 'for file in common slurm head; do . "./$file.sh"; done; await_end' >/dev/null 2>&1 9>&- &
+    setsid bash -c 'for file in common batch head; do . "./$file.sh"; done; await_end' >/dev/null 2>&1 9>&- &
   fi
   [[ ! -s rejection ]] || report output "$(tr '\n\t' '  ' <rejection)"
   report job "$id"
@@ -226,7 +228,7 @@ send_output() {
 }
 
 # follow RUN UNTIL TASK HAS_INPUT OFFSET…: reports the `status` and the output, until the `end`, until a `session` is ready, or `once`.
-# Slurm is queried at growing intervals, and when the run's files show a change: sites forbid frequent queries.
+# The queue is queried at growing intervals, and when the run's files show a change: sites forbid frequent queries.
 follow() {
   local until=$2 task='' offsets=("${@:5}") files=(setup stdout stderr) now='' seen='' phase file
   local due=0 interval=1 longest=60 active=0 counted=0 is_counted=''
@@ -327,23 +329,11 @@ report_failed_tasks() {
   done <values
 }
 
-# Prints an expression for a job's attribute as one short line.
-condor_text() { printf 'replaceall("[[:cntrl:]]", substr(string(%s ?: "-"), 0, 80), "?")' "$1"; }
-
-# list_queue COUNT: for `muster status`, also on HTCondor. Reports each user's first jobs in each state, and the `total`.
+# list_queue COUNT: for `muster status`. Reports each user's first jobs in each state, and the `total`.
 list_queue() {
-  if [[ -n $has_batch ]]; then
-    batch_list_queue
-  elif command -v condor_q >/dev/null; then
-    # A user can set all but a job's ID and owner to any value, including text with line breaks.
-    condor_q -allusers -autoformat:t 'strcat(ClusterId, ".", ProcId)' Owner \
-      '{"", "PENDING", "RUNNING", "REMOVED", "COMPLETED", "PENDING", "TRANSFERRING", "SUSPENDED"}[JobStatus]' \
-      'ceiling(QDate)' 'ceiling(EnteredCurrentStatus)' "$(condor_text RemoteHost)" \
-      'JobStatus == 5 ? "JobHeld" : "Resources"' "$(condor_text Cmd)"
-  fi | awk -F '\t' -v count="$1" '++seen[$2, $3] <= count { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'
+  if [[ -n $batch ]]; then batch_list_queue; fi |
+    awk -F '\t' -v count="$1" '++seen[$2, $3] <= count { print "muster\tjob\t" $0 } END { print "muster\ttotal\t" NR }'
 }
 
-# For `muster down`, also on HTCondor.
-cancel_all() {
-  if [[ -n $has_batch ]]; then batch_cancel_all; else sudo -n condor_rm -all || condor_rm "$USER"; fi
-}
+# For `muster down`. Reports how many jobs each user has `queued` or running.
+count_queue() { batch_list_owners | sort | uniq -c | while read -r count user; do report queued "$count" "$user"; done; }

@@ -8,7 +8,7 @@ ATTACH_TIMEOUT_SECONDS=120
 
 cd -P "$1" || exit
 run=$PWD runs=${PWD%/*}
-. ./common.sh && . ./slurm.sh && . ./task.sh && . ./s3.sh && . ./settings.sh || exit
+. ./common.sh && . ./batch.sh && . ./task.sh && . ./s3.sh && . ./settings.sh || exit
 
 # Sets `scratch` to a private folder on this machine's own disk.
 find_scratch() {
@@ -27,7 +27,8 @@ set_up() {
   find_python || { echo "There is no python3 on $HOSTNAME, which Muster needs to run a job." >&2 && return 1; }
   find_scratch || return
   cache=$scratch
-  if [[ $install_on == login ]]; then cache=$runs/.cache && claim_folder "$cache" || return; fi
+  # In a temporary folder, every task would install the software again.
+  if [[ $install_on == login ]] || batch_is_temporary "$scratch"; then cache=$runs/.cache && claim_folder "$cache" || return; fi
   if [[ -n $has_files ]]; then cd -P "$run/files" || return; else cd || return; fi
   export MUSTER_RUN=$run PYTHONUNBUFFERED=1
   # The user's variables may have the names of this script's own, so those in lower case reach only her command.
@@ -120,7 +121,7 @@ batch_describe_job
 is_terminated=
 case $2 in
   set-up) set_up ;;
-  attach) batch_is_available && batch_attach "$(<job)" "$(<started)" bash -l "$run/job.sh" "$run" session ;;
+  attach) find_batch && batch_attach "$(<job)" "$(<started)" ;;
   session)
     write_line session/pid $$ && set_up || exit
     trap : INT QUIT TSTP

@@ -1,13 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# The batch system. The other files use only these batch_* functions, and Slurm's names for a job's states.
-
-# Many sites add Slurm to the PATH only in login shells.
-batch_is_available() {
-  command -v sbatch >/dev/null || PATH=$PATH:$(bash -lc 'echo; echo "$PATH"' 2>/dev/null | tail -n 1)
-  # A user's defaults could hide her job from us, or keep sbatch from returning.
-  unset "${!SQUEUE_@}" "${!SCANCEL_@}" SBATCH_WAIT
-  command -v sbatch >/dev/null
-}
+# Slurm. The other files use only these batch_* functions, which htcondor.sh has too, and Slurm's names for a job's states.
 
 # Whether this is a cluster of Muster's, which launches workers and does not mind frequent queries.
 batch_is_managed() { grep -qsx ClusterName=muster /etc/slurm/slurm.conf; }
@@ -25,6 +17,9 @@ batch_report_sizes() {
     split("", field); for (i = 1; i <= NF; i++) { at = index($i, "="); field[substr($i, 1, at - 1)] = substr($i, at + 1) }
     print "muster\tnode\t" field["CPUTot"] "\t" field["RealMemory"] "\t" field["Gres"] }' | sort -u
 }
+
+# Reports what would keep a job waiting forever: a home that is `unshared`, or the size of each `node`. Slurm checks sizes itself.
+batch_report_site() { :; }
 
 # batch_submit OPTION…: submits job.sh of the run in the current folder, and prints its ID.
 batch_submit() {
@@ -121,8 +116,10 @@ batch_signal() { timeout 10 scancel --state=RUNNING --batch "--signal=$2" "$1"; 
 # Prints the working folders of the user's jobs.
 batch_list_folders() { squeue "--user=$USER" --noheader --format=%Z; }
 
-# batch_attach ID NODE COMMAND…: runs a command inside a job, on this terminal.
-batch_attach() { SLURM_OVERLAP=1 srun --quiet "--jobid=$1" "--nodelist=$2" --nodes=1 --ntasks=1 --mpi=none --pty "${@:3}"; }
+# batch_attach ID NODE: starts the session of the run in the current folder inside its job, on this terminal.
+batch_attach() {
+  SLURM_OVERLAP=1 srun --quiet "--jobid=$1" "--nodelist=$2" --nodes=1 --ntasks=1 --mpi=none --pty bash -l "$PWD/job.sh" "$PWD" session
+}
 
 # Prints the ID, user, state, times of submission and start, workers, reason and name of everybody's jobs.
 # A name may have line breaks, but is cut too short to pass for another job.
@@ -130,10 +127,8 @@ batch_list_queue() {
   SLURM_TIME_FORMAT=%s squeue --noheader --sort=-p,i --format=$'%i\t%u\t%T\t%V\t%S\t%N\t%r\t%24j' | awk 'length > 24'
 }
 
-# Reports how many jobs each user has `queued` or running.
-batch_report_queue() {
-  squeue --noheader --format=%u | sort | uniq -c | while read -r count user; do report queued "$count" "$user"; done
-}
+# Prints the owner of each job.
+batch_list_owners() { squeue --noheader --format=%u; }
 
 # Without sudo, this cancels only the user's own jobs.
 batch_cancel_all() { squeue --noheader --format=%F | sort -u | xargs -r sudo -n scancel || scancel "--user=$USER"; }
@@ -145,6 +140,9 @@ batch_describe_job() {
   node_name=$SLURMD_NODENAME node_count=${SLURM_JOB_NUM_NODES:-1}
   job_cpus=$((SLURM_CPUS_ON_NODE * node_count)) job_mib=${SLURM_MEM_PER_NODE:-$((SLURM_MEM_PER_CPU * SLURM_CPUS_ON_NODE))}
 }
+
+# Whether a folder is known to be this job's alone, and deleted with it.
+batch_is_temporary() { false; }
 
 batch_on_each_node() {
   # Slurm exports the first worker's HOSTNAME, which bash would keep on the others.

@@ -166,7 +166,8 @@ def feed_input(target):
 
 
 def forward(number, child):
-    # Depending on its settings, Slurm sends SIGTERM to every process or only to job.sh. The command must get it once.
+    # Depending on its settings, Slurm sends SIGTERM to every process or only to job.sh, as HTCondor does.
+    # The command must get it once.
     global is_terminated
     if number == signal.SIGTERM:
         is_terminated = True

@@ -47,7 +47,8 @@ sw_remove() {
 # Usage: sw_exclusively LOCK MARKER COMMAND…
 # Runs the command unless the marker exists, and creates the marker last. After a failure, the job's other tasks give up.
 sw_exclusively() (
-  marker=$2 failed=$sw_here/failed-${SLURM_ARRAY_JOB_ID:-${SLURM_JOB_ID-}}
+  sw_job=${SLURM_ARRAY_JOB_ID:-${SLURM_JOB_ID:-${_CONDOR_JOB_AD:+${job_id-}}}}
+  marker=$2 failed=$sw_here/failed-$sw_job
   exec </dev/null >&2
   sw_try touch "$1" || { sw_explain; exit 1; }
   exec {lock}<>"$1" && sw_lock "$lock" || exit
@@ -61,7 +62,7 @@ sw_exclusively() (
   message=$(sw_explain "$code")
   echo "$message"
   # A job that was killed may be requeued, and must then try again.
-  [[ -z ${SLURM_JOB_ID-} ]] || ((code > 128 && code < 255)) || echo "$message" >"$failed"
+  [[ -z $sw_job ]] || ((code > 128 && code < 255)) || echo "$message" >"$failed"
   exit 1
 )
 

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { canBuildTrees } from '../capabilities.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
-import { giveTo, layContext } from '../rig/lay-context.ts'
+import { giveTo, type LaidContext, layContext } from '../rig/lay-context.ts'
 import { labMissing } from '../rig/namespaces.ts'
 import type { RigHost } from '../rig/rig-host.ts'
 
@@ -18,7 +18,7 @@ const FOLDERS = ['etc/condor', 'var/lib/condor', 'var/log/condor', QUEUE_FOLDER]
  * Runs HTCondor as systemd would. The shell stays as PID 1, so no process outlives it. HTCondor requires its root to be
  * a mount point.
  */
-const START = `tree="$1" own="$2" name="$3"
+const START = `tree="$1" own="$2" name="$3" shared="$4" target="$5"
 mount --bind "$tree" "$tree"
 for folder in ${FOLDERS.join(' ')} etc/hosts; do mount --bind "$own/$folder" "$tree/$folder"; done
 mount --rbind /dev "$tree/dev"
@@ -26,13 +26,14 @@ mount -t proc proc "$tree/proc"
 mount -t tmpfs tmpfs "$tree/run"
 # Else machines with one /tmp would take each other for one computer, and ask for no password.
 mount -t tmpfs tmpfs "$tree/tmp"
+[ -z "$shared" ] || mount --mkdir --bind "$shared" "$tree$target"
 hostname "$name"
 cd "$tree"
 pivot_root . mnt
 umount --lazy /mnt
 cd /
 install -d -o condor /run/condor /run/lock/condor /var/lib/condor/execute /var/spool/condor /var/log/condor
-condor_master -f &
+env --default-signal condor_master -f &
 wait`
 
 /** Shortens the pool's intervals for tests. */
@@ -41,6 +42,8 @@ NEGOTIATOR_CYCLE_DELAY = 1
 NEGOTIATOR_MIN_INTERVAL = 1
 SCHEDD_INTERVAL = 2
 UPDATE_INTERVAL = 2
+SCHEDD_MIN_INTERVAL = 1
+PERIODIC_EXPR_INTERVAL = 2
 RunBenchmarks = False
 `
 
@@ -51,7 +54,13 @@ export function condorMissing(): string | undefined {
 
 /** Inputs for planning a ready context. */
 export interface CondorMachineParts {
-  readonly context: 'condor-head' | 'condor-worker' | 'condor-lhc-worker'
+  /** Without one, the machine has only Debian's defaults and `settings`. */
+  readonly context?: 'condor-head' | 'condor-worker' | 'condor-lhc-worker' | undefined
+  readonly facts?: Partial<LaidContext['facts']>
+  /** More lines for HTCondor's configuration. */
+  readonly settings?: string
+  /** A folder of the host, and where the machine has it. */
+  readonly shared?: readonly [source: string, target: string]
   /** Cluster values for the placeholders. */
   readonly values: Readonly<Record<string, string>>
   /** Names and addresses of all machines. */
@@ -61,6 +70,8 @@ export interface CondorMachineParts {
 /** A machine of the lab on which a context was applied. */
 export interface CondorMachine {
   readonly program: RunningProgram
+  /** Runs a shell command there as root. @returns its standard output and standard error */
+  run(command: string): Promise<string>
   /** Runs a program there as root. @returns what it printed; undefined when it failed */
   output(argv: readonly string[], input?: string): Promise<string | undefined>
   /** Applies the context again, with other values, and has HTCondor read its configuration, as systemd does. */
@@ -75,25 +86,26 @@ export interface CondorMachine {
 export function startCondorMachine(
   { name, address, namespace }: Pick<RigHost, 'name' | 'address'> & { readonly namespace: string },
   { tree, folder }: { readonly tree: string; readonly folder: string },
-  { context, values, hosts }: CondorMachineParts,
+  { context, values, hosts, facts: more, settings = '', shared }: CondorMachineParts,
 ): CondorMachine {
   const own = join(folder, name)
   cpSync(join(tree, 'etc/condor'), join(own, 'etc/condor'), { recursive: true })
   for (const path of FOLDERS) for (const root of [own, tree]) mkdirSync(join(root, path), { recursive: true })
   writeFileSync(join(own, 'etc/hosts'), hosts)
-  const facts = { hostname: name, cpus: 2, memoryMiB: 1000, address }
-  const lay = (given: typeof values) => layContext(own, { name: context, plugin: 'condor', facts, values: given })
-  for (const argv of lay(values)) execFileSync('chroot', [tree, ...argv])
-  writeFileSync(join(own, 'etc/condor/config.d/60-quick'), QUICK)
+  const facts = { hostname: name, cpus: 2, memoryMiB: 1000, address, ...more }
+  const lay = (given: typeof values) =>
+    context === undefined ? [] : layContext(own, { name: context, plugin: 'condor', facts, values: given })
+  for (const argv of lay(values)) if (argv.join().includes('useradd')) execFileSync('chroot', [tree, ...argv])
+  writeFileSync(join(own, 'etc/condor/config.d/60-quick'), QUICK + settings)
   const apart = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
   const program = startProgram('nsenter', [
     `--net=/run/netns/${namespace}`,
-    ...[...apart, 'sh', '-ec', START, 'sh', tree, own, name],
+    ...[...apart, 'sh', '-ec', START, 'sh', tree, own, name, ...(shared ?? [])],
   ])
   const enter = async (user: string, argv: readonly string[], stdin = '') => {
     const { stdout } = spawnSync('pgrep', ['--parent', String(program.pid)], { encoding: 'utf8' })
     const there = ['--target', stdout.trim(), '--mount', '--uts', '--net', '--pid']
-    const as = ['chroot', `--userspec=${user}`, '/']
+    const as = ['env', '-u', 'TMPDIR', 'chroot', `--userspec=${user}`, '/']
     return await startProgram('nsenter', [...there, ...as, ...argv], { cwd: '/', stdin }).ended
   }
   const submit = async (script: string, text?: string, user = PERSON) => {
@@ -102,6 +114,7 @@ export function startCondorMachine(
   }
   return {
     program,
+    run: async (command) => (await enter('root', ['sh', '-c', `${command} 2>&1`])).stdout,
     async output(argv, input) {
       const { code, stdout } = await enter('root', argv, input)
       return code === 0 ? stdout : undefined

@@ -1,17 +1,20 @@
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { startCondorMachine } from '../htcondor/condor-machine.ts'
 import { type Mirror, startMirror } from '../image/mirror.ts'
 import { runTool } from '../image/run-tool.ts'
 import { startProgram } from '../program.ts'
 import { createLab } from '../rig/lab.ts'
 import { ip } from '../rig/namespaces.ts'
+import { copyTree } from '../trees/debian-tree.ts'
+import { WITH_HTCONDOR } from '../trees/recipe.ts'
 import { until } from '../until.ts'
 import { createBareLaptop, type Laptop } from '../up/laptop.ts'
-import { startServers } from './servers.ts'
+import { MIRRORS, startServers } from './servers.ts'
 
-/** A university's Slurm, with nothing of Muster's on it. Only its login node reaches the mirrors. */
+/** A university's cluster, with nothing of Muster's on it. With Slurm, only its login node reaches the mirrors. */
 export interface Campus {
   /** On it, `ssh campus` logs in as an ordinary user. */
   readonly laptop: Laptop
@@ -30,9 +33,18 @@ SlurmdParameters=config_overrides
 NodeName=node[1-2] CPUs=2 RealMemory=4000
 PartitionName=short Nodes=ALL MaxTime=60
 `
+const CONDOR_CONFIG = `CONDOR_HOST = login
+UID_DOMAIN = campus
+FILESYSTEM_DOMAIN = campus
+TRUST_UID_DOMAIN = True
+SEC_DEFAULT_AUTHENTICATION_METHODS = FS, CLAIMTOBE
+SEC_CLIENT_AUTHENTICATION_METHODS = FS, CLAIMTOBE
+NUM_CPUS = 2
+MEMORY = 4000
+`
 
-/** Starts the host's Slurm and sshd in namespaces. `stack` stops them. */
-export async function startCampus(stack: AsyncDisposableStack): Promise<Campus> {
+/** Starts a batch system and sshd in namespaces. `stack` stops them. */
+export async function startCampus(stack: AsyncDisposableStack, batch: 'Slurm' | 'HTCondor'): Promise<Campus> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-campus-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
   const lab = stack.adopt(createLab([{ name: 'campus' }]), (created) => created.remove())
@@ -41,11 +53,15 @@ export async function startCampus(stack: AsyncDisposableStack): Promise<Campus> 
   const laptop = stack.use(await createBareLaptop(lab.addHost('campus', 'laptop').namespace))
   const login = lab.addHost('campus', 'login')
   const workers = ['node1', 'node2'].map((name) => lab.addHost('campus', name))
-  for (const { namespace } of workers) ip(['route delete default'], namespace)
+  for (const { namespace } of batch === 'Slurm' ? workers : []) ip(['route delete default'], namespace)
   const hosts = [login, ...workers]
 
+  const account = `al1815:*:${UID}:${UID}::/home/al1815:/bin/bash\n`
   const files = {
-    passwd: `${readFileSync('/etc/passwd', 'utf8')}al1815:*:${UID}:${UID}::/home/al1815:/bin/bash\n`,
+    'home/al1815/.config/muster/mirrors': Object.entries(MIRRORS)
+      .map(([key, url]) => `${key}=${url}\n`)
+      .join(''),
+    passwd: readFileSync('/etc/passwd', 'utf8') + account,
     group: `${readFileSync('/etc/group', 'utf8')}physics:x:${UID}:\n`,
     hosts: `127.0.0.1 localhost\n${hosts.map(({ address, name }) => `${address} ${name}\n`).join('')}`,
     'munge.key': randomBytes(32),
@@ -61,6 +77,25 @@ export async function startCampus(stack: AsyncDisposableStack): Promise<Campus> 
   await runTool('chown', ['-R', `${UID}:${UID}`, join(folder, 'home/al1815')])
   await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'host-key')])
 
+  if (batch === 'HTCondor') {
+    const tree = stack.use(await copyTree(WITH_HTCONDOR)).root
+    appendFileSync(join(tree, 'etc/passwd'), account)
+    writeFileSync(join(tree, 'etc/resolv.conf'), '')
+    const start = (host: typeof login, daemons: string) => {
+      const settings = `${CONDOR_CONFIG}DAEMON_LIST = MASTER ${daemons}\n`
+      const parts = { values: {}, hosts: files.hosts, settings, shared: [join(folder, 'home'), '/home'] as const }
+      return stack.adopt(
+        startCondorMachine(host, { tree, folder }, parts),
+        async ({ program }) => void (await program.stop('SIGKILL')),
+      )
+    }
+    const head = start(login, 'COLLECTOR NEGOTIATOR SCHEDD')
+    for (const worker of workers) start(worker, 'STARTD')
+    await until('two workers', async () => /node1.*node2/s.test(await head.run('condor_status')) || undefined)
+    await head.run('ssh-keygen -A; mkdir /run/sshd; /usr/sbin/sshd -f /dev/null -E /var/log/sshd')
+    return { laptop, mirror, logins: () => countLogins(readFileSync(join(tree, 'var/log/sshd'), 'utf8')) }
+  }
+
   const apart = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child', '--mount-proc']
   const script = join(import.meta.dirname, 'campus-machine.sh')
   const machines = hosts.map(({ namespace, name }) =>
@@ -74,5 +109,7 @@ export async function startCampus(stack: AsyncDisposableStack): Promise<Campus> 
   await until('idle workers', isIdle, { everyMs: 1000 }).catch((cause: unknown) => {
     throw new Error(`Slurm did not start:\n${log()}`, { cause })
   })
-  return { laptop, mirror, logins: () => log().split('Accepted publickey').length - 1 }
+  return { laptop, mirror, logins: () => countLogins(log()) }
 }
+
+const countLogins = (log: string) => log.split('Accepted publickey').length - 1

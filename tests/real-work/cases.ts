@@ -57,8 +57,8 @@ export async function runIn({ laptop, options }: Target, folder: string, command
   return ended
 }
 
-/** Defines the tests that must pass on any Slurm cluster. */
-export function testRealWork(target: () => Target): void {
+/** Defines the tests that must pass on any cluster. */
+export function testRealWork(target: () => Target, { hasMpi = true } = {}): void {
   const run = (folder: string, commands: string, exitCode = 0) => runIn(target(), folder, commands, exitCode)
   const runExample = (name: string) => run(`examples/${name}`, printedCommand(name))
   const read = (path: string) => readFileSync(join(target().laptop.home, path), 'latin1')
@@ -86,14 +86,15 @@ export function testRealWork(target: () => Target): void {
       expect(JSON.parse(read(`examples/sweep/fits/sample-${sample}.json`)).minutes).toBeCloseTo(2 * sample, 0)
   })
 
-  test('the MPI program is compiled, and runs on two workers', async () => {
-    const { stdout, stderr } = await runExample('mpi')
-    const installers = stderr.match(/^Installing the software .*/gm)
-    expect([...new Set(installers)], 'each machine gives its own name').toEqual(installers)
-    expect(stderr).not.toContain('warning')
-    expect(stdout).toContain('pi = 3.14159265\n')
-    expect(new Set(stdout.match(/(?<=^rank [01] of 2 on ).*/gm)).size).toBe(2)
-  })
+  if (hasMpi)
+    test('the MPI program is compiled, and runs on two workers', async () => {
+      const { stdout, stderr } = await runExample('mpi')
+      const installers = stderr.match(/^Installing the software .*/gm)
+      expect([...new Set(installers)], 'each machine gives its own name').toEqual(installers)
+      expect(stderr).not.toContain('warning')
+      expect(stdout).toContain('pi = 3.14159265\n')
+      expect(new Set(stdout.match(/(?<=^rank [01] of 2 on ).*/gm)).size).toBe(2)
+    })
 
   test("a job runs in an image from the registry, with the folder's files", async () => {
     await run(

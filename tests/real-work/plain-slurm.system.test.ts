@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { slurmMissing } from '../slurm/slurm-machine.ts'
 import { type Campus, startCampus } from './campus.ts'
 import { equip, HOOK_TIMEOUT_MS, keepIfRequested, printedCommand, runIn, testRealWork } from './cases.ts'
-import { MIRRORS, serversMissing } from './servers.ts'
+import { serversMissing } from './servers.ts'
 
 const OPTIONS = '--cluster campus --account physics --partition short'
 
@@ -11,12 +11,8 @@ describe.skipIf(slurmMissing() ?? serversMissing())('real work on a Slurm withou
   let campus: Campus
   const target = (options = `${OPTIONS} --install-on login`) => ({ ...campus, host: 'campus', options })
   beforeAll(async () => {
-    campus = await startCampus(stack)
+    campus = await startCampus(stack, 'Slurm')
     await equip(campus.laptop)
-    const lines = Object.entries(MIRRORS).map(([key, url]) => `${key}=${url}`)
-    await campus.laptop.run(
-      `echo '${lines.join('\n')}' | ssh campus 'mkdir -p .config/muster; cat > .config/muster/mirrors'`,
-    )
   }, HOOK_TIMEOUT_MS)
   afterAll(() => keepIfRequested(campus?.laptop).finally(() => stack.disposeAsync()), HOOK_TIMEOUT_MS)
 

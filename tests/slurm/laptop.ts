@@ -11,11 +11,19 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { formatHosts, formatKnownHosts, formatRefreshing } from '@muster/cli/ssh/format-config.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { includeClusters, sshFilesOf, updateFile } from '@muster/runtime/workstation/ssh-config.ts'
+import type { BatchQueue } from '@muster/vm-agent/batch/batch-system.ts'
+import { createCondorQueue } from '@muster/vm-agent/batch/htcondor/queue.ts'
+import { hasProgram } from '../capabilities.ts'
+import { type CondorMachine, condorMissing, startCondorMachine } from '../htcondor/condor-machine.ts'
 import { outputOf, PROJECT_ROOT, type ProgramOptions, type RunningProgram, startProgram } from '../program.ts'
 import { createLab } from '../rig/lab.ts'
+import { copyTree } from '../trees/debian-tree.ts'
+import { WITH_HTCONDOR } from '../trees/recipe.ts'
 import { until } from '../until.ts'
-import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
+import { type SlurmMachine, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
 
 /** Name of the only worker, which has 4 CPUs and 3000 MiB. */
 export const WORKER = 'worker-north-0'
@@ -23,10 +31,38 @@ export const WORKER = 'worker-north-0'
 /** Below 1000, or Slurm's epilog would delete her home, which is in /tmp. */
 const UID = 742
 
-/** A laptop on which `ssh lab` reaches a real Slurm cluster. She is an ordinary user, and there is no coordinator. */
+/** The batch systems that `muster run` supports. */
+export const BATCH_SYSTEMS = ['Slurm', 'HTCondor'] as const
+type Batch = (typeof BATCH_SYSTEMS)[number]
+type Machine = Pick<SlurmMachine, 'program' | 'run'> & Pick<CondorMachine, 'output'>
+
+/** The lab's home is in a temporary folder. It has no cgroups, so a policy enforces memory limits. */
+const CONDOR_SETTINGS = `MEMORY = 3000
+MOUNT_UNDER_SCRATCH = /none
+MOUNT_PRIVATE_DEV_SHM = False
+STARTER_UPDATE_INTERVAL = 2
+use POLICY : Hold_If_Memory_Exceeded
+`
+
+/** Whether `startLaptop` works on this host. */
+export function canStart(batch: Batch): boolean {
+  return (batch === 'Slurm' ? slurmMissing() : condorMissing()) === undefined && hasProgram('sshd')
+}
+
+/** The queue of an HTCondor head, as its VM agent sees it. */
+export function condorQueueOf(head: Machine): BatchQueue {
+  return createCondorQueue({
+    clock: systemClock,
+    log: silentLog,
+    connect: async () => undefined,
+    run: async (argv, _signal, options) => (await head.output(argv, options?.input)) ?? '',
+  })
+}
+
+/** A laptop on which `ssh lab` reaches a real cluster. She is an ordinary user, and there is no coordinator. */
 export interface Laptop extends AsyncDisposable {
-  readonly head: SlurmMachine
-  readonly worker: SlurmMachine
+  readonly head: Machine
+  readonly worker: Machine
   /** The user's home folder on the laptop, and on the cluster. */
   readonly home: string
   readonly clusterHome: string
@@ -41,8 +77,8 @@ export interface Laptop extends AsyncDisposable {
     env?: Readonly<Record<string, string>>,
     options?: ProgramOptions,
   ): RunningProgram
-  /** Requeues a job or a task, without the two minutes that Slurm would let it wait. */
-  requeue(job: string): Promise<void>
+  /** Requeues a job, or the first task of a sweep, without the two minutes that Slurm would let it wait. */
+  requeue(job: string, isSweep?: boolean): Promise<void>
   /** Drops all of the laptop's packets, or stops doing so. */
   setOffline(isOffline: boolean): void
 }
@@ -60,22 +96,19 @@ export function printed(program: RunningProgram, pattern: RegExp): Promise<RegEx
 export const awaitGate = (name: string): string => `until [ -e ~/${name} ]; do sleep 0.1; done`
 
 /** Starts the cluster, and waits until its worker is idle. */
-export async function startLaptop(): Promise<Laptop> {
+export async function startLaptop(batch: Batch = 'Slurm'): Promise<Laptop> {
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'muster-run-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
   const lab = createLab([{ name: 'north' }])
   stack.defer(() => lab.remove())
+  const tree = batch === 'HTCondor' ? stack.use(await copyTree(WITH_HTCONDOR)).root : undefined
   const [home, clusterHome, key] = [join(folder, 'Emmy N'), join(folder, 'home'), join(folder, 'key')]
   mkdirSync(clusterHome)
   chmodSync(folder, 0o755)
   chownSync(clusterHome, UID, UID)
   await outputOf(startProgram('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', key]))
   const settings = [`HostKey ${key}`, `AuthorizedKeysFile ${key}.pub`, 'StrictModes no', 'UsePAM no']
-  writeFileSync(
-    join(folder, 'passwd'),
-    `${readFileSync('/etc/passwd', 'utf8')}emmy:*:${UID}:${UID}::${clusterHome}:/bin/bash\n`,
-  )
   writeFileSync(join(folder, 'sshd_config'), `${settings.join('\n')}\n`)
 
   const hosts = {
@@ -85,22 +118,50 @@ export async function startLaptop(): Promise<Laptop> {
   }
   const values = {
     'cluster.secret.munge': '0f'.repeat(32),
+    'cluster.secret.condor': '0f'.repeat(32),
     'service.head.address': hosts.head.address,
     'self.cloud': 'north',
   }
   const start = (role: 'head' | 'worker') => {
-    const machine = startSlurmMachine(hosts[role], folder, {
-      cpus: 4,
-      memoryMiB: 3000,
-      context: `slurm-${role}`,
-      values,
-    })
+    const size = { cpus: 4, memoryMiB: 3000 }
+    const { name } = hosts[role]
+    const cluster = {
+      cluster: 'lab',
+      name,
+      service: role,
+      cloud: 'north',
+      users: [],
+      home: { type: 'mounted' as const },
+    }
+    const machine =
+      tree === undefined
+        ? startSlurmMachine(hosts[role], folder, { ...size, context: `slurm-${role}`, values })
+        : startCondorMachine(
+            hosts[role],
+            { tree, folder },
+            {
+              context: `condor-${role}`,
+              values,
+              facts: { ...size, cluster },
+              hosts: `127.0.0.1 localhost\n${hosts.head.address} head-0\n${hosts.worker.address} ${WORKER}\n`,
+              settings: CONDOR_SETTINGS,
+              shared: [folder, folder],
+            },
+          )
     stack.defer(async () => void (await machine.program.stop('SIGKILL')))
     return machine
   }
   const [head, worker] = [start('head'), start('worker')]
-  appendFileSync(join(folder, 'head-0/etc/hosts'), `${hosts.worker.address} ${WORKER}\n`)
-  await until('an idle worker', async () => (await head.run('sinfo -h -N -o %t')).trim() === 'idle' || undefined)
+  if (tree === undefined) appendFileSync(join(folder, 'head-0/etc/hosts'), `${hosts.worker.address} ${WORKER}\n`)
+  const listStates = tree === undefined ? 'sinfo -h -N -o %t' : 'condor_q >/dev/null && condor_status -af Activity'
+  await until('an idle worker', async () => /^idle$/im.test(await head.run(listStates)) || undefined)
+  if (tree !== undefined) {
+    const service = { name: 'worker', min: 0, max: 1, slots: 4, idleMs: 1 }
+    const shape = { service, cloud: 'north', maxCount: 1, memoryMiB: 2550, features: [] }
+    await condorQueueOf(head).reconcilePlaceholders?.([shape], new AbortController().signal)
+  }
+  const accounts = readFileSync(`${tree ?? ''}/etc/passwd`, 'utf8')
+  writeFileSync(join(folder, 'passwd'), `${accounts}emmy:*:${UID}:${UID}::${clusterHome}:/bin/bash\n`)
   for (const machine of [head, worker])
     await machine.run(
       `mount --bind ${folder}/passwd /etc/passwd; mount -t tmpfs tmpfs /var/tmp; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`,
@@ -146,7 +207,9 @@ export async function startLaptop(): Promise<Laptop> {
       started.defer(async () => void (await program.stop('SIGKILL')))
       return program
     },
-    async requeue(job) {
+    async requeue(id, isSweep = false) {
+      if (batch === 'HTCondor') return void (await head.run(`condor_vacate_job ${id}.0`))
+      const job = isSweep ? `${id}_1` : id
       await head.run(`scontrol requeue ${job}`)
       await until('a requeued job', async () => (await head.run(`squeue -h -j ${job} -o %t`)) === 'PD\n' || undefined)
       await head.run(`scontrol update JobId=${job} StartTime=now+2`)

@@ -14,17 +14,37 @@ import { basename, dirname, join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { canUseConda, hasProgram } from '../capabilities.ts'
+import { canUseConda } from '../capabilities.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { startMirror, writeFiles } from '../software/mirror.ts'
 import { until } from '../until.ts'
-import { awaitGate, type Laptop, printed, startLaptop, WORKER } from './laptop.ts'
-import { slurmMissing } from './slurm-machine.ts'
+import {
+  awaitGate,
+  BATCH_SYSTEMS,
+  canStart,
+  condorQueueOf,
+  type Laptop,
+  printed,
+  startLaptop,
+  WORKER,
+} from './laptop.ts'
 
-describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from a laptop', { timeout: 300_000 }, () => {
+for (const batch of BATCH_SYSTEMS)
+  describe.runIf(canStart(batch))(`jobs from a laptop on ${batch}`, { timeout: 300_000 }, () => defineTests(batch))
+
+function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
+  const isSlurm = batch === 'Slurm'
+  const [listJobs, cancel] = isSlurm ? ['squeue -h', 'scancel'] : ['condor_q -allusers -af ClusterId', 'condor_rm']
+  /** Shell expressions for what a job was given. */
+  const inJob = isSlurm
+    ? { size: '$SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE', account: '$SLURM_JOB_ACCOUNT' }
+    : {
+        size: `$OMP_NUM_THREADS $(sed -n 's/^Memory = //p' $_CONDOR_MACHINE_AD)`,
+        account: '$(grep "^AcctGroup " $_CONDOR_JOB_AD)',
+      }
   let laptop: Laptop
   beforeAll(async () => {
-    laptop = await startLaptop()
+    laptop = await startLaptop(batch)
   }, 180_000)
   afterAll(() => laptop?.[Symbol.asyncDispose]())
 
@@ -44,7 +64,7 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
       '.musterignore': 'out/\n',
       'clouds.yaml': 'mine',
       notes: 'old',
-      'job.sh': `ls -A >&2; printf '[%s]' "$@" "$SLURM_CPUS_PER_TASK" "$SLURM_MEM_PER_NODE"; mv in out; echo new >notes
+      'job.sh': `ls -A >&2; printf '[%s]' "$@" ${inJob.size}; mv in out; echo new >notes
 mkdir .git; touch .git/hook lab.yaml; ln -s ../job up; exit 7`,
     })
     const args = ['a b', `'"$HOME\`x\``, '', '--json', '*\n']
@@ -137,11 +157,16 @@ mkdir .git; touch .git/hook lab.yaml; ln -s ../job up; exit 7`,
 
   test('the results of a job that a job has submitted are not deleted', async () => {
     const folder = laptop.project({})
-    const script = `sbatch -o /dev/null --wrap '${awaitGate('child')}; touch late'`
+    writeFileSync(join(laptop.clusterHome, 'child.sh'), `HOME=${laptop.clusterHome}; ${awaitGate('child')}; touch late`)
+    // In HTCondor, only the head submits jobs.
+    await laptop.head.run(`install -m 600 -o emmy ${dirname(laptop.home)}/key ~emmy/id`)
+    const script = isSlurm
+      ? `sbatch -o /dev/null --wrap 'sh ~/child.sh'`
+      : `printf '%s\\n' executable=/bin/sh arguments=$HOME/child.sh initialdir=$PWD queue | ssh -i ~/id -oStrictHostKeyChecking=no head-0 condor_submit`
     const { stderr } = await laptop.muster(folder, ['run', '--', 'sh', '-c', script]).ended
     expect(stderr).toContain('Other jobs may still be writing')
     openGate('child')
-    await until('an empty queue', async () => (await laptop.head.run('squeue -h')) === '' || undefined)
+    await until('an empty queue', async () => (await laptop.head.run(listJobs)) === '' || undefined)
     await outputOf(laptop.muster(folder, ['logs']))
     expect(readdirSync(folder)).toEqual(['late'])
   })
@@ -157,7 +182,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     const stdin = 'line\n'.repeat(5_000_000)
     expect(await outputOf(laptop.muster(folder, ['run', '--', 'uniq', '-c'], {}, { stdin }))).toBe('5000000 line\n')
 
-    const args = ['run', '--mem', '500M', '--time', '1h', '--', 'python', 'wait.py']
+    const args = ['run', '--mem', '512M', '--time', '1h', '--', 'python', 'wait.py']
     const run = laptop.muster(folder, args, {}, { isStdinOpen: true })
     await printed(run, /is running/)
     run.child.stdin?.write('late\n')
@@ -166,7 +191,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     await printed(run, /poked/)
     expect(await run.stop('SIGINT')).toMatchObject({ code: 3, stdout: 'got late\npoked\nsaving\n' })
     expect(run.stderr()).toMatch(
-      /saved.csv\nTime [\d.]+ s of 60 min, peak memory 1\d\dM of 500M, 0\.\d of 1 CPU busy\.\n$/,
+      /saved.csv\nTime [\d.]+ s of 60 min, peak memory 1\d\dM of 512M, 0\.\d of 1 CPU busy\.\n$/,
     )
   })
 
@@ -202,7 +227,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     }
     const holders = async () =>
       (await startProgram('grep', ['-rlF', value.slice(0, -4), dirname(laptop.home)]).ended).stdout.match(/.+/g) ?? []
-    const job = await submit(`echo "$run $KEY" | rev; touch ~/up-$SLURM_RESTART_COUNT; sleep 600`)
+    const job = await submit(`echo "$run $KEY" | rev; [ ! -e ~/up- ] || touch ~/up-1; touch ~/up-; sleep 600`)
     const hasStarted = (name: string) => until(name, () => existsSync(join(laptop.clusterHome, name)) || undefined)
     await hasStarted('up-')
     expect((await holders()).map((file) => [basename(dirname(file)), statSync(file).mode & 0o777])).toEqual([
@@ -212,7 +237,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     await laptop.requeue(job)
     await hasStarted('up-1')
     const pending = await submit('true')
-    await laptop.head.run(`scancel ${pending} ${job}`)
+    await laptop.head.run(`${cancel} ${pending} ${job}`)
     await expect.poll(holders, { timeout: 60_000, interval: 1000 }).toEqual([])
     const line = `${[...`a b ${value}`].toReversed().join('')}\n`
     expect((await laptop.muster(folder, ['logs', job]).ended).stdout).toBe(line + line)
@@ -265,7 +290,7 @@ echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .mu
   })
 
   test('a host that Muster has not set up takes one login, and can keep runs outside the home', async () => {
-    const site = join(dirname(laptop.home), 'site disk')
+    const site = join(dirname(laptop.home), isSlurm ? 'site disk' : `site's $(disk)`)
     mkdirSync(site)
     chmodSync(site, 0o1777)
     const config = join(laptop.home, '.ssh/config')
@@ -274,15 +299,10 @@ echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .mu
     appendFileSync(config, `Host uni\n${copied}UserKnownHostsFile /dev/null\nStrictHostKeyChecking no\n`)
     const folder = laptop.project({ a: '' })
     const run = (...options: readonly string[]) =>
-      laptop.muster(folder, [
-        'run',
-        ...options,
-        '--',
-        'sh',
-        '-c',
-        'echo $SSH_CONNECTION $SLURM_JOB_ACCOUNT; pwd >at.log',
-      ])
-    expect((await run('--cluster', 'uni', '--partition', 'gpu').ended).stderr).toContain('--partition: main.')
+      laptop.muster(folder, ['run', ...options, '--', 'sh', '-c', `echo $SSH_CONNECTION ${inJob.account}; pwd >at.log`])
+    expect((await run('--cluster', 'uni', '--partition', 'gpu').ended).stderr).toContain(
+      isSlurm ? '--partition: main.' : 'only Slurm has --partition',
+    )
     const first = await outputOf(run('--cluster', 'uni', '--account', 'physics', '--runs-folder', site))
     expect(first).toContain('physics')
     expect(await outputOf(run())).toBe(first)
@@ -291,15 +311,19 @@ echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .mu
     expect(read(folder, 'at.log')).toContain(laptop.clusterHome)
   })
 
-  test("another institution's Slurm is rarely queried", async () => {
+  test("another institution's queue is rarely queried", async () => {
     const calls = join(laptop.clusterHome, 'calls')
-    const wrapper = `#!/bin/sh\necho >>${calls}; exec /usr/bin/squeue "$@"`
-    await laptop.head.run(`mount -t tmpfs tmpfs /usr/local/bin; cd /usr/local/bin; echo '${wrapper}' >squeue; chmod +x squeue
-sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
+    const program = isSlurm ? 'squeue' : 'condor_q'
+    const [disguise, restore] = isSlurm
+      ? ['ClusterName=/clustername=', 'clustername=/ClusterName='].map(
+          (edit) => `sed -i 's/^${edit}/' /etc/slurm/slurm.conf`,
+        )
+      : ['50-muster 50-site', '50-site 50-muster'].map((names) => `cd /etc/condor/config.d; mv ${names}`)
+    const wrapper = `#!/bin/sh\necho >>${calls}; exec /usr/bin/${program} "$@"`
+    await laptop.head.run(`mount -t tmpfs tmpfs /usr/local/bin; cd /usr/local/bin; echo '${wrapper}' >${program}; chmod +x *
+${disguise}`)
     const run = laptop.muster(laptop.project({}), ['run', '--', 'sleep', '25'])
-    await outputOf(run).finally(() =>
-      laptop.head.run(`umount /usr/local/bin; sed -i 's/^clustername=/ClusterName=/' /etc/slurm/slurm.conf`),
-    )
+    await outputOf(run).finally(() => laptop.head.run(`umount /usr/local/bin; ${restore}`))
     expect(read(calls).length).toBeLessThan(10)
   })
 
@@ -308,8 +332,11 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
     writeFileSync(join(bin, 'rsync'), `#!/bin/sh\n${awaitGate('uplink')}; exec /usr/bin/rsync "$@"`, { mode: 0o755 })
     const args = ['run', '--cpus', '3', '--', 'true']
     const run = laptop.muster(laptop.project({ a: '' }), args, { PATH: `${bin}:${process.env['PATH']}` })
-    const queue = () => laptop.head.run('squeue -h -t all -o %j,%c,%k')
-    await expect.poll(queue, { timeout: 60_000, interval: 500 }).toMatch(/warm-up-\S+,3,muster-run/)
+    const queue = () =>
+      laptop.head.run(
+        isSlurm ? 'squeue -h -t all -o %j,%c,%k' : 'condor_history -af:, JobBatchName RequestCpus MusterRun',
+      )
+    await expect.poll(queue, { timeout: 60_000, interval: 500 }).toMatch(/warm-up-\S+, ?3, ?(muster-run|warm-up)/)
     writeFileSync(join(laptop.home, 'uplink'), '')
     await outputOf(run)
   })
@@ -328,10 +355,10 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
 
   test('a timeout, a lack of memory and a lost worker are explained', async () => {
     const start = (...args: readonly string[]) => laptop.muster(laptop.project({}), ['run', ...args])
-    const hungry = start('--mem', '20M', '--', 'python', '-c', 'import time; x = b"x" * 99_000_000; time.sleep(600)')
-    const slow = start('--time', '1h', '--', 'sleep', '600')
+    const hungry = start('--mem', '20M', '--', 'python', '-c', 'import time; x = b"x" * 199_000_000; time.sleep(600)')
+    const slow = start('--time', isSlurm ? '1h' : '1m', '--', 'sleep', '600')
     const [, job] = await printed(slow, /Job (\d+) is running/)
-    await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
+    if (isSlurm) await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
     expect(await hungry.ended).toMatchObject({
       code: 137,
       stderr: expect.stringMatching(/ran out of memory.*--mem \d+M/s),
@@ -340,9 +367,12 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
 
     const lost = start('--', 'sleep', '600')
     const [, requeued = ''] = await printed(lost, /Job (\d+) is running/)
-    await laptop.head.run(`scontrol update NodeName=${WORKER} State=DOWN Reason=test`)
+    if (isSlurm) await laptop.head.run(`scontrol update NodeName=${WORKER} State=DOWN Reason=test`)
+    else await laptop.worker.run('condor_off -fast -daemon startd')
     await printed(lost, /was requeued/)
-    await laptop.head.run(`scancel ${requeued}; scontrol update NodeName=${WORKER} State=RESUME`)
+    await laptop.head.run(`${cancel} ${requeued}`)
+    if (isSlurm) await laptop.head.run(`scontrol update NodeName=${WORKER} State=RESUME`)
+    else await laptop.worker.run('condor_on -daemon startd')
     expect((await lost.ended).code).toBe(130)
   })
 
@@ -408,9 +438,42 @@ sed -i 's/^ClusterName=/clustername=/' /etc/slurm/slurm.conf`)
       )
       expect(await second.stop('SIGINT')).toMatchObject({ code: 0 })
       expect(read(folder, 'saved.txt')).toBe('work')
-      expect(await laptop.head.run('squeue -h')).toBe('')
+      expect(await laptop.head.run(listJobs)).toBe('')
       for (const log of globSync(`${laptop.clusterHome}/muster-runs/*/std*`))
         expect(read(log).includes(token)).toBe(false)
     },
   )
-})
+
+  if (isSlurm) return
+
+  test('a job that its user holds waits, shows others nothing of its command, and keeps its worker warm', async () => {
+    const run = laptop.muster(laptop.project({}), ['run', '--env', 'A=sesame', '--', 'sh', '-c', awaitGate('sesame')])
+    const [, job] = await printed(run, /Job (\d+) is running/)
+    expect(await laptop.head.run(`condor_hold ${job}; condor_q -long ${job}`)).not.toMatch(/sesame|SSH_CONNECTION/)
+    await printed(run, /is held.*condor_release/)
+    expect(run.stderr()).not.toContain('requeued')
+    const releasedAt = Date.now()
+    openGate('sesame')
+    await laptop.head.run(`condor_release ${job}`)
+    await outputOf(run)
+    const poll = () => condorQueueOf(laptop.head).read({ source: 'htcondor' }, new AbortController().signal)
+    await expect
+      .poll(async () => (await poll()).machines[0]?.lastRunAt, { timeout: 20_000, interval: 1000 })
+      .toBeGreaterThan(releasedAt - 1000)
+  })
+
+  test("the head deletes a job's secrets only once it has left the queue", async () => {
+    const job = await detach(laptop.project({}), 'sleep 600')
+    const run = dirname(
+      globSync(`${laptop.clusterHome}/muster-runs/*/job`).find((file) => read(file) === `${job}\n`) ?? '',
+    )
+    const script = join(dirname(laptop.home), 'head-0/usr/local/lib/muster-job-secrets')
+    const areKept = async () => {
+      await laptop.head.run(`cp ${run}/cluster /etc/muster-cluster; setpriv --reuid=emmy sh ${script} ~emmy`)
+      return existsSync(join(run, '.muster-secrets'))
+    }
+    expect(await areKept()).toBe(true)
+    await laptop.head.run(`condor_rm ${job}`)
+    await expect.poll(areKept, { timeout: 60_000, interval: 1000 }).toBe(false)
+  })
+}

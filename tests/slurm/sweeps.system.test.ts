@@ -1,11 +1,9 @@
 import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { outputOf } from '../program.ts'
 import { until } from '../until.ts'
-import { awaitGate, type Laptop, printed, startLaptop } from './laptop.ts'
-import { slurmMissing } from './slurm-machine.ts'
+import { awaitGate, BATCH_SYSTEMS, canStart, condorQueueOf, type Laptop, printed, startLaptop } from './laptop.ts'
 
 /** The text of all files below a folder, with job IDs replaced by N. */
 function contentOf(folder: string): Record<string, string> {
@@ -16,10 +14,14 @@ function contentOf(folder: string): Record<string, string> {
   )
 }
 
-describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('sweeps', { timeout: 300_000 }, () => {
+for (const batch of BATCH_SYSTEMS)
+  describe.runIf(canStart(batch))(`sweeps on ${batch}`, { timeout: 300_000 }, () => defineTests(batch))
+
+function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
+  const isSlurm = batch === 'Slurm'
   let laptop: Laptop
   beforeAll(async () => {
-    laptop = await startLaptop()
+    laptop = await startLaptop(batch)
   }, 180_000)
   afterAll(() => laptop?.[Symbol.asyncDispose]())
 
@@ -99,19 +101,19 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
 
   test('after a requeue and a killed CLI, only the last attempt of each task arrives', async () => {
     const folder = laptop.project({})
-    const script = `trap 'exit 0' TERM; try={}-$SLURM_RESTART_COUNT; echo $try; touch $try.dat ~/$try; ${awaitGate('go')}`
+    const script = `trap 'exit 0' TERM; try={}-; [ ! -e ~/$try ] || try={}-1; echo $try; touch $try.dat ~/$try; ${awaitGate('go')}`
     const run = laptop.muster(folder, ['run', '--array', '1-2', '--', 'sh', '-c', script])
     const [, job = ''] = await printed(run, /Job (\d+): 0 of 2 tasks done, 2 running/)
     await reached('1-')
     await run.stop('SIGKILL')
-    await laptop.requeue(`${job}_1`)
+    await laptop.requeue(job, true)
     await reached('1-1')
     openGate('go')
     await outputOf(laptop.muster(folder, ['logs']))
     expect(contentOf(folder)).toEqual({ '1-1.dat': '', '2-.dat': '', 'job-N/1.log': '1-1\n', 'job-N/2.log': '2-\n' })
   })
 
-  test('the #SBATCH lines of a script are obeyed, unless an option overrides them', async () => {
+  test('the #SBATCH lines of a script are obeyed, unless an option overrides them, or else refused by name', async () => {
     const folder = laptop.project({
       'job.sh': `#!/bin/bash
 #SBATCH --array=0-4:4 -c 2 # two tasks
@@ -119,6 +121,7 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
 cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 'echo $SLURM_ARRAY_TASK_ID >id.csv'`,
     })
     const run = laptop.muster(folder, ['run', '--mem', '300M', '--', 'bash', 'job.sh'])
+    if (!isSlurm) return expect((await run.ended).stderr).toMatch(/only Slurm has #SBATCH --cpus-per-task, .*--array/)
     await outputOf(run)
     expect(run.stderr()).toContain('#SBATCH --chdir=/nowhere does not apply')
     expect(contentOf(folder)).toMatchObject({
@@ -135,4 +138,27 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
     expect(stderr.split('\n').length, stderr).toBeLessThan(25)
     expect(globSync(`${laptop.clusterHome}/muster-runs/*/logs/100`)).toEqual([])
   })
-})
+
+  if (isSlurm) return
+
+  test.each([
+    ['1-30000', 29_996],
+    ['1-30000%6', 2],
+  ])('the autoscaler sees the tasks of %s that could run, until they are canceled', async (range, count) => {
+    const folder = laptop.project({})
+    const run = laptop.muster(folder, ['run', '--array', range, '--', 'sleep', '600'])
+    const [, job = ''] = await printed(run, /Job (\d+): 0 of 30,?000 tasks done, 4 running/)
+    const demand = async () =>
+      (await condorQueueOf(laptop.head).read({ source: 'htcondor' }, new AbortController().signal)).waiting
+    await expect.poll(demand, { timeout: 20_000, interval: 1000 }).toMatchObject([{ slots: 1, jobs: count }])
+    await outputOf(laptop.muster(folder, ['cancel', job]))
+    expect((await run.ended).code).toBe(130)
+    expect(await demand()).toEqual([])
+  })
+
+  test('a task that is held at its limit fails with that reason, and the next one starts', async () => {
+    const folder = laptop.project({ 'job.sh': 'sleep $(($1 % 601))' })
+    const run = laptop.muster(folder, ['run', '--time', '1m', '--array', '0,600,601%1', '--', 'sh', 'job.sh', '{}'])
+    expect((await run.ended).stderr).toContain('failed in 1 of 3 tasks.\n  Task 600 reached its time limit')
+  })
+}

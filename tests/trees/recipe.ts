@@ -77,12 +77,12 @@ export const WITH_CLOUD_INIT: TreeRecipe = {
   packages: [...MINIMAL.packages, 'cloud-init'],
 }
 
-/** Adds HTCondor, which is available from Debian 13. */
+/** Adds HTCondor, which is available from Debian 13, and what `muster run` finds on a cloud image. */
 export const WITH_HTCONDOR: TreeRecipe = {
   ...MINIMAL,
   name: 'htcondor',
   release: 'trixie',
-  packages: [...MINIMAL.packages, 'condor'],
+  packages: [...MINIMAL.packages, 'condor', 'rsync', 'python3', 'curl', 'ca-certificates', 'bzip2'],
 }
 
 /** Adds HTCondor, the real Apptainer, and a static shell that runs in any container. */

@@ -18,6 +18,8 @@ import { reportStarted, type StartedDeployment, signDraft } from '../clusters/de
 import { draftJson } from '../clusters/format-deployment.ts'
 import type { CliDeps } from '../deps.ts'
 import { refuseOldState, updateSavedCluster, withUpLock } from '../files/up-state.ts'
+import { htcondor } from '../jobs/cluster/htcondor.ts'
+import { slurm } from '../jobs/cluster/slurm.ts'
 import { isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 import { verifyLogin } from '../ssh/ssh-login.ts'
@@ -214,8 +216,9 @@ async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: Sig
   }
   step(`Checking "ssh ${name}"`)
   const user = await installSshConfig(asStep(deps), referenceOf(draft), flags.user)
-  const isSlurm = definition.services.some(({ demand }) => demand?.source === 'slurm')
-  const isLoginVerified = await verifyLogin(deps, name, isSlurm ? 'sinfo' : 'true', {
+  const sources = definition.services.map(({ demand }) => demand?.source)
+  const batch = sources.includes('slurm') ? slurm : sources.includes('htcondor') ? htcondor : undefined
+  const isLoginVerified = await verifyLogin(deps, name, batch?.statusCommand ?? 'true', {
     isKeyForeign: flags.sshKey.length > 0,
     isEmulated: proposal.clouds.some(({ survey }) => survey.isEmulated),
   })
@@ -225,7 +228,7 @@ async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: Sig
     )
   step('Done')
   const commands = [
-    ...(isSlurm ? [['muster run -- COMMAND', 'Run a job in a copy of this folder, and get its results']] : []),
+    ...(batch ? [['muster run -- COMMAND', 'Run a job in a copy of this folder, and get its results']] : []),
     [`ssh ${name}`, `Log in as ${user}`],
     ['muster status', 'See what runs, why jobs wait, and what it costs'],
     ['muster open', 'See the cluster in your browser'],

@@ -16,7 +16,7 @@ const TIMEOUT_MS = 30_000
 /** Lists what a cluster's removal interrupts, one phrase each. Undefined if its head cannot be reached. */
 export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<readonly string[] | undefined> {
   return onHead(deps, cluster, async (connection, signal) => {
-    const queued = await connection.run(headScript(['batch_report_queue']), signal)
+    const queued = await connection.run(headScript(['count_queue']), signal)
     const unfetched = (await listRuns({ ...deps, signal }, connection)).filter(
       ({ hasFiles, status }) => hasFiles && endOf(status) !== undefined,
     )
@@ -31,7 +31,7 @@ export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<r
 
 /** Cancels a cluster's jobs if its head can be reached. Its workers would otherwise wait for them, for up to a day. */
 export async function cancelRemainingJobs(deps: CliDeps, cluster: string): Promise<void> {
-  await onHead(deps, cluster, (connection, signal) => connection.run(headScript(['cancel_all']), signal))
+  await onHead(deps, cluster, (connection, signal) => connection.run(headScript(['batch_cancel_all']), signal))
 }
 
 /** A broken cluster must still be removable, so a failure yields undefined. */

@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { explainRejection, readDirectives, submitOptions } from '../../src/jobs/cluster/slurm.ts'
+import { readDirectives, slurm } from '../../src/jobs/cluster/slurm.ts'
 import { explainFileFailure } from '../../src/jobs/results/explain-files.ts'
 import { memoryHint } from '../../src/jobs/results/summary.ts'
 import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
@@ -69,7 +69,7 @@ test('directives are read as sbatch reads them, and options override them', () =
 date
 #SBATCH --time=5`)
   expect(directives).toMatchObject({ array: '1-3', outputFile: 'a.log', ignored: ['-W'] })
-  const options = submitOptions({ name: 'folder', mem: 512 }, directives)
+  const options = slurm.submitOptions({ name: 'folder', mem: 512 }, directives)
   expect(options).toEqual(['--job-name=my #1', '--nodes=2', '--exclusive', '--mem=512M'])
 })
 
@@ -79,7 +79,7 @@ test.each([['sh', '-c', 'make && mpirun ./a'], ['make']])(
     const { write, plan } = setUp()
     write({ 'local/Makefile': 'run: a\n\tmpirun ./a\n' })
     const { flags, directives } = await plan({ cpus: 4 }, argv)
-    expect(submitOptions({ ...flags, name: 'a' }, directives)).toContain('--ntasks-per-node=4')
+    expect(slurm.submitOptions({ ...flags, name: 'a' }, directives)).toContain('--ntasks-per-node=4')
   },
 )
 
@@ -90,7 +90,7 @@ test('hints fit the cluster', () => {
   expect(after(500)).toContain('--mem 850M')
   expect(after(850)).toContain('larger flavor')
   const choices = new Map(Object.entries({ accounts: 'a b', 'array-size': '1001' }))
-  const hint = (message: string) => explainRejection(message, choices, undefined).hint
+  const hint = (message: string) => slurm.explainRejection(message, choices, undefined).hint
   expect(hint('Invalid account or account/partition combination specified')).toContain('--account: a, b')
   expect(hint('Invalid job array specification')).toContain('up to 1000')
 })

@@ -6,7 +6,7 @@ import { collect, integerOption } from '../../option-parsers.ts'
 export function addClusterOption(command: Command): Command {
   return command.option(
     '--cluster <cluster>',
-    'A cluster, or any ssh host with Slurm (default: MUSTER_CLUSTER, or the last one used in this folder)',
+    'A cluster, or any ssh host with Slurm or HTCondor (default: MUSTER_CLUSTER, or the last one used in this folder)',
   )
 }
 
@@ -30,8 +30,8 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
     .optionsGroup("On another institution's cluster:")
-    .option('--account <name>', 'Slurm account to charge (remembered)')
-    .option('--partition <name>', 'Slurm partition')
+    .option('--account <name>', 'Slurm account or HTCondor accounting group to charge (remembered)')
+    .option('--partition <name>', 'Partition (Slurm only)')
     .option('--runs-folder <path>', 'Shared folder for runs and data, instead of your home (remembered)')
     .addOption(installOn.choices(['worker', 'login']))
     .optionsGroup('Options:')

@@ -53,7 +53,11 @@ export function addRun(parent: Command, host: CommandHost): void {
     .option('--detach', 'Print the job ID, and exit without waiting')
     .option('--tty', 'Give the command this terminal, as ssh does (default for a shell)')
     .optionsGroup('Resources:')
-    .option('--nodes <count>', 'Workers for an MPI job, each with --cpus processes', integerOption(1, 10_000))
+    .option(
+      '--nodes <count>',
+      'Workers for an MPI job, each with --cpus processes (Slurm only)',
+      integerOption(1, 10_000),
+    )
     .showHelpAfterError(USAGE_HINT)
     .addHelpText('after', HELP)
   const sweeps = [

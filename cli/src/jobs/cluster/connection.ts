@@ -239,9 +239,11 @@ function explainFailure(
       hint: `Check the name and your network. For a cluster of Muster's, run: muster cluster ssh-config ${host}`,
     })
   }
-  if (reason.includes('Unable to contact slurm controller')) {
-    return new CliError('job-failed', `ssh works, but Slurm does not respond on ${host}`, {
-      hint: `Try again in a minute. An administrator can restart it with: ssh ${host} sudo systemctl restart slurmctld`,
+  const isSlurmDown = reason.includes('Unable to contact slurm controller')
+  if (isSlurmDown || /find address (of|for) (local )?schedd|Failed to fetch ads|condor_schedd/i.test(reason)) {
+    const [name, unit] = isSlurmDown ? ['Slurm', 'slurmctld'] : ['HTCondor', 'condor']
+    return new CliError('job-failed', `ssh works, but ${name} does not respond on ${host}`, {
+      hint: `Try again in a minute. An administrator can restart it with: ssh ${host} sudo systemctl restart ${unit}`,
     })
   }
   if (failure.isPassing) {

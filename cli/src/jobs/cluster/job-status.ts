@@ -7,7 +7,7 @@ export type TaskCounts = Readonly<Record<'done' | 'failed' | 'running' | 'total'
 
 /** A job's status, as the head reports it. */
 export interface JobStatus {
-  /** Slurm's state; UNAVAILABLE while Slurm is down; UNKNOWN if it has no record of the job; or SETUP_FAILED. */
+  /** A state by Slurm's name; UNAVAILABLE while the queue is down; UNKNOWN if it has no record of the job; or SETUP_FAILED. */
   readonly state: string
   /** The command's exit code, if it has exited. */
   readonly code: number | undefined
@@ -36,6 +36,13 @@ export function parseStatus(text: string): JobStatus {
 /** Explains how a job ended, or returns undefined if it has not. The exit codes follow `timeout` and the shell. */
 export function endOf({ state, code, node, reason, tasks }: JobStatus): JobEnd | undefined {
   const again = 'Run it again.'
+  if (state === 'FAILED' && reason.startsWith('HTCondor: ')) {
+    const what = tasks ? `failed in ${tasks.failed} of ${formatCount(tasks.total, 'task')}` : 'was stopped'
+    const hint = /directory|permission denied/i.test(reason)
+      ? 'Workers must run jobs as you, and share your home. If they share another folder, name it with --runs-folder.'
+      : "Check the pool's limits, and run it again."
+    return { exitCode: 1, message: `${what} (${reason})`, hint }
+  }
   if (state === 'FAILED' && tasks !== undefined)
     return { exitCode: 1, message: `failed in ${tasks.failed} of ${formatCount(tasks.total, 'task')}` }
   switch (state) {
@@ -64,7 +71,7 @@ export function endOf({ state, code, node, reason, tasks }: JobStatus): JobEnd |
             message: `failed without an exit code (${reason || 'no reason given'})`,
             hint: 'Check that the home folder has space, and run it again.',
           }
-        : { exitCode: 75, message: 'has no exit code, and Slurm has no record of it', hint: again }
+        : { exitCode: 75, message: 'has no exit code, and the batch system has no record of it', hint: again }
     default:
       return undefined
   }
@@ -93,7 +100,7 @@ export function needsWorker({ state, reason }: JobStatus): boolean {
 export function formatProgress(status: JobStatus): string | undefined {
   const { state, node, reason } = status
   if (state === 'RUNNING') return status.tasks === undefined ? `is running on ${node}` : undefined
-  if (state === 'UNAVAILABLE') return 'has no status, because Slurm is not responding on the head. Retrying'
+  if (state === 'UNAVAILABLE') return 'has no status, because the batch system is not responding on the head. Retrying'
   if (state === 'COMPLETING' || state === 'CONFIGURING' || endOf(status) !== undefined) return undefined
   if (state !== 'PENDING') return `is ${state.toLowerCase()}`
   // Between two tasks, none may be running.
@@ -101,6 +108,9 @@ export function formatProgress(status: JobStatus): string | undefined {
   if (needsWorker(status)) return 'is waiting for a worker'
   if (reason === 'BadConstraints') return 'cannot start: no worker of this cluster fits it. Cancel it, and request less'
   if (reason === 'PartitionTimeLimit') return 'cannot start: its --time is longer than the partition allows. Cancel it'
+  if (reason.startsWith('NoMatch'))
+    return 'is waiting for a worker. "condor_q -better-analyze" on the cluster shows which ones match'
+  if (reason === 'JobHeld') return 'is held. It starts after "condor_release" on the cluster'
   if (reason.startsWith('JobHeld')) return 'is held. It starts after "scontrol release" on the cluster'
   if (reason === 'BeginTime') return 'is waiting for its start time'
   if (/^(Assoc|QOS)/.test(reason)) return `is waiting, because you have reached a limit in Slurm (${reason})`

@@ -52,13 +52,13 @@ export function formatMemory(mib: number): string {
   return mib < 1024 ? `${Math.floor(mib)}M` : `${Math.floor((mib * 10) / 1024) / 10}G`
 }
 
-/** Parses CPUTot, RealMemory and Gres of `scontrol show nodes`. */
+/** Parses a report of `batch_report_sizes`. */
 export function parseWorkerSize([cpus, memory, gres = '']: readonly string[]): WorkerSize {
   const [, gpuModel, gpus = 0] = /gpu:(?:([a-z][\w.-]*):)?(\d+)/i.exec(gres) ?? []
   return { cpus: Number(cpus), memoryMiB: Number(memory), gpus: Number(gpus), gpuModel }
 }
 
-/** Whether a worker is large enough. GPU models are left to Slurm. */
+/** Whether a worker is large enough. GPU models are left to the batch system. */
 export function fits({ cpus = 1, mem = 0, gpus = '0' }: Resources, worker: WorkerSize): boolean {
   return cpus <= worker.cpus && mem <= worker.memoryMiB && Number(gpus.split(':').at(-1)) <= worker.gpus
 }

@@ -24,7 +24,7 @@ export type RunInfo = Static<typeof RunInfo>
 export interface Run {
   /** The name of its folder on the cluster. Unlike a job ID, it is known before the submission and never repeats. */
   readonly name: string
-  /** Slurm's ID. */
+  /** Its ID in the batch system. */
   readonly job: string
   /** Whether its copy of the folder is still on the cluster. */
   readonly hasFiles: boolean

@@ -48,7 +48,7 @@ export async function connectToCluster(deps: CliDeps, named: string | undefined)
     })
   }
   throw new CliError('not-found', 'No cluster is set up on this computer', {
-    hint: 'Create one with "muster up", or name any Slurm cluster that ssh reaches with --cluster HOST.',
+    hint: 'Create one with "muster up", or name any Slurm or HTCondor cluster that ssh reaches with --cluster HOST.',
   })
 }
 

@@ -11,7 +11,9 @@ export type HeadCall = readonly [name: string, ...args: (string | number)[]]
 /** Returns the bash script that makes these calls on the login node, and stops at the first that fails. */
 export function headScript(...calls: readonly HeadCall[]): string {
   return [
-    ...['common.sh', 'slurm.sh', 'head.sh', 'files.sh'].map(readShell),
+    readShell('common.sh'),
+    `find_batch; if [[ $batch == htcondor ]]; then\n${readShell('htcondor.sh')}else\n${readShell('slurm.sh')}fi`,
+    ...['head.sh', 'files.sh'].map(readShell),
     formatAssignments({ never_copied: NEVER_COPIED }),
     ...calls.map((call) => call.map((item) => quoteShell(String(item))).join(' ')),
   ].join('\n')

@@ -1,28 +1,13 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { Resources } from './resources.ts'
+import type { BatchRequest, BatchSystem, Directives } from './batch-system.ts'
 
-/* The laptop's half of the batch system: a script's directives, the options of a submission, and why one is rejected. */
-
-/** What the `#SBATCH` lines of a script request. */
-export interface Directives {
-  /** The options to pass on, by their long names. A flag has no value. */
-  readonly options: ReadonlyMap<string, string | undefined>
-  /** The options that Muster carries out itself. */
-  readonly array?: string | undefined
-  readonly outputFile?: string | undefined
-  readonly errorFile?: string | undefined
-  /** The options that cannot apply. */
-  readonly ignored: readonly string[]
-}
-
-/** A job, in the terms that every batch system has. */
-export interface BatchRequest extends Resources {
-  readonly name: string
-  readonly account?: string | undefined
-  readonly partition?: string | undefined
-  /** The indexes of a sweep's tasks, such as `1-5,8%2`. */
-  readonly array?: string | undefined
-  readonly isInteractive?: boolean
+/** Slurm. Its options are those of `sbatch`. */
+export const slurm: BatchSystem = {
+  name: 'Slurm',
+  script: 'slurm.sh',
+  statusCommand: 'sinfo',
+  submitOptions,
+  explainRejection,
 }
 
 /** @see sbatch(1) */
@@ -67,7 +52,7 @@ function splitLine(line: string): string[] {
 }
 
 /** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
-export function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
+function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
   const { name, cpus, mem, gpus, time, nodes, account, partition, array } = request
   const options = new Map([['job-name', name], ...directives.options])
   const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {
@@ -85,12 +70,7 @@ export function submitOptions(request: BatchRequest, directives: Directives): re
   return Array.from(options, ([option, value]) => (value === undefined ? `--${option}` : `--${option}=${value}`))
 }
 
-/** Explains a rejection. @param choices - the reports of `batch_report_choices` @param sizeHint - for too large a job */
-export function explainRejection(
-  message: string,
-  choices: ReadonlyMap<string, string>,
-  sizeHint: string | undefined,
-): { readonly reason: string; readonly hint: string | undefined } {
+function explainRejection(message: string, choices: ReadonlyMap<string, string>, sizeHint: string | undefined) {
   const reason = printable(message.replaceAll(/sbatch: (error: )?|Batch job submission failed: /g, '').trim())
   const choose = (option: string) => {
     const names = printable(choices.get(`${option}s`)?.slice(0, 500) ?? '').replaceAll(' ', ', ')

@@ -14,7 +14,7 @@ import { isInvited } from '../../ssh/invitation.ts'
 
 const TIMEOUT_MS = 10_000
 
-/** Returns what the coordinator knows about new workers, which Slurm does not. Empty if it cannot be reached. */
+/** Returns what the coordinator knows about new workers, which the queue does not. Empty if it cannot be reached. */
 export async function explainWait(deps: CliDeps, host: string): Promise<readonly string[]> {
   if (await isInvited(deps.environment.home, host)) return []
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
@@ -38,7 +38,7 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
 
 /**
  * Leaves out the obstacles of other jobs. The reports name no jobs, but a waiting job is known to be unschedulable if no
- * service has any demand. It is never too large, because Slurm has accepted it.
+ * service has any demand. It is never too large, because it would have been refused.
  */
 function findObstacles(workers: readonly ServiceExplanation[]): readonly string[] {
   const needed = workers.filter(({ why: [demand = ''] }) => !demand.toLowerCase().startsWith(NO_DEMAND))

@@ -87,7 +87,7 @@ export async function followJob(
   function onStatus(next: JobStatus): void {
     status = next
     if (task !== '') return
-    if (next.state === 'PENDING' && seen.state?.startsWith('is running'))
+    if (next.state === 'PENDING' && next.reason !== 'JobHeld' && seen.state?.startsWith('is running'))
       terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost. Its command will start again.`)
     const mayStartAtOnce = until !== 'once' && needsWorker(next) && clock.monotonic() < startedAt + START_MS
     const text = (mayStartAtOnce ? undefined : formatProgress(next)) ?? seen.state

@@ -5,12 +5,14 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { version } from '../../version.ts'
+import type { BatchSystem } from '../cluster/batch-system.ts'
 import { type Connection, reconnecting } from '../cluster/connection.ts'
+import { htcondor } from '../cluster/htcondor.ts'
 import { fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
 import type { Run, RunInfo } from '../cluster/runs.ts'
 import { readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
 import { encodeList, formatAssignments, type HeadCall, headScript, RUNS_FOLDER } from '../cluster/shell.ts'
-import { explainRejection, submitOptions } from '../cluster/slurm.ts'
+import { slurm } from '../cluster/slurm.ts'
 import { upload } from '../cluster/transfer.ts'
 import { projectOf, removeUpload, saveUpload, withFolderLock } from '../laptop/local-state.ts'
 import { NEVER_COPIED } from '../laptop/project-files.ts'
@@ -23,6 +25,7 @@ import { formatIndexes, protectValues } from './sweep.ts'
 
 /** What the login node has reported about its cluster. */
 interface Site {
+  readonly batch: BatchSystem
   /** Whether it is a cluster of Muster's. */
   readonly isManaged: boolean
   /** The folder of new runs, relative to the home. */
@@ -32,7 +35,7 @@ interface Site {
 }
 
 /** A run keeps its own copy of these, so a newer CLI does not change a job that is waiting. */
-const JOB_FILES = ['job.sh', 'common.sh', 'slurm.sh', 'task.sh', 's3.sh', 'supervise.py']
+const JOB_FILES = ['job.sh', 'common.sh', 'start.sh', 'task.sh', 's3.sh', 'supervise.py']
 /** An upload that takes longer has a worker launched meanwhile. */
 const WARM_UP_MS = 3000
 
@@ -62,11 +65,14 @@ export async function submitJob(
         .replaceAll(/[^\w.-]/g, '_')
         .slice(0, 64) || 'muster'
   const request = { ...flags, name, array: sweep && formatIndexes(sweep), isInteractive: streams.input === 'session' }
+  const { batch } = site
+  const options = batch.submitOptions(request, directives)
   const files = filesOf(plan, streams)
+    .set('batch.sh', readShell(batch.script))
     .set('info', `${JSON.stringify(info)}\n`)
     .set('run.json', `${JSON.stringify(record, undefined, 2)}\n`)
 
-  await using warmUp = site.isManaged ? scheduleWarmUp(deps, connection, run, plan) : undefined
+  await using warmUp = site.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
   const reports = await withFolderLock(deps, folder, async () => {
     const calls: HeadCall[] = [['begin_run', run]]
     for (const [path, text] of files) calls.push(['put_file', path, Buffer.from(text).toString('base64')])
@@ -78,7 +84,7 @@ export async function submitJob(
     if (plan.retry !== undefined) calls.push(['continue_sweep', plan.retry.run])
     if (flags.installOn === 'login') calls.push(['set_up_here'])
     await saveRecord(deps, run, record)
-    return await send(deps, connection, [...calls, ['submit', ...submitOptions(request, directives)]])
+    return await send(deps, connection, [...calls, ['submit', ...options]])
   })
   const job = reports.get('job') ?? ''
   if (/^\d{1,10}$/.test(job)) {
@@ -93,9 +99,9 @@ export async function submitJob(
       'setup-failed',
       `The job's software or data could not be set up on ${host}. It was not submitted`,
     )
-  const { reason, hint } = explainRejection(reports.get('rejected') ?? '', reports, site.sizeHint)
-  throw new CliError('job-rejected', `Slurm on ${host} rejected the job: ${reason}`, {
-    hint: hint ?? `Check Slurm with: ssh ${host} sinfo`,
+  const { reason, hint } = batch.explainRejection(reports.get('rejected') ?? '', reports, site.sizeHint)
+  throw new CliError('job-rejected', `${batch.name} on ${host} rejected the job: ${reason}`, {
+    hint: hint ?? `Check ${batch.name} with: ssh ${host} ${batch.statusCommand}`,
   })
 }
 
@@ -114,13 +120,22 @@ async function prepare(deps: CliDeps, connection: Connection, { flags }: JobPlan
   const reports = await connection.run(headScript(['prepare', project, flags.runsFolder ?? '']), deps.signal)
   const found = new Map(reports.map(([tag, text = '']) => [tag, printable(text)]))
   for (const [tag, text = ''] of reports) if (tag === 'notice') deps.terminal.warn(printable(text))
-  const missing = found.get('missing')
+  if (!found.has('batch')) {
+    throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
+      hint: `Check that "sbatch" or "condor_submit" works after "ssh ${host}". With another batch system, submit jobs there.`,
+    })
+  }
+  const [missing, isManaged] = [found.get('missing'), found.has('managed')]
   if (missing !== undefined) {
     throw new CliError('job-rejected', `${host} has no ${missing}`, {
-      hint:
-        missing === 'Slurm'
-          ? `Check that "sbatch" works after "ssh ${host}". With another batch system, submit jobs there.`
-          : `Install ${missing} there, or ask its administrators to.`,
+      hint: `Install ${missing} there, or ask its administrators to.`,
+    })
+  }
+  if (found.has('unshared')) {
+    throw new CliError('job-rejected', `The workers of ${host} do not share its home, which "muster run" needs`, {
+      hint: isManaged
+        ? `Give the cluster's definition a "home" and "users", and run "muster up".`
+        : 'None of them has the FILESYSTEM_DOMAIN of this login node. Use another one, or condor_submit with file transfer.',
     })
   }
   if (found.has('bad-folder')) {
@@ -133,10 +148,14 @@ async function prepare(deps: CliDeps, connection: Connection, { flags }: JobPlan
     workers.length === 0
       ? 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
       : `Its workers have ${formatWorkerSizes(workers)}. Request less, or add a larger flavor to the cluster's definition.`
-  if (workers.length > 0 && !workers.some((worker) => fits(flags, worker)))
-    throw new CliError('job-rejected', `No worker of ${host} is large enough for this job`, { hint })
-  const isManaged = found.has('managed')
+  if (workers.length > 0 && !workers.some((worker) => fits(flags, worker))) {
+    const message = `No worker of ${host} is large enough for this job`
+    if (isManaged) throw new CliError('job-rejected', message, { hint })
+    // Another institution's pool may add workers, or pass jobs on to other pools.
+    deps.terminal.warn(`${message}, so it may never start. They have ${printable(formatWorkerSizes(workers))}.`)
+  }
   return {
+    batch: found.get('batch') === 'htcondor' ? htcondor : slurm,
     isManaged,
     store: `${RUNS_FOLDER}${found.has('store') ? '/.store' : ''}`,
     sizeHint: isManaged ? hint : undefined,
@@ -205,13 +224,19 @@ async function uploadInput(deps: CliDeps, connection: Connection, input: JobInpu
 }
 
 /** Requests a worker for the job unless `skip` is called soon. Disposing of it withdraws the request. It never fails. */
-function scheduleWarmUp({ clock, signal }: CliDeps, connection: Connection, run: string, plan: JobPlan) {
+function scheduleWarmUp(
+  { clock, signal }: CliDeps,
+  connection: Connection,
+  batch: BatchSystem,
+  run: string,
+  plan: JobPlan,
+) {
   const skipped = new AbortController()
   // The other directives could send mail, or hold the job.
   const sizes = [...plan.directives.options].filter(([name]) =>
     /^(nodes|ntasks|cpus|mem|gres|gpus|constraint)/.test(name),
   )
-  const options = submitOptions(
+  const options = batch.submitOptions(
     { ...plan.flags, name: run, array: undefined },
     { options: new Map(sizes), ignored: [] },
   )

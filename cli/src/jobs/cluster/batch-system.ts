@@ -1,0 +1,40 @@
+import type { Resources } from './resources.ts'
+
+/** What the `#SBATCH` lines of a script request. */
+export interface Directives {
+  /** The options to pass on, by their long names. A flag has no value. */
+  readonly options: ReadonlyMap<string, string | undefined>
+  /** The options that Muster carries out itself. */
+  readonly array?: string | undefined
+  readonly outputFile?: string | undefined
+  readonly errorFile?: string | undefined
+  /** The options that cannot apply. */
+  readonly ignored: readonly string[]
+}
+
+/** A job, as the command line describes it. */
+export interface BatchRequest extends Resources {
+  readonly name: string
+  readonly account?: string | undefined
+  readonly partition?: string | undefined
+  /** The indexes of a sweep's tasks, such as `1-5,8%2`. */
+  readonly array?: string | undefined
+  readonly isInteractive?: boolean
+}
+
+/** The laptop's half of a batch system. */
+export interface BatchSystem {
+  readonly name: string
+  /** The other half, in `cli/shell/`. */
+  readonly script: string
+  /** A command that shows whether it works. */
+  readonly statusCommand: string
+  /** Returns the arguments of `batch_submit`. @throws {CliError} usage - it has no such option */
+  submitOptions(request: BatchRequest, directives: Directives): readonly string[]
+  /** @param choices - the reports of `batch_report_choices` @param sizeHint - for too large a job */
+  explainRejection(
+    message: string,
+    choices: ReadonlyMap<string, string>,
+    sizeHint: string | undefined,
+  ): { readonly reason: string; readonly hint: string | undefined }
+}
