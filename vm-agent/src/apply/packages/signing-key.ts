@@ -37,6 +37,7 @@ function normalize(id: string): string {
 /** Returns the address from which a key is fetched. Key servers are addressed as in GnuPG; the default is `hkps`. */
 export function keyUrlOf(key: Exclude<ManagedKey, { form: 'inline' }>): URL | null {
   if (key.form === 'url') return URL.parse(key.url)
+  if (/^https?:\/\/[^/]+\/./.test(key.keyserver)) return URL.parse(key.keyserver)
   const [, scheme = 'hkps', server = ''] = /^(?:(\w+):\/\/)?([^/]*)/.exec(key.keyserver) ?? []
   const port = scheme === 'hkp' && !/:\d+$/.test(server) ? ':11371' : ''
   const query = `op=get&options=mr&search=0x${encodeURIComponent(normalize(key.keyId))}`

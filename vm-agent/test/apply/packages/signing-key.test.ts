@@ -56,3 +56,8 @@ test.each([
     `${origin}/pks/lookup?op=get&options=mr&search=0xABCD1234`,
   )
 })
+
+test('a key server with a path is the address of the key itself', () => {
+  const keyserver = 'https://packages.example.org/linux/gpg'
+  expect(keyUrlOf({ form: 'keyserver', keyserver, keyId: 'abcd1234' })?.href).toBe(keyserver)
+})
