@@ -36,6 +36,7 @@ const NAME_HINT =
   'A name starts with a letter or "_", may contain letters, digits, ".", "_" and "-", and has at most 32 characters.'
 /** Top-level keys that act on the default account. */
 const DEFAULT_USER_KEYS = ['ssh_authorized_keys', 'password', 'ssh_import_id']
+const DEFAULT_RULE = 'ALL=(ALL) NOPASSWD:ALL'
 /** In order of precedence. */
 const PASSWORD_KEYS = ['hashed_passwd', 'plain_text_passwd', 'passwd']
 /** Options before a key in `authorized_keys`. @see sshd(8) */
@@ -44,7 +45,7 @@ const KEY_OPTIONS = /^(?:[\w=,-]|"(?:[^"\\]|\\.)*")+ +/
 /** Plans `groups`, `users` and the SSH keys, in the order in which cloud-init assigns their IDs. */
 export function planAccounts(planning: Planning): readonly Resource[] {
   const { root, problems } = planning
-  const { users, defaultName } = readUsers(planning)
+  const { users, defaultName, implicit = [] } = readUsers(planning)
   const { groups, members } = readGroups(planning)
   const withPassword = passPasswords(planning, defaultName)
   const setsPasswords = scalarsIn(childOf(root, 'runcmd')).some(({ scalar }) =>
@@ -53,11 +54,16 @@ export function planAccounts(planning: Planning): readonly Resource[] {
   const resources: Resource[] = [...groups]
   const created = new Map<string, ConfigMap>()
   for (const [name, user] of users) {
-    const own = attempt(problems, 'the account', () => planUser(name, user, members.get(name)?.groups ?? [], problems))
+    const isGiven = (key: string) => user.entries.has(key) && (name !== defaultName || !implicit.includes(key))
+    const own = attempt(problems, 'the account', () =>
+      planUser(name, user, members.get(name)?.groups ?? [], isGiven, problems),
+    )
     if (own === undefined) continue
     // The next apply would lock or replace a password that is set afterward.
     const isSetLater = withPassword.has(name) || (setsPasswords && !PASSWORD_KEYS.some((key) => user.entries.has(key)))
     resources.push(...own.filter(({ kind }) => kind !== 'password' || !isSetLater))
+    const isDefault = name === defaultName || name === findDistribution(planning.facts.os)?.loginUser
+    if (isDefault && isGiven('sudo')) resources.push(...revokeDefaultRule(name, user, own))
     created.set(name, user)
   }
   for (const [name, { groups: joined, node }] of members) {
@@ -77,6 +83,15 @@ export function planAccounts(planning: Planning): readonly Resource[] {
   )
   passUserSettings(planning, created, defaultName)
   return resources
+}
+
+/** Removes the rule that the default account got at boot, which would override stricter ones. */
+function revokeDefaultRule(name: string, user: ConfigMap, own: readonly Resource[]): readonly Resource[] {
+  const sudo = own.filter((one) => one.kind === 'sudo')
+  if (sudo.some(({ rules }) => rules.includes(DEFAULT_RULE))) return []
+  const edits = [{ edit: 'set', key: name, separator: ' ', value: undefined }] as const
+  const file = { path: '/etc/sudoers.d/90-cloud-init-users', whenMissing: 'skip', mode: 0o440 } as const
+  return [{ kind: 'edit', ...file, edits, needs: sudo.map(() => `sudo:${name}`), origin: originOf(user) }]
 }
 
 /** Plans `ssh_authorized_keys`, and gives the default account the keys from the cloud, as cloud-init does. */
@@ -112,6 +127,8 @@ function planTopLevelKeys(
 interface Users {
   readonly users: ReadonlyMap<string, ConfigMap>
   readonly defaultName: string | undefined
+  /** The keys of the default account that the text does not set. */
+  readonly implicit?: readonly string[]
 }
 
 function readUsers(planning: Planning): Users {
@@ -154,7 +171,10 @@ function readUsers(planning: Planning): Users {
   )
   users.delete(defaultName)
   users.set(defaultName, overlay(mapNode([['groups', groups]], settings.span), overlay(settings, same)))
-  return { users, defaultName }
+  const implicit = USER_KEYS.filter(
+    (key) => ![same, ...given].some((one) => one.kind === 'map' && one.entries.has(key)),
+  )
+  return { users, defaultName, implicit }
 }
 
 /** Converts the older form of `users`, a mapping by name. */
@@ -178,7 +198,7 @@ function readDefaultUser(given: readonly ConfigNode[], cause: ConfigNode, { fact
     name: distribution?.loginUser,
     gecos: distribution?.loginProfile.comment,
     groups: distribution?.loginProfile.groups,
-    sudo: 'ALL=(ALL) NOPASSWD:ALL',
+    sudo: DEFAULT_RULE,
     shell: '/bin/bash',
   }
   const changes = given.map((node) =>
@@ -238,6 +258,7 @@ function planUser(
   name: string,
   user: ConfigMap,
   memberOf: readonly string[],
+  isGiven: (key: string) => boolean,
   problems: ProblemList,
 ): readonly Resource[] {
   const origin = originOf(user)
@@ -275,6 +296,7 @@ function planUser(
     groupsWhenCreated: groups,
     groups: memberOf,
     whenPresent: 'keep',
+    updates: (['groups', 'shell', 'gecos'] as const).filter(isGiven),
     ...Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)),
     origin,
   }
@@ -296,7 +318,7 @@ function readSudoRule(node: ConfigNode): readonly string[] {
   return reject(node, 'This is not a valid sudo rule', 'Write one line per rule, for example "ALL=(ALL) NOPASSWD:ALL".')
 }
 
-/** As in cloud-init, a password is locked unless `lock_passwd` is false, and `passwd` is only for new accounts. */
+/** As in cloud-init, a password is locked unless `lock_passwd` is false, and `passwd` is not for the image's accounts. */
 function planPassword(name: string, user: ConfigMap, problems: ProblemList): PasswordResource {
   const common = { kind: 'password', user: name, origin: originOf(user) } as const
   const isLocked = flagAt(user, 'lock_passwd') ?? true

@@ -1,14 +1,14 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { quoteShell } from '../bootstrap/shell-quote.ts'
 import { digestText } from '../context/digest.ts'
-import type { ScriptResource } from '../resources/resource.ts'
+import type { Origin, ScriptResource } from '../resources/resource.ts'
 import { writeYaml } from '../userdata/cloud-config/write-yaml.ts'
 import { type ConfigNode, childOf, mapNode, textNode } from '../userdata/config-node.ts'
 import type { Planning } from './planning.ts'
 import { attempt, filterKeys, itemsAt, originOf, reject, textOf } from './read-values.ts'
 
 /** cloud-init has no timeouts. `bootcmd` delays every boot, while `runcmd` often builds or downloads software. */
-const TIMEOUT_SECONDS = { bootcmd: 600, runcmd: 3600 }
+const TIMEOUT_SECONDS = { before: 600, after: 3600 }
 
 /** A line that only reboots or powers off the machine. */
 const FINAL_POWER_COMMAND =
@@ -33,23 +33,41 @@ export function planCommands(name: 'bootcmd' | 'runcmd', planning: Planning): re
   const lines = name === 'runcmd' ? postponeReboot(commands, planning) : commands.map(({ line }) => line)
   if (lines.length === 0) return []
   const text = `#!/bin/sh\n${lines.join('\n')}\n`
-  // runcmd usually finishes what write_files began, so it runs again when a value in those files changes.
-  const files = name === 'runcmd' ? writeYaml(filterKeys(root, (key) => key === 'write_files')) : ''
+  const origin = originOf(childOf(root, name) ?? root)
   return [
-    {
-      kind: 'script',
-      name,
-      phase: name === 'bootcmd' ? 'before' : 'after',
-      text: new Secret(text),
-      digest: digestText(text + files),
-      // Within one context, the digest changes only if a substituted value does.
-      hasPlaceholders: true,
-      interpreter: { program: '/bin/sh', posix: false },
-      timeoutSeconds: TIMEOUT_SECONDS[name],
-      onFailure: 'continue',
-      origin: originOf(childOf(root, name) ?? root),
-    },
+    name === 'bootcmd'
+      ? toScript(name, 'before', text, origin)
+      : toScript(name, 'after', text, origin, digestFiles(planning)),
   ]
+}
+
+/** Scripts usually finish what `write_files` began, so they run again when a value in those files changes. */
+export function digestFiles({ root }: Planning): string {
+  return digestText(writeYaml(filterKeys(root, (key) => key === 'write_files')))
+}
+
+/**
+ * Returns a script that is run as the kernel would run it, or by `sh` if it names no interpreter.
+ * @param inputs - it runs again when this changes
+ */
+export function toScript(
+  name: string,
+  phase: ScriptResource['phase'],
+  text: string,
+  origin: Origin,
+  inputs = '',
+): ScriptResource {
+  const [, program = '/bin/sh', argument = ''] = /^#![ \t]*(\S+)(.*)/.exec(text) ?? []
+  return {
+    ...{ kind: 'script', name, phase, origin },
+    text: new Secret(text),
+    digest: digestText(text + inputs),
+    // Within one context, the digest changes only if a substituted value does.
+    hasPlaceholders: true,
+    interpreter: { program, posix: false, ...(argument.trim() === '' ? {} : { flags: [argument.trim()] }) },
+    timeoutSeconds: TIMEOUT_SECONDS[phase],
+    onFailure: 'continue',
+  }
 }
 
 /** A reboot in the middle of an apply would roll it back, so one in the last line becomes a `power_state`. */

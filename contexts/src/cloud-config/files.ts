@@ -35,6 +35,8 @@ export interface PlannedFiles {
   /** Files of accounts that the cloud-config creates. cloud-init fails on these unless they are deferred. */
   readonly afterUsers: readonly Resource[]
   readonly deferred: readonly Resource[]
+  /** Of all files, including those that cloud-init downloads. */
+  readonly modes: readonly Pick<FileResource, 'path' | 'mode' | 'origin'>[]
 }
 
 interface FileEntry {
@@ -55,19 +57,17 @@ interface FileEntry {
 export function planFiles(planning: Planning, accounts: readonly Resource[]): PlannedFiles {
   const { root, problems, passed } = planning
   const decode = createDecoder()
-  const fetched: ConfigMap[] = []
-  const entries = readEach(root, 'write_files', problems, (item) => {
-    const map = mapOf(item, 'A file', FILE_KEYS, problems)
-    const entry = readFile(map, decode, problems)
-    if (childOf(map, 'source') === undefined) return [entry]
-    fetched.push(map)
-    return []
-  }).flat()
+  const all = readEach(root, 'write_files', problems, (item) =>
+    readFile(mapOf(item, 'A file', FILE_KEYS, problems), decode, problems),
+  )
+  const { entries = [], fetched = [] } = Object.groupBy(all, ({ node }) =>
+    childOf(node, 'source') === undefined ? 'entries' : 'fetched',
+  )
   for (const [module, isDeferred] of [
     ['write_files', false],
     ['write_files_deferred', true],
   ] as const) {
-    const items = fetched.filter((map) => (flagAt(map, 'defer') ?? false) === isDeferred)
+    const items = fetched.filter((entry) => entry.isDeferred === isDeferred).map(({ node }) => node)
     if (items[0] !== undefined) passed.push({ module, key: 'write_files', node: listNode(items, items[0].span) })
   }
   const users = accounts.flatMap((one) => (one.kind === 'user' && one.whenMissing !== 'skip' ? one : []))
@@ -83,7 +83,8 @@ export function planFiles(planning: Planning, accounts: readonly Resource[]): Pl
     const resource = toResource(isOfProgram ? { ...entry, owner: { ...owner, isOfProgram } } : entry, planning)
     planned[isDeferred ? 'deferred' : needsUsers(entry) ? 'afterUsers' : 'first'].push(resource)
   }
-  return planned
+  const modes = combine(all).map(({ path, mode = DEFAULT_MODE, node }) => ({ path, mode, origin: originOf(node) }))
+  return { ...planned, modes }
 }
 
 function readFile(map: ConfigMap, decode: Decoder, problems: ProblemList): FileEntry {

@@ -1,21 +1,22 @@
 import type { Secret } from '@muster/protocol/secret.ts'
-import { planBootScript } from '../resources/boot-script.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
-import { type CloudConfigPart, childOf } from '../userdata/config-node.ts'
+import { childOf, mapNode } from '../userdata/config-node.ts'
+import { isScriptPart } from '../userdata/context-parts.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { createProblemList } from '../userdata/diagnostics/problem.ts'
 import { didYouMean } from '../userdata/diagnostics/suggest.ts'
+import type { ContextDocument } from '../userdata/document.ts'
 import { planAccounts } from './accounts.ts'
-import { planCommands } from './commands.ts'
 import { planFiles } from './files.ts'
 import { CLOUD_CONFIG_KEYS } from './keys.ts'
 import { mergeCloudConfigs } from './merge-parts.ts'
 import type { Planning } from './planning.ts'
 import { shown } from './read-values.ts'
+import { planRebootJobs, planScripts } from './scripts.ts'
 import { planSoftware } from './software.ts'
-import { passOtherKeys, planStep } from './steps.ts'
-import { planHostname, planMounts, planTimezone } from './system.ts'
+import { passOtherKeys, planLaterBoots, planStep } from './steps.ts'
+import { planHostname, planMounts, planSshdRestart, planTimezone } from './system.ts'
 
 /** The resources of a context's cloud-configs. Each error corresponds to an entry that was left out. */
 export interface CloudConfigPlan {
@@ -28,48 +29,60 @@ export interface CloudConfigPlan {
 }
 
 /**
- * Plans a context's cloud-configs for one machine, in cloud-init's order. Pure, and never throws.
+ * Plans a context's cloud-configs and script parts for one machine, in cloud-init's order. Pure, and never throws.
  *
- * @param parts - with their placeholders substituted
+ * @param document - with its placeholders substituted
  * @param secrets - substituted values that must not be shown
  */
 export function planCloudConfig(
-  parts: readonly CloudConfigPart[],
+  { cloudConfigs, foreignParts }: ContextDocument,
   facts: InstanceFacts,
   secrets: readonly Secret[],
 ): CloudConfigPlan {
   const problems = createProblemList()
-  const root = mergeCloudConfigs(parts, problems)
+  const scriptParts = foreignParts.filter(isScriptPart)
+  const root = mergeCloudConfigs(cloudConfigs, problems) ?? (scriptParts[0] && mapNode([], scriptParts[0].span))
   if (root === undefined) return { resources: [], diagnostics: [], isUsed: false, disabledPlugins: [] }
   const planning: Planning = { root, facts, secrets, problems, passed: [] }
-  const isUsed = checkKeys(planning)
+  const isUsed = checkKeys(planning) || scriptParts.length > 0
   const accounts = planAccounts(planning)
   const files = planFiles(planning, accounts)
   const mounts = planMounts(planning)
   const software = planSoftware(planning)
   passOtherKeys(planning)
+  const scripts = planScripts(
+    scriptParts.filter(({ isHandled }) => isHandled !== true),
+    files.modes,
+    planning,
+  )
+  const earlyFiles = [...files.first, ...files.afterUsers]
+  const isSudo = ({ kind }: Resource) => kind === 'sudo' || kind === 'edit'
   const needs = software.filter(({ kind }) => kind === 'package').map(addressOf)
   const early = [
     ...files.first,
     ...planStep('storage', planning),
     ...mounts.local,
     ...planHostname(planning),
-    ...accounts.filter(({ kind }) => kind !== 'sudo'),
+    ...accounts.filter((one) => !isSudo(one)),
     ...files.afterUsers,
+    ...planSshdRestart(earlyFiles),
+    ...earlyFiles.flatMap(planRebootJobs),
     ...planStep('system', planning),
+    ...planLaterBoots(planning),
     ...planTimezone(planning),
   ]
-  const late = [...planCommands('runcmd', planning), ...planStep('final', planning), ...planStep('power', planning)]
+  const late = [...scripts.last, ...planStep('final', planning), ...planStep('power', planning)]
   const resources: readonly Resource[] = [
-    ...planCommands('bootcmd', planning).flatMap(planBootScript),
+    ...scripts.first,
     ...early.map((resource) => ({ ...resource, stage: 'early' as const })),
     ...software,
     // sudo may be one of the packages, and the rules can only be checked once it is installed.
-    ...accounts.filter(({ kind }) => kind === 'sudo'),
+    ...accounts.filter(isSudo),
     ...planStep('software', planning),
     ...mounts.remote,
     // Only the machine knows which package creates a file's owner.
     ...files.deferred.map((file) => ('owner' in file && file.owner?.isOfProgram === true ? { ...file, needs } : file)),
+    ...planSshdRestart(files.deferred),
     ...planStep('management', planning),
     ...late.map((resource) => ({ ...resource, stage: 'late' as const })),
   ]
@@ -86,13 +99,21 @@ export function planCloudConfig(
 /** Reports the top-level keys that have no effect. @returns whether there is any other key */
 function checkKeys({ root, problems }: Planning): boolean {
   let isUsed = false
-  for (const [key, { keySpan }] of root.entries) {
+  for (const [key, { keySpan, node }] of root.entries) {
     const known = CLOUD_CONFIG_KEYS.get(key)
     if (known === undefined) {
       const hint = () =>
         didYouMean(key, CLOUD_CONFIG_KEYS.keys()) ??
         'Check its indentation, or see "Cloud-config" in the documentation for all keys.'
       problems.add('unknown-key', keySpan, `Unknown cloud-config key "${shown(key)}"; it is ignored`, hint)
+    } else if (key === 'allow_public_ssh_keys' && node.kind === 'scalar' && node.value === false) {
+      const hint = 'Remove them from authorized_keys in runcmd, or start the machine without a key pair.'
+      problems.add(
+        'needs-first-boot',
+        keySpan,
+        'The keys from the cloud are already installed, and are not removed',
+        hint,
+      )
     } else if (known.handledBy === 'nobody') {
       problems.add('key-without-effect', keySpan, `"${key}" has no effect in a context`, known.description)
     } else isUsed = true

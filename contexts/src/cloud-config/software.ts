@@ -9,6 +9,7 @@ import {
   listNode,
   mapNode,
   plainNode,
+  scalarsIn,
 } from '../userdata/config-node.ts'
 import type { ProblemList } from '../userdata/diagnostics/problem.ts'
 import { APT_KEYS, APT_SOURCE_KEYS } from './keys.ts'
@@ -135,7 +136,11 @@ function planApt(planning: Planning): readonly RepositoryResource[] {
 }
 
 /** Returns undefined for a PPA, a key without a source, several lines, and variables that only cloud-init knows. */
-function readAptSource(id: string, entry: ConfigMap, { facts, problems }: Planning): RepositoryResource | undefined {
+function readAptSource(
+  id: string,
+  entry: ConfigMap,
+  { root, facts, problems }: Planning,
+): RepositoryResource | undefined {
   const name = (textAt(entry, 'filename') ?? id).replace(/\.list$/, '')
   const ownKey = readAptKey(entry)
   const written = textAt(entry, 'source')?.trim() ?? ''
@@ -151,9 +156,12 @@ function readAptSource(id: string, entry: ConfigMap, { facts, problems }: Planni
   if (line === undefined || !REPOSITORY.test(name)) return undefined
   const { url, suite, components } = line
   const { 'signed-by': signedBy = '', trusted, ...options } = line.options
-  const signed: SigningKey = signedBy.startsWith('/')
-    ? { form: 'installed', path: signedBy }
-    : (ownKey ?? { form: 'installed' })
+  // Only cloud-init writes the key to the file in which another source expects it.
+  const usesKey = ({ node }: ConfigEntry) =>
+    node !== entry && scalarsIn(childOf(node, 'source'))[0]?.scalar.text.includes(`.gpg.d/${name}.gpg`)
+  const sources = childOf(childOf(root, 'apt'), 'sources')
+  if (ownKey !== undefined && sources?.kind === 'map' && [...sources.entries.values()].some(usesKey)) return undefined
+  const signed: SigningKey = ownKey ?? { form: 'installed', ...(signedBy.startsWith('/') && { path: signedBy }) }
   const key: SigningKey = trusted === 'yes' ? { form: 'unsigned' } : signed
   const source = {
     type: 'apt',
@@ -178,7 +186,7 @@ function readAptKey(entry: ConfigMap): SigningKey | undefined {
   const armored = checkedAt(entry, 'key', isArmored, 'an ASCII-armored PGP public key')
   if (armored !== undefined) return { form: 'inline', armored }
   const keyId = checkedAt(entry, 'keyid', isKeyId, 'the fingerprint of a key')?.replace(/^0x| /g, '').toUpperCase()
-  const keyserver = checkedAt(entry, 'keyserver', (text) => /^\w[\w.:/-]*$/.test(text), 'a host name or URL')
+  const keyserver = checkedAt(entry, 'keyserver', (text) => /^\w[\w.:/?&=%+~-]*$/.test(text), 'a host name or URL')
   return keyId === undefined ? undefined : { form: 'keyserver', keyserver: keyserver ?? DEFAULT_KEYSERVER, keyId }
 }
 

@@ -1,5 +1,5 @@
 import { Secret } from '@muster/protocol/secret.ts'
-import type { CloudInitResource } from '../resources/resource.ts'
+import type { CloudInitResource, FileResource } from '../resources/resource.ts'
 import { writeYaml } from '../userdata/cloud-config/write-yaml.ts'
 import { type ConfigNode, childOf, mapNode, plainNode, textNode } from '../userdata/config-node.ts'
 import { CLOUD_CONFIG_KEYS } from './keys.ts'
@@ -62,6 +62,16 @@ export function passOtherKeys({ root, passed, problems }: Planning): void {
   // The module assumes a first boot. It would replace all host keys, and bar the keys from the cloud for root.
   support('ssh', 'ssh_deletekeys', childOf(root, 'ssh_deletekeys') ?? plainNode('false', root.span))
   support('ssh', 'allow_public_ssh_keys', plainNode('false', root.span))
+}
+
+/** Leaves cloud-init the keys whose modules it runs at every boot, and whose effect would otherwise end. */
+export function planLaterBoots({ passed }: Planning): readonly FileResource[] {
+  return passed.flatMap(({ key, node }) => {
+    if (key !== 'disable_ec2_metadata' && key !== 'growpart') return []
+    const content = new TextEncoder().encode(writeYaml(mapNode([[key, node]], node.span)))
+    const path = `/etc/cloud/cloud.cfg.d/99_muster_${key}.cfg`
+    return { kind: 'file', path, content, mode: 0o644, owner: {}, origin: originOf(node) }
+  })
 }
 
 /** Plans one step of the machine's cloud-init, or nothing if none of its modules has settings. */

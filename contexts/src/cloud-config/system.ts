@@ -1,6 +1,6 @@
 import { findLayout } from '../distributions/distributions.ts'
 import { isHostName } from '../plugins/names.ts'
-import type { MountResource, Resource } from '../resources/resource.ts'
+import { addressOf, type MountResource, type Resource } from '../resources/resource.ts'
 import { type ConfigNode, childOf, listNode } from '../userdata/config-node.ts'
 import { normalizePath } from './files.ts'
 import type { Planning } from './planning.ts'
@@ -13,6 +13,19 @@ const METADATA_DEVICE = /^(?:ami|root|swap|ephemeral\d*|ebs\d*)(?:\.\d+)?$/
 /** File systems that the kernel mounts without a helper program. */
 const LOCAL_TYPE =
   /^(?:auto|none|bind|swap|ext[234]|xfs|btrfs|vfat|iso9660|udf|squashfs|tmpfs|ramfs|hugetlbfs|overlay|9p|virtiofs)$/
+
+const SSHD_PATHS = [
+  '/etc/ssh/',
+  '/etc/default/ssh',
+  '/etc/sysconfig/sshd',
+  ...['/etc', '/lib', '/usr/lib'].flatMap((top) => [`${top}/systemd/system/ssh.`, `${top}/systemd/system/sshd.`]),
+]
+
+/** At a first boot, sshd starts after the files are written. The agent adds the restarts of the machine's other daemons. */
+export function planSshdRestart(files: readonly Resource[]): readonly Resource[] {
+  const file = files.find((one) => 'path' in one && SSHD_PATHS.some((start) => one.path.startsWith(start)))
+  return file === undefined ? [] : [{ kind: 'restart', unit: 'sshd', paths: SSHD_PATHS, origin: file.origin }]
+}
 
 /** Plans `hostname` and `fqdn`. Enterprise Linux prefers the fully qualified name, and Debian the short one. */
 export function planHostname({ root, facts, problems }: Planning): readonly Resource[] {
@@ -54,6 +67,13 @@ export function planMounts({ root, problems, passed }: Planning): Record<'local'
     else mounts.push(toMount(item, [device, path, ...rest]))
   })
   if (others[0] !== undefined) passed.push({ module: 'mounts', key: 'mounts', node: listNode(others, others[0].span) })
+  // A disk's name depends on the hypervisor, so texts list several for one mount point.
+  mounts = [...Map.groupBy(mounts, addressOf).values()].flatMap((same) => {
+    const [one, ...alternatives] = same
+    return one !== undefined && alternatives.some(({ device }) => device !== one.device)
+      ? { ...one, alternatives }
+      : same
+  })
   // Later mounts may lie inside a remote one, or bind a part of it.
   const first = mounts.findIndex(({ type, device }) => !LOCAL_TYPE.test(type) || /^\/\/|^[^/=]+:\//.test(device))
   return first === -1 ? { local: mounts, remote: [] } : { local: mounts.slice(0, first), remote: mounts.slice(first) }

@@ -66,7 +66,7 @@ export function planContext(written: ContextDocument, machine: InstanceFacts, op
   const selection = selectPlugins(document.ini.sections.get(SELECTION_SECTION), system)
   const diagnostics = [...document.diagnostics, ...substituted.diagnostics, ...selection.diagnostics]
   diagnostics.push(...checkSections(document.ini, selection.names))
-  const config = planCloudConfig(document.cloudConfigs, facts, secrets)
+  const config = planCloudConfig(document, facts, secrets)
   diagnostics.push(...config.diagnostics)
   const desired = [...planSetup(facts), ...config.resources]
   let isUsed = config.isUsed || isUsedWithoutPlugins(document, selection)

@@ -61,6 +61,7 @@ export function describeRemoval({
   readonly summary: string
 }): string {
   if (kind === 'port') return `firewall rule for ${summary.replace(/ (?:open|trusted), .*/, '')}`
+  if (kind === 'restart') return `settings of ${summary.split(' ')[0]} (restarts it)`
   if (kind !== 'service' && kind !== 'repository') return summary
   return summary.replace(/ enabled\b.*/, ' (returns to its earlier state)')
 }
@@ -97,6 +98,8 @@ function describe(resource: Resource): string {
       return `cloud-init runs ${resource.modules.join(', ')}${resource.isAfterApply === true ? ' after the apply' : ''}`
     case 'service':
       return `service ${resource.unit} enabled and started${restarts(resource)}`
+    case 'restart':
+      return `${resource.unit} ${resource.unit === 'sshd' ? 'checked and ' : ''}restarted when its configuration changes`
     case 'hostname':
       return `host name ${resource.name}`
     case 'swap':
@@ -174,9 +177,9 @@ function describeAppend(resource: AppendResource): string {
   return `text at the end of ${path} (${[...attributes, contentOf(resource)].join(', ')})`
 }
 
-function describeMount({ device, path, type, options }: MountResource): string {
+function describeMount({ device, path, type, options, alternatives = [] }: MountResource): string {
   const shown = options.replace(/(?<=(?:^|,)(?:pass|password2?|secret)=)[^,]*/g, MASK)
-  return `mount ${device}${path.startsWith('/') ? ` on ${path}` : ''} (${type}; ${shown})`
+  return `mount ${[device, ...alternatives.map((one) => one.device)].join(' or ')}${path.startsWith('/') ? ` on ${path}` : ''} (${type}; ${shown})`
 }
 
 function describeEditResource(resource: EditResource): string {
@@ -192,7 +195,10 @@ function describeUser(resource: UserResource): string {
     value === undefined ? [] : `${name} ${value}`,
   )
   if (resource.groups.length > 0) parts.push(`also in ${resource.groups.join(', ')}`)
-  if (resource.groupsWhenCreated.length > 0) parts.push(`added to ${resource.groupsWhenCreated.join(', ')} on creation`)
+  if (resource.groupsWhenCreated.length > 0)
+    parts.push(
+      `added to ${resource.groupsWhenCreated.join(', ')}${resource.updates?.includes('groups') === true ? '' : ' on creation'}`,
+    )
   if (resource.whenMissing === 'skip') parts.push('only if it exists')
   const title = `${resource.isSystem === true ? 'system user' : 'user'} ${resource.name}`
   return parts.length === 0 ? title : `${title} (${parts.join('; ')})`
@@ -241,7 +247,7 @@ function describeScript(resource: ScriptResource): string {
   const location = resource.phase === 'before' ? 'before everything else' : 'after everything else'
   const mode = resource.interpreter.posix ? ' (POSIX mode)' : ''
   const { program, flags = [] } = resource.interpreter
-  return `${resource.name === undefined ? '' : `${resource.name} `}script of ${lines} lines ${location}, run by ${[program, ...flags].join(' ')}${mode}, once for this context`
+  return `${resource.name === undefined ? '' : `${resource.name} `}script of ${lines} lines ${location}, run by ${[program, ...flags].join(' ')}${mode}, once${resource.isOnce === true ? '' : ' for this context'}`
 }
 
 function restarts({ restartOn, reloadOn = [] }: ServiceResource): string {

@@ -20,6 +20,7 @@ export type Resource =
   | SshKeyResource
   | SudoResource
   | ServiceResource
+  | RestartResource
   | HostnameResource
   | TimezoneResource
   | MountResource
@@ -146,6 +147,11 @@ export interface UserResource extends Common {
   readonly groups: readonly string[]
   /** With `keep`, an account that no context created only joins `groups`, as with cloud-init. @default 'update' */
   readonly whenPresent?: 'update' | 'keep'
+  /**
+   * The settings that a person's account gets despite `keep`, along with `group`, because at a first boot it would have
+   * been new. It is then a failure if its `uid`, `home` or `expiresOn` differ.
+   */
+  readonly updates?: readonly ('groups' | 'shell' | 'gecos')[]
   /** With `skip`, a missing account is not created. @default 'create' */
   readonly whenMissing?: 'create' | 'skip'
   /**
@@ -182,7 +188,7 @@ export interface PasswordResource extends Common {
   readonly password: PasswordValue
   /** Whether a `plain` or `hash` password is stored but disabled, as by `passwd --lock`. @default false */
   readonly isLocked?: boolean
-  /** Whether a `plain` or `hash` password is ignored for an account that no context created. @default false */
+  /** Whether a `plain` or `hash` password is ignored for a system account that no context created. @default false */
   readonly isForNewAccount?: boolean
 }
 
@@ -232,6 +238,15 @@ export interface ServiceResource extends Common {
   readonly validate?: { readonly argv: readonly [string, ...string[]]; readonly hint: string }
 }
 
+/** Restarts a running unit whose configuration has changed, and again when that is undone. A stopped one stays stopped. */
+export interface RestartResource extends Common {
+  readonly kind: 'restart'
+  /** A unit's full name, or `sshd`, whose configuration is checked first and whose failure rolls the apply back. */
+  readonly unit: string
+  /** Prefixes of the paths that configure it. */
+  readonly paths: readonly string[]
+}
+
 /** The host name, set immediately and persisted across reboots. */
 export interface HostnameResource extends Common {
   readonly kind: 'hostname'
@@ -257,6 +272,8 @@ export interface MountResource extends Common {
   readonly options: string
   readonly dump: number
   readonly pass: number
+  /** Entries for the same mount point with other devices. The first whose device exists is used. @default none */
+  readonly alternatives?: readonly MountResource[]
 }
 
 /**
@@ -304,8 +321,10 @@ export interface CommandResource extends Common {
 export interface ScriptResource extends Common {
   readonly kind: 'script'
   readonly phase: 'before' | 'after'
-  /** The cloud-config key that the script was made from. It replaces the phase and number in the address. */
-  readonly name?: 'bootcmd' | 'runcmd'
+  /** The cloud-config key, file or part that the script was made from. It replaces the phase and number in the address. */
+  readonly name?: string
+  /** Whether later versions of the context leave it alone once it has run. @default false */
+  readonly isOnce?: boolean
   /** Distinguishes scripts of the same phase, starting at 1. @default 1 */
   readonly number?: number
   /** Full text including the `#!` line. It is a Secret because scripts often contain tokens. */
@@ -459,6 +478,8 @@ export function addressOf(resource: Resource): string {
       return `ssh-key:${resource.user}:${resource.key}`
     case 'service':
       return `service:${resource.unit}`
+    case 'restart':
+      return `restart:${resource.unit}${resource.stage === 'early' ? ':early' : ''}`
     case 'hostname':
     case 'timezone':
       return resource.kind
@@ -491,6 +512,7 @@ export const UNDO_BY_KIND: Readonly<Record<ResourceKind, Undo>> = {
   password: 'exact',
   'ssh-key': 'exact',
   service: 'best-effort',
+  restart: 'best-effort',
   sudo: 'exact',
   hostname: 'exact',
   timezone: 'exact',

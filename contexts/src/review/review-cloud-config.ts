@@ -1,6 +1,7 @@
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import { readWrittenFiles, type WrittenFile } from '../cloud-config/files.ts'
 import { CLOUD_CONFIG_KEYS } from '../cloud-config/keys.ts'
+import { scriptRankOf } from '../cloud-config/scripts.ts'
 import { findSecretsIn } from '../cloud-config/secret-values.ts'
 import type { Parameter } from '../parameters/declarations.ts'
 import { replaceParameters } from '../parameters/references.ts'
@@ -118,7 +119,7 @@ function fileItem({ path, entry, content }: WrittenFile, isPublic: boolean): Rev
     const fallback = content === undefined ? [] : [new TextDecoder().decode(content)]
     return { title: `File ${path}`, text: [...lines, ...fallback].join('\n') }
   }
-  const title = `File ${path}${lines.length === 0 ? '' : ` (${shorten(lines.join(', '), 200)})`}`
+  const title = `File ${path}${lines.length === 0 ? '' : ` (${shorten(lines.join(', '), 200)})`}${scriptRankOf(path) >= 0 ? ', run as root' : ''}`
   // A shell also runs a script that has invalid bytes, so only executables are summarized.
   const text = new TextDecoder().decode(content)
   const isBinary = content[0] === 0x7f && text.startsWith('ELF', 1)

@@ -10,6 +10,7 @@ import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { keyOf } from '../plugins/registry.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { KeySchema } from '../sections/schema.ts'
+import { isScriptPart } from '../userdata/context-parts.ts'
 import { isError } from '../userdata/diagnostics/diagnostic.ts'
 import type { ContextDocument, LeadingScript } from '../userdata/document.ts'
 import { decodeBase64Leniently } from '../userdata/encoding/base64.ts'
@@ -158,13 +159,13 @@ function optionItems({ ini }: ContextDocument, shownValue: ShownValue, isPublic:
   )
 }
 
-/** Lists the parts that programs other than the agent act on when the context is used as user-data. */
+/** Lists the parts that are written for programs other than the agent. */
 function outerItems({ foreignParts, publicKeys, bootBlock }: ContextDocument): readonly ReviewItem[] {
   const boot = [...bootBlock.settings].filter(([key]) => !HARMLESS_BOOT_KEY.test(key))
   return [
     { title: 'SSH keys that can log in as root', text: publicKeys.join('\n') },
     ...foreignParts.map(({ contentType, text }) => ({
-      title: `Part of type ${shorten(contentType, 60)}, which cloud-init may run as root`,
+      title: `Part of type ${shorten(contentType, 60)}, ${isScriptPart({ contentType, text }) ? '' : 'which cloud-init may '}run as root`,
       text,
     })),
     {

@@ -28,6 +28,7 @@ export function relocate(parts: ContextParts, span: Span): ContextParts {
       diagnostics: [],
     },
     cloudConfigs: parts.cloudConfigs.map((part) => relocatePart(part, span)),
+    foreignParts: parts.foreignParts.map((part) => ({ ...part, span })),
     bootBlock: { ...bootBlock, span: bootBlock.span === undefined ? undefined : span },
     diagnostics: diagnostics.map((one) => {
       return { ...one, span, message: withEncodedLine(one.message, one.span.start.line) }
@@ -85,8 +86,15 @@ function mergeIni(left: IniPart, right: IniPart): IniPart {
   return { sections, diagnostics: [...left.diagnostics, ...right.diagnostics] }
 }
 
-/** Wraps a part that is meant for another program, with a diagnostic at its location. */
-export function leaveAlone(part: ForeignPart, span: Span, isForCloudInit: boolean): ContextParts {
+/** Whether a part is a script or a boothook, which Muster runs as cloud-init would. */
+export function isScriptPart({ contentType, text }: Pick<ForeignPart, 'contentType' | 'text'>): boolean {
+  return (
+    /^text\/(?:x-shellscript(?:-per-(?:boot|instance|once))?|cloud-boothook)$/.test(contentType) && !isBootstrap(text)
+  )
+}
+
+/** Wraps a part that is written for another program, with a diagnostic unless Muster runs it. */
+export function keepForeign(part: Omit<ForeignPart, 'span'>, span: Span, isForCloudInit: boolean): ContextParts {
   const name = part.filename === undefined ? '' : ` ("${part.filename}")`
   const what = `A part of type ${part.contentType}${name}`
   const diagnostic = isBootstrap(part.text)
@@ -94,7 +102,7 @@ export function leaveAlone(part: ForeignPart, span: Span, isForCloudInit: boolea
     : isForCloudInit
       ? problem('part-for-cloud-init', span, `${what} is not applied by Muster`, CLOUD_INIT_HINT)
       : problem('part-not-used', span, `${what} has no known section and is ignored`)
-  return { ...NOTHING, foreignParts: [part], diagnostics: [diagnostic] }
+  return { ...NOTHING, foreignParts: [{ ...part, span }], diagnostics: isScriptPart(part) ? [] : [diagnostic] }
 }
 
 const CLOUD_INIT_HINT =

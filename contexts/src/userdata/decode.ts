@@ -2,7 +2,7 @@ import { splitBootBlock } from './boot/boot-block.ts'
 import { readGlidein } from './boot/glidein.ts'
 import { splitBlocks, startsAsCloudConfig } from './cloud-config/find-blocks.ts'
 import { readCloudConfig } from './cloud-config/read-yaml.ts'
-import { isBootstrap, leaveAlone, mergeParts, NOTHING, relocate } from './context-parts.ts'
+import { isBootstrap, keepForeign, mergeParts, NOTHING, relocate } from './context-parts.ts'
 import { readContextSh, type ShellVariable } from './context-sh.ts'
 import type { Diagnostic } from './diagnostics/diagnostic.ts'
 import { createProblemList, problem, sortProblems } from './diagnostics/problem.ts'
@@ -12,20 +12,12 @@ import { readBytesAsText } from './encoding/readable-text.ts'
 import { withoutIndentation } from './ini/indentation.ts'
 import { readIni } from './ini/ini-reader.ts'
 import { knownHeader } from './known-sections.ts'
-import { isMime } from './mime/mime-parser.ts'
-import { readMessage, textOf } from './mime/mime-parts.ts'
+import { readArchive } from './mime/archive.ts'
+import { isMime, type MimePart } from './mime/mime-parser.ts'
+import { readMessage, readParts, textOf, typeByMarker } from './mime/mime-parts.ts'
 import { splitScripts } from './scripts/script.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from './text.ts'
 
-/** Prefixes of texts that only cloud-init reads, with their MIME types. */
-const CLOUD_INIT_STARTS: readonly (readonly [start: string, contentType: string])[] = [
-  ['#cloud-config-archive', 'text/cloud-config-archive'],
-  ['#cloud-config-jsonp', 'text/cloud-config-jsonp'],
-  ['## template:', 'text/jinja2'],
-  ['#cloud-boothook', 'text/cloud-boothook'],
-  ['#include', 'text/x-include-url'],
-  ['#part-handler', 'text/part-handler'],
-]
 /** Maximum nesting depth of encoded texts. */
 const MAX_DEPTH = 4
 /** Maximum number of cloud-configs per context, since each may take a while to parse. */
@@ -41,6 +33,16 @@ export function decodeContext(text: string, found: readonly Diagnostic[] = []): 
   const lines = splitLines(text)
   const { diagnostics, ...parts } = readText(lines, { depth: 0, budget: { cloudConfigs: MAX_CLOUD_CONFIGS } })
   return { ...parts, lines, diagnostics: sortProblems([...found, ...diagnostics]) }
+}
+
+/** Parses one part of a MIME message. */
+export function decodePart(part: MimePart): ContextParts {
+  return readParts([part], innerReader({ depth: 0, budget: { cloudConfigs: MAX_CLOUD_CONFIGS } }))
+}
+
+function innerReader({ depth, budget }: Reading) {
+  return (lines: readonly Line[], isCloudConfig: boolean) =>
+    readText(lines, { depth: depth + 1, budget, isCloudConfig })
 }
 
 interface Reading {
@@ -60,7 +62,7 @@ function readText(written: readonly Line[], reading: Reading): ContextParts {
 }
 
 function readPlainText(lines: readonly Line[], reading: Reading): ContextParts {
-  const { depth, budget } = reading
+  const { depth } = reading
   const first = lines.find(({ text }) => !isBlank(text))
   const last = lines.at(-1)
   if (first === undefined || last === undefined) return NOTHING
@@ -78,19 +80,18 @@ function readPlainText(lines: readonly Line[], reading: Reading): ContextParts {
   }
   const packed = depth < MAX_DEPTH ? undoBase64(text) : undefined
   if (packed !== undefined) return readEncoded(packed, span, reading)
-  if (isMime(lines)) {
-    return readMessage(lines, (part, isCloudConfig) => readText(part, { depth: depth + 1, budget, isCloudConfig }))
-  }
+  if (isMime(lines)) return readMessage(lines, innerReader(reading))
   const variables = depth < MAX_DEPTH ? readContextSh(lines) : undefined
   if (variables !== undefined) return readVariables(variables, reading)
   if (isBootstrap(text) && text.startsWith('#!'))
-    return leaveAlone(foreignPart('text/x-shellscript', lines), span, true)
+    return keepForeign(foreignPart('text/x-shellscript', lines), span, true)
   return readContext(lines, reading)
 }
 
 /** Reads the sections, scripts, cloud-configs and boot block of one text, and any cloud-init content above them. */
-function readContext(all: readonly Line[], { budget, isCloudConfig = false }: Reading): ContextParts {
-  const { foreign, lines } = splitCloudInit(all)
+function readContext(all: readonly Line[], reading: Reading): ContextParts {
+  const { budget, isCloudConfig = false } = reading
+  const { foreign, lines } = splitCloudInit(all, reading)
   const problems = createProblemList()
   const { scripts, rest } = splitScripts(lines, problems)
   const yaml = splitBlocks(
@@ -176,18 +177,25 @@ function withoutBoms(lines: readonly Line[], problems: ReturnType<typeof createP
 }
 
 /** If the text starts like cloud-init input, splits off everything above the first known section. */
-function splitCloudInit(lines: readonly Line[]): { readonly foreign?: ContextParts; readonly lines: readonly Line[] } {
+function splitCloudInit(
+  lines: readonly Line[],
+  reading: Reading,
+): { readonly foreign?: ContextParts; readonly lines: readonly Line[] } {
   const first = lines.find(({ text }) => !isBlank(text) && !/^---\s*$/.test(text))
-  const type = isBootstrap(textOf(lines.slice(0, 2)))
-    ? 'text/cloud-config'
-    : CLOUD_INIT_STARTS.find(([start]) => first?.text.startsWith(start) === true)?.[1]
+  const type = isBootstrap(textOf(lines.slice(0, 2))) ? 'text/cloud-config' : typeByMarker(first?.text ?? '')
   if (first === undefined || type === undefined) return { lines }
   const header = lines.findIndex((line) => knownHeader(line.text) !== undefined)
   const count = header === -1 ? lines.length : header
+  if (type === 'text/cloud-config-archive' && reading.budget.cloudConfigs > 0) {
+    reading.budget.cloudConfigs -= 1
+    const problems = createProblemList()
+    const entries = readParts(readArchive(lines.slice(0, count), problems), innerReader(reading))
+    return { foreign: mergeParts(entries, { ...NOTHING, diagnostics: problems.all() }), lines: lines.slice(count) }
+  }
   const part = foreignPart(type, lines.slice(0, count))
-  return { foreign: leaveAlone(part, spanOf(first), true), lines: lines.slice(count) }
+  return { foreign: keepForeign(part, spanOf(first), true), lines: lines.slice(count) }
 }
 
-function foreignPart(contentType: string, lines: readonly Line[]): ForeignPart {
+function foreignPart(contentType: string, lines: readonly Line[]): Omit<ForeignPart, 'span'> {
   return { contentType, filename: undefined, text: textOf(lines) }
 }

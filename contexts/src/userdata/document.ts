@@ -56,11 +56,14 @@ export interface BootBlock {
   readonly span: Span | undefined
 }
 
-/** A part of the user-data that is meant for another program. */
+/** A part of the user-data that is written for another program. Of these, Muster runs cloud-init's scripts. */
 export interface ForeignPart {
   readonly contentType: string
   readonly filename: string | undefined
   readonly text: string
+  readonly span: Span
+  /** Whether the machine's cloud-init got it at boot. @default false */
+  readonly isHandled?: boolean
 }
 
 /** Returns the exact text from which a document was decoded. */

@@ -13,12 +13,12 @@ const CONTEXT = 'A context has sections such as [cernvm] with KEY=VALUE options.
 
 /** Patterns for texts that are commonly mistaken for a context. The first match wins. */
 const STARTS: readonly (readonly [start: RegExp, what: string, hint: string])[] = [
-  [/^#cloud-config-archive/, 'a cloud-config archive for cloud-init', CLOUD_INIT],
+  [/^#cloud-config-archive/, 'a cloud-config archive without a cloud-config or a script', CLOUD_INIT],
   [/^#cloud-config-jsonp/, 'a cloud-config patch for cloud-init', CLOUD_INIT],
   [/^#cloud-config/, 'the bootstrap, which installs the agent', CLOUD_INIT],
   [/^## *template:/, 'a template for cloud-init', CLOUD_INIT],
   [/^#include/, 'an include list for cloud-init', CLOUD_INIT],
-  [/^#(?:cloud-boothook|part-handler|upstart-job)/, 'a program for cloud-init', CLOUD_INIT],
+  [/^#(?:part-handler|upstart-job)/, 'a program for cloud-init', CLOUD_INIT],
   [/^#!/, 'a script that is not run', CONTEXT],
   [
     /^(?:<!doctype html|<html)/i,

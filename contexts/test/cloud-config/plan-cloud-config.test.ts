@@ -434,3 +434,25 @@ test('no value of any shape makes planning, the review or the check for secrets 
     { seed: 1, numRuns: 600 },
   )
 })
+
+test('a given key is used although signed-by names a file, and cloud-init writes one that sources share', () => {
+  const source = 'source: "deb [signed-by=/etc/apt/trusted.gpg.d/site.gpg] https://example.org/ stable main"'
+  const yaml = `apt:\n  sources:\n    site.list: { ${source}, keyid: ABCDEF0123456789 }\n`
+  expect(plan(yaml).of('repository')).toMatchObject([{ source: { key: { keyId: 'ABCDEF0123456789' } } }])
+  expect(plan(`${yaml}    more: { ${source} }`).addresses).toEqual(['cloud-init:system', 'repository:more'])
+})
+
+test("a file in cloud-init's script folders runs if it is executable, even one that is downloaded", () => {
+  const { of, problems } = plan(`runcmd: [ls]
+write_files:
+  - { path: /var/lib/cloud/scripts/per-instance/a }
+  - { path: /var/lib/cloud/scripts/per-instance/b, permissions: '0700', source: { uri: 'https://example.org/b' } }`)
+  expect(of('script').map(({ name }) => name)).toEqual(['scripts/per-instance/b', 'runcmd'])
+  expect(problems).toEqual(['4:unusual-value'])
+})
+
+test('the metadata service is blocked at later boots too', () => {
+  expect(plan('disable_ec2_metadata: true').addresses).toContain(
+    'path:/etc/cloud/cloud.cfg.d/99_muster_disable_ec2_metadata.cfg',
+  )
+})

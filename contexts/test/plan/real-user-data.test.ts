@@ -59,10 +59,11 @@ const PARTS: readonly Row[] = [
     reported: [],
   },
   {
-    name: 'a part of plain text, whose script cloud-init runs',
+    name: 'a part of plain text, with a script',
     input: message(part('text/plain; charset=utf-8', CONTEXT)),
     users: ['mia'],
-    reported: ['8:part-for-cloud-init'],
+    scripts: ['after'],
+    reported: [],
   },
   { name: 'a part of an unknown type', input: message(part('text/x-site', INI)), users: ['mia'], reported: [] },
   {
@@ -248,7 +249,7 @@ describe('a text that contains no context', () => {
     ['', 'an empty text'],
     ['\n# later\n', 'nothing but comments'],
     ['#cloud-config\n', 'this cloud-config'],
-    ['#cloud-config-archive\n- content: x\n', 'a cloud-config archive'],
+    ['#cloud-config-archive\n[]\n', 'a cloud-config archive'],
     [Buffer.from('#include\nhttps://example.org/\n').toString('base64'), 'an include list'],
     ['## template: jinja\n#cloud-config\n', 'a template for cloud-init'],
     ['users:\n  - name: mia\n', 'a YAML document'],

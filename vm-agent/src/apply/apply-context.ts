@@ -24,12 +24,13 @@ import { createJournal } from './journal/journal.ts'
 import { recoverJournal } from './journal/recover-journal.ts'
 import { createTransaction, type Transaction, type TransactionDeps } from './journal/transaction.ts'
 import type { ApplySetting } from './machine.ts'
-import { problemsOf } from './outcome.ts'
+import { notCarriedOut, problemsOf } from './outcome.ts'
 import { startDeferredUnits } from './packages/deferred-units.ts'
 import { postponePackages } from './packages/interrupted.ts'
 import type { PackageHost } from './packages/package-manager.ts'
 import { undoPackages } from './packages/remove.ts'
 import { findProgram } from './programs/find-program.ts'
+import { withRestarts } from './services/configured-daemons.ts'
 import { daemonCheck } from './services/daemon-check.ts'
 import { serviceCheck } from './services/service-check.ts'
 import { recordApply } from './state/apply-history.ts'
@@ -104,7 +105,7 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
     { ...settingOf(deps, request, plan), packageManager },
     await loadPriorState(deps, { isPreview: true }),
   )
-  const execution = newExecution()
+  const execution = newExecution(diagnostics)
   const incomplete = incompleteReason({ diagnostics, waitingFor })
   const isBareTree = !request.isStrict && (await hasNoSystem(machine))
   await executePlan(plan, machine, execution, { isStrict: false, incomplete, canLeaveOut: true, isBareTree })
@@ -162,7 +163,7 @@ async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWo
     request.onProgress?.(progress)
   }
   const options = { ...request, onProgress, incomplete: incompleteReason(planned), canLeaveOut: !request.isStrict }
-  const execution = newExecution()
+  const execution = newExecution(planned.diagnostics)
   if (request.isStrict) {
     const rehearsal = createPreviewMachine(setting, await loadPriorState(deps, { isPreview: true }))
     const refusal = await strictRefusal(plan, rehearsal, { execution, options })
@@ -229,14 +230,18 @@ async function planFor(deps: ApplyDeps, request: PreviewRequest) {
   const { root } = deps
   const facts = await deps.readFacts(request.signal === undefined ? { root } : { root, signal: request.signal })
   const placeholders = (await deps.readPlaceholders?.()) ?? ({ kind: 'no-cluster' } as const)
-  const document = decodeContext(request.text, request.found)
+  const decoded = decodeContext(request.text, request.found)
+  const tree = createDiskTree(root)
+  const { document, isHandled } =
+    request.isForced === true ? { document: decoded, isHandled: false } : await findHandledAtBoot(decoded, tree)
   const parameters = await parametersFor(deps.stateDirectory, request, document)
   const result = planContext(document, facts, { isStrict: request.isStrict, placeholders, parameters })
-  const tree = createDiskTree(root)
-  const handled = request.isForced === true ? undefined : await findHandledAtBoot(document, tree)
-  const diagnostics = handled === undefined ? result.diagnostics : [handled, ...result.diagnostics]
-  const resources = result.plan?.resources.filter((one) => handled === undefined || isLeftToAgent(one)) ?? []
-  const plan = result.plan && { ...result.plan, resources: await withHostsTemplate(resources, tree) }
+  const diagnostics = result.diagnostics.filter(({ code }) => !isHandled || code !== 'needs-first-boot')
+  const resources = result.plan?.resources.filter((one) => !isHandled || isLeftToAgent(one)) ?? []
+  const plan = result.plan && {
+    ...result.plan,
+    resources: await withHostsTemplate(await withRestarts(resources, tree), tree),
+  }
   const packageManager = findLayout(facts.os)?.packageManager
   return { ...result, plan, diagnostics, packageManager, origins: originsOf(document, parameters) }
 }
@@ -370,6 +375,6 @@ async function remember(deps: ApplyDeps, { journal }: TransactionDeps, report: A
   }
 }
 
-function newExecution(): Execution {
-  return { changes: [], notDone: [], warnings: [] }
+function newExecution(diagnostics: readonly Diagnostic[] = []): Execution {
+  return { changes: [], notDone: notCarriedOut(diagnostics), warnings: [] }
 }

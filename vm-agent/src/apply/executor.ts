@@ -1,8 +1,10 @@
+import { CLOUD } from '@muster/contexts/cloud-config/scripts.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { type Change, isChange } from '@muster/contexts/resources/change.ts'
 import { describeRemoval, describeResource, describeUpdate } from '@muster/contexts/resources/describe.ts'
 import { addressOf, type Resource, type ScriptResource, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { findHiddenHomes } from './accounts/hidden-homes.ts'
 import { findMissingShells } from './accounts/missing-shells.ts'
 import { ApplyError, type ApplyErrorCode, throwIfStopped } from './apply-error.ts'
 import type { ApplyProgress, ApplyWarning, NotDone } from './apply-report.ts'
@@ -24,7 +26,7 @@ import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 /** Maximum displayed length of a resource address. SSH key addresses exceed it. */
 const MAX_ADDRESS_LENGTH = 80
 /** Prefix of file resource addresses. */
-const PATH = 'path:'
+const PATH = /^(?:path|append):/
 
 /** Results accumulated while a plan executes. They remain available if it fails. */
 export interface Execution {
@@ -99,7 +101,8 @@ interface PlanRun {
   readonly failed: Set<string>
   /** Addresses of the resources that were skipped so far. */
   readonly skipped: Set<string>
-  readonly runcmd: ScriptResource | undefined
+  /** `runcmd`, and the other scripts that cloud-init would run with it. */
+  readonly scripts: readonly ScriptResource[]
 }
 
 /**
@@ -116,8 +119,10 @@ export async function executePlan(
 ): Promise<void> {
   const failed = new Set<string>()
   const software = createSoftware(plan.resources, (resource) => findUnmetNeed(resource, failed))
-  const runcmd = plan.resources.filter((one) => one.kind === 'script').find(({ name }) => name === 'runcmd')
-  const planRun = { runcmd, execution, options, software, failed, skipped: new Set<string>() }
+  const scripts = plan.resources
+    .filter((one) => one.kind === 'script')
+    .filter(({ name, phase, isOnce }) => name !== undefined && phase === 'after' && isOnce !== true)
+  const planRun = { scripts, execution, options, software, failed, skipped: new Set<string>() }
   const total = plan.resources.length
   const reportRepair = (detail: string) =>
     options.onProgress?.({ index: 1, total, address: 'packages', phase: 'started', detail })
@@ -160,6 +165,7 @@ export async function executePlan(
   for (const [index, step] of changes.entries()) await runStep(step, { ...position, index: removals.length + index })
   note(execution, 'packages', [], await software.startDaemons(machine))
   execution.notDone.push(...(await findMissingShells(plan.resources, machine)))
+  execution.notDone.push(...(await findHiddenHomes(plan.resources, machine)))
   await recordResult(plan.resources, machine)
 }
 
@@ -215,7 +221,9 @@ async function executeResource(resource: Resource, machine: RecordingMachine, pl
   if (expectsDaemons(resource)) note(execution, 'packages', [], await software.startDaemons(machine))
   const finding = await inspectStep(resource, machine, planRun)
   // Programs often run a package manager themselves.
-  if (finding.action === 'run') await software.waitUntilIdle(machine)
+  // A cloud-init that is still booting would run a script in its folders too.
+  if (finding.action === 'run' || (finding.action !== 'none' && 'path' in resource && resource.path.startsWith(CLOUD)))
+    await software.waitUntilIdle(machine)
   const title = { address: addressOf(resource), kind: resource.kind, summary: describeResource(resource) }
   const earlier = machine.inventory.resources.get(title.address)?.summary
   const summary = finding.action === 'update' ? describeUpdate(resource, earlier) : title.summary
@@ -262,7 +270,7 @@ async function staysStopped(resource: Resource, machine: RecordingMachine, { exe
 async function inspectStep(resource: Resource, machine: RecordingMachine, planRun: PlanRun): Promise<Finding> {
   const { software, options, failed } = planRun
   if (resource.kind === 'package') return software.install(resource, machine)
-  const kept = await keepAsRuncmdLeftIt(resource, planRun.runcmd, machine)
+  const kept = await keepAsRuncmdLeftIt(resource, planRun.scripts, machine)
   if (kept !== undefined) return kept
   const unmet = findUnmetNeed(resource, failed)
   if (unmet !== undefined) return notDoneHere(unmet.reason, false)
@@ -324,8 +332,8 @@ async function prune(
     execution.changes.push(changeOf({ ...managed, summary: describeRemoval(managed) }, finding))
     note(execution, address, [], finding.warnings)
     note(execution, address, [], (await finding.perform?.(machine))?.warnings)
-    if (finding.action !== 'none' && managed.address.startsWith(PATH))
-      machine.noteChangedPath(managed.address.slice(PATH.length))
+    if (finding.action !== 'none' && PATH.test(managed.address))
+      machine.noteChangedPath(managed.address.replace(PATH, ''))
   } catch (error) {
     if (!(error instanceof ApplyError) || FATAL.has(error.code)) throw error
     note(execution, address, [], [{ code: 'not-removed', message: `could not be removed: ${error.message}` }])

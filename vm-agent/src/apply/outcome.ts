@@ -1,4 +1,5 @@
 import type { Resource } from '@muster/contexts/resources/resource.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import type { ApplyProblems, ApplyProgress, ApplyWarning, NotDone } from './apply-report.ts'
 import type { Finding } from './handlers/handler.ts'
 import { isFailure } from './warning-codes.ts'
@@ -23,6 +24,19 @@ export function problemsOf({ notDone, warnings }: Reported): ApplyProblems {
     skipped: notDone.filter(({ isSkipped }) => isSkipped === true),
     warnings: warnings.filter((one) => !isFailure(one)),
   }
+}
+
+/** Returns the parts of a context that neither the agent nor cloud-init carries out, although they are no errors. */
+export function notCarriedOut(diagnostics: readonly Diagnostic[]): NotDone[] {
+  return diagnostics
+    .filter(({ code }) =>
+      ['part-for-cloud-init', 'needs-first-boot', 'mime-invalid', 'mime-too-many-parts'].includes(code),
+    )
+    .map(({ message, span }) => ({
+      address: 'context',
+      reason: `line ${span.start.line}: ${message}`,
+      needsRoot: false,
+    }))
 }
 
 /** Returns the progress with which a step ends, from what it has reported. */

@@ -53,3 +53,28 @@ test.each([
   await applyText(depsFor(root), found.context.text)
   expect(readTree(root, 'srv/file')).toBe('[cvmfs]\n')
 })
+
+test.each([
+  `## template: jinja\n${CONFIG}${SECTIONS}`,
+  `#include\nhttps://example.org/more\n${SECTIONS}`,
+  message('text/part-handler', `pass\n--b\nContent-Type: text/cloud-config\n\n${CONFIG}`),
+  `${CONFIG}allow_public_ssh_keys: false\n`,
+])('%j is partly applied, unless cloud-init got it at boot', async (text) => {
+  const notDone = async (userData: string) => (await applyText(depsFor(bootedWith(userData)), text)).summary.notDone
+  expect([
+    await notDone(''),
+    await notDone(message('text/amiconfig', text.replaceAll('--b', '--c'))),
+    await notDone(text),
+  ]).toEqual([1, 1, 0])
+})
+
+test.each([
+  message('text/x-shellscript', '#!/bin/sh\nls'),
+  '#cloud-boothook\nls\n',
+  '#cloud-config-archive\n- "runcmd: [ls]"\n',
+])('%j runs, unless cloud-init got it at boot', async (text) => {
+  const kinds = async (userData: string) =>
+    (await applyText(depsFor(bootedWith(userData)), text)).changes.map(({ kind }) => kind)
+  expect(await kinds('')).toContain('script')
+  expect(await kinds(text)).toEqual([])
+})

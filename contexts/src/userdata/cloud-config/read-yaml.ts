@@ -11,7 +11,14 @@ import {
   type Scalar,
   type YAMLMap,
 } from 'yaml'
-import type { CloudConfigPart, ConfigEntry, ConfigMap, ConfigNode, ConfigScalar } from '../config-node.ts'
+import {
+  type CloudConfigPart,
+  type ConfigEntry,
+  type ConfigMap,
+  type ConfigNode,
+  type ConfigScalar,
+  mapNode,
+} from '../config-node.ts'
 import type { ProblemList } from '../diagnostics/problem.ts'
 import { decodeBase64 } from '../encoding/base64.ts'
 import { typePlainValue } from '../plain-values.ts'
@@ -46,8 +53,11 @@ class InvalidYaml extends Error {
   }
 }
 
-/** Parses the lines of one cloud-config. Bounded in time and memory; mistakes are reported, never thrown. */
-export function readCloudConfig(lines: readonly Line[], problems: ProblemList): CloudConfigPart {
+/**
+ * Parses the lines of one cloud-config. Bounded in time and memory; mistakes are reported, never thrown.
+ * @param key - if given, the document may be any value, and is returned under this key
+ */
+export function readCloudConfig(lines: readonly Line[], problems: ProblemList, key?: string): CloudConfigPart {
   const [first, last] = [lines[0], lines.at(-1)]
   const span = first === undefined || last === undefined ? START : spanFrom(first, last)
   const text = lines.map((line) => line.text + (line.terminator === '' ? '' : '\n')).join('')
@@ -58,6 +68,7 @@ export function readCloudConfig(lines: readonly Line[], problems: ProblemList): 
     if (root === undefined || (root.kind === 'scalar' && root.value === null)) {
       return { text, span, root: { kind: 'map', entries: new Map(), span } }
     }
+    if (key !== undefined) return { text, span, root: mapNode([[key, root]], span) }
     if (root.kind === 'map') return { text, span, root }
     const hint = 'Write lines such as "packages: [git]".'
     throw new InvalidYaml(contents?.range[0] ?? 0, 'A cloud-config must consist of keys with values', hint)

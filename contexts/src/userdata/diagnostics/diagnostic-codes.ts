@@ -149,7 +149,11 @@ export const DIAGNOSTIC_CODES = {
   'part-for-cloud-init': {
     severity: 'warning',
     meaning:
-      'Only cloud-init reads this format, such as a Jinja template or an include list. It has no effect on a paired machine or in a cluster.',
+      'Only cloud-init reads this format, such as a Jinja template or an include list. The apply is partial unless cloud-init got the part at boot.',
+  },
+  'needs-first-boot': {
+    severity: 'warning',
+    meaning: 'The setting prevents something that cloud-init has already done at boot, so the apply is partial.',
   },
   'yaml-invalid': {
     severity: 'error',

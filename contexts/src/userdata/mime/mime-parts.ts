@@ -1,6 +1,6 @@
 import { readBootPart, splitBootBlock } from '../boot/boot-block.ts'
 import { startsAsCloudConfig } from '../cloud-config/find-blocks.ts'
-import { isBootstrap, leaveAlone, mergeParts, NOTHING, relocate } from '../context-parts.ts'
+import { isBootstrap, keepForeign, mergeParts, NOTHING, relocate } from '../context-parts.ts'
 import { createProblemList } from '../diagnostics/problem.ts'
 import type { ContextParts } from '../document.ts'
 import { knownHeader } from '../known-sections.ts'
@@ -22,16 +22,30 @@ const CLOUD_INIT_TYPES: ReadonlySet<string> = new Set([
 /** MIME types whose scripts cloud-init runs. Context sections may follow the script. */
 const SCRIPT_TYPES = /^text\/(?:plain|x-not-multipart|x-shellscript(?:-per-\w+)?|cloud-boothook)$/
 
+/** Markers of cloud-init's other formats, with their MIME types. */
+const CLOUD_INIT_STARTS: readonly (readonly [start: string, contentType: string])[] = [
+  ['#cloud-config-archive', 'text/cloud-config-archive'],
+  ['#cloud-config-jsonp', 'text/cloud-config-jsonp'],
+  ['## template:', 'text/jinja2'],
+  ['#cloud-boothook', 'text/cloud-boothook'],
+  ['#include', 'text/x-include-url'],
+  ['#part-handler', 'text/part-handler'],
+]
+
+/** Returns the MIME type that a text's first line announces, apart from scripts and cloud-configs. */
+export function typeByMarker(line: string): string | undefined {
+  return CLOUD_INIT_STARTS.find(([start]) => line.startsWith(start))?.[1]
+}
+
 type TextReader = (lines: readonly Line[], isCloudConfig: boolean) => ContextParts
 
 /**
  * Reads all parts of a MIME message: cloud-configs, sections from every part that is not clearly for another program,
- * and scripts from the parts that cloud-init does not run. Every skipped part gets a diagnostic.
+ * and scripts. Every skipped part gets a diagnostic.
  */
 export function readMessage(lines: readonly Line[], readText: TextReader): ContextParts {
   const problems = createProblemList()
-  const parts = readMime(lines, problems)
-  const merged = parts.map((part) => readPart(part, readText)).reduce(mergeParts, NOTHING)
+  const merged = readParts(readMime(lines, problems), readText)
   const all = { ...merged, diagnostics: [...problems.all(), ...merged.diagnostics] }
   // The boot loader does not parse MIME, so it finds a block anywhere in the raw message.
   return merged.bootBlock.span === undefined
@@ -58,10 +72,18 @@ export function ownLines({ contentType, lines }: MimePart): readonly Line[] | un
 
 /** Whether cloud-init takes a part for a cloud-config. It also detects the format of untyped parts. */
 export function isCloudConfigPart({ contentType, lines }: Pick<MimePart, 'contentType' | 'lines'>): boolean {
-  return contentType === 'text/cloud-config' || (SCRIPT_TYPES.test(contentType) && startsAsCloudConfig(lines))
+  return (
+    contentType === 'text/cloud-config' ||
+    ((SCRIPT_TYPES.test(contentType) || contentType.includes('gzip')) && startsAsCloudConfig(lines))
+  )
 }
 
-function readPart(part: MimePart, readText: TextReader): ContextParts {
+/** Reads the parts of a message or an archive. */
+export function readParts(parts: readonly MimePart[], readText: TextReader): ContextParts {
+  return parts.map((part, index) => readPart(part, index + 1, readText)).reduce(mergeParts, NOTHING)
+}
+
+function readPart(part: MimePart, number: number, readText: TextReader): ContextParts {
   const { contentType, filename, mergeType, lines, encodedSpan } = part
   const first = lines.find(({ text }) => !isBlank(text))
   if (first === undefined) return NOTHING
@@ -73,12 +95,26 @@ function readPart(part: MimePart, readText: TextReader): ContextParts {
       ? parts
       : { ...parts, cloudConfigs: parts.cloudConfigs.map((one) => ({ ...one, mergeType })) }
   }
+  const marked = first.text.trimStart().startsWith('#!') ? 'text/x-shellscript' : typeByMarker(first.text)
+  const type = (/^text\/(?:plain|x-not-multipart|x-shellscript)$|gzip/.test(contentType) && marked) || contentType
+  if (type === 'text/cloud-config-archive')
+    return locate(
+      readText(
+        marked === type ? lines : [{ ...first, text: '#cloud-config-archive', terminator: '\n' }, ...lines],
+        false,
+      ),
+    )
   const own = ownLines(part) ?? []
   const others = lines.slice(0, lines.length - own.length)
   if (others.length === 0) return locate(readText(own, false))
-  const isForCloudInit = CLOUD_INIT_TYPES.has(contentType) || SCRIPT_TYPES.test(contentType)
+  // Scripts run in the order of their names, and this is the one that cloud-init makes up.
+  const name = filename ?? (type.includes('shellscript') ? `part-${`${number}`.padStart(3, '0')}` : undefined)
   const span = encodedSpan ?? spanFrom(first, others.at(-1) ?? first)
-  const foreign = leaveAlone({ contentType, filename, text: textOf(others) }, span, isForCloudInit)
+  const foreign = keepForeign(
+    { contentType: type, filename: name, text: textOf(others) },
+    span,
+    CLOUD_INIT_TYPES.has(type),
+  )
   return own.length === 0 ? foreign : mergeParts(foreign, locate(readText(own, false)))
 }
 

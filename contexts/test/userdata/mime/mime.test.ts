@@ -87,7 +87,7 @@ describe('a context in a MIME message', () => {
     expect(bootBlock.settings.get('CVMFS_TAG')).toBe('t')
   })
 
-  it('reads cloud-configs, and leaves scripts to cloud-init', () => {
+  it('reads cloud-configs, and keeps script parts apart from the leading script', () => {
     const parts = [
       { type: 'text/cloud-config', body: '#cloud-config\nusers: []\n', filename: 'a.yaml' },
       { type: 'text/amiconfig-user-data', body: CONTEXT },
@@ -100,7 +100,7 @@ describe('a context in a MIME message', () => {
     } = decodeContext(message(parts))
     expect(cloudConfigs.map(({ text }) => text)).toEqual(['#cloud-config\nusers: []\n'])
     expect(script).toBeUndefined()
-    expect(foreignParts).toEqual([{ contentType: 'text/x-shellscript', filename: 'run.sh', text: '#!/bin/sh\n' }])
+    expect(foreignParts).toMatchObject([{ contentType: 'text/x-shellscript', filename: 'run.sh', text: '#!/bin/sh\n' }])
   })
 
   it('may be nested, and several context parts are read as one text', () => {
@@ -169,7 +169,7 @@ describe('a text for cloud-init', () => {
   it('is left alone up to the first known section', () => {
     const text = '## template: jinja\nusers: []\n[a, b]\n[muster]\njoin=x\n'
     const { foreignParts, ini, diagnostics } = decodeContext(text)
-    expect(foreignParts).toEqual([
+    expect(foreignParts).toMatchObject([
       { contentType: 'text/jinja2', filename: undefined, text: '## template: jinja\nusers: []\n[a, b]\n' },
     ])
     expect([...ini.sections.keys()]).toEqual(['muster'])

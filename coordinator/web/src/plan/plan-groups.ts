@@ -70,6 +70,7 @@ const HEADING_OF_KIND: Readonly<Record<ResourceKind, (typeof HEADINGS)[number]>>
   directory: 'Files',
   link: 'Files',
   service: 'Services',
+  restart: 'Services',
   hostname: 'System',
   timezone: 'System',
   mount: 'System',

@@ -77,9 +77,16 @@ function newShadowEntry({ name, today, isSystem, inactiveDays, expiresOn }: NewA
     .with(7, expiresOn === undefined ? '' : `${Date.parse(expiresOn) / MS_PER_DAY}`)
 }
 
-/** Sets login shell and primary group of an account. */
-export function setShellAndGroup(files: AccountFiles, name: string, shell: string, gid: number): AccountFiles {
-  const fields = requireAccount(files, name)
+/** Sets login shell and primary group of an account, and its comment if one is given. */
+export function setShellAndGroup(
+  files: AccountFiles,
+  name: string,
+  shell: string,
+  gid: number,
+  comment?: string,
+): AccountFiles {
+  const present = requireAccount(files, name)
+  const fields = comment === undefined ? present : present.with(4, Buffer.from(comment).toString('latin1'))
   return { ...files, passwd: withEntry(files.passwd ?? '', fields.with(3, `${gid}`).with(6, shell)) }
 }
 

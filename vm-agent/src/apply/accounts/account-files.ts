@@ -43,6 +43,16 @@ export function findAccount(files: AccountFiles, name: string): Account | undefi
   return { name, uid: Number(fields[2]), gid: Number(fields[3]), home: fields[5] ?? '/', shell: fields[6] ?? '' }
 }
 
+/** Whether an account belongs to a person, rather than to the system or a package. */
+export function isPerson({ uid }: Account): boolean {
+  return uid >= 1000 && uid !== 65_534
+}
+
+/** Returns an account's GECOS field. */
+export function commentOf(files: AccountFiles, name: string): string {
+  return Buffer.from(entryOf(files.passwd ?? '', name)?.[4] ?? '', 'latin1').toString()
+}
+
 /** Finds a group's ID by name. */
 export function findGroupId(files: AccountFiles, name: string): number | undefined {
   const id = entryOf(files.group ?? '', name)?.[2]

@@ -15,10 +15,11 @@ import type { TargetMachine } from '../machine.ts'
  */
 export async function keepAsRuncmdLeftIt(
   resource: Resource,
-  runcmd: ScriptResource | undefined,
+  scripts: readonly ScriptResource[],
   machine: TargetMachine,
 ): Promise<Finding | undefined> {
-  if (resource.origin.plugin !== CLOUD_CONFIG || runcmd === undefined || !hasRun(runcmd, machine)) return undefined
+  if (resource.origin.plugin !== CLOUD_CONFIG || scripts.length === 0 || !scripts.every((one) => hasRun(one, machine)))
+    return undefined
   if (resource.kind === 'password') return resource.password.form === 'locked' ? UP_TO_DATE : undefined
   if (resource.kind === 'append') {
     const known = machine.inventory.resources.get(addressOf(resource))

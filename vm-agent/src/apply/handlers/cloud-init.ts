@@ -8,6 +8,7 @@ import { throwIfStopped, toApplyError } from '../apply-error.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
+import { guardSshd } from '../services/sshd.ts'
 import { APPLY_LOCK } from '../state/apply-lock.ts'
 import {
   type Finding,
@@ -25,9 +26,17 @@ type Step = ResourceOf<'cloud-init'>
  * Runs the modules in its arguments. As at boot, a failure does not stop the later ones. `--force` runs them on a
  * machine without a data source too. The configuration is named by `CLOUD_CFG`, because the place of `--file` on the
  * command line differs between versions.
+ *
+ * cloud-init merges it over the machine's own user-data. That is hidden from the modules that would otherwise format its
+ * disks, set its passwords or run its commands a second time.
  */
-const RUN_MODULES =
-  'code=0; for name; do cloud-init --force single --name "$name" --frequency always || { code=1; echo "$name failed"; }; done'
+const RUN_MODULES = `alone() {
+  unshare --mount --propagation slave sh -c '[ ! -e "$0" ] || mount --bind /dev/null "$0" && exec "$@"' /var/lib/cloud/instance/cloud-config.txt "$@"
+}
+code=0; for name; do
+  case $name in disk_setup | set_passwords | snap | package_*) how=alone ;; *) how= ;; esac
+  $how cloud-init --force single --name "$name" --frequency always || { code=1; echo "$name failed"; }
+done`
 /** Time for the agent to report the outcome of an apply before a module may reboot the machine. */
 const REPORT_SECONDS = 15
 
@@ -46,7 +55,9 @@ export const cloudInitHandler: ResourceHandler<'cloud-init'> = {
       const hint = 'Use an image with cloud-init, or replace these keys with write_files and runcmd.'
       return notRun(`${start}: cloud-init is not installed`, { hint })
     }
-    return { action: 'run', perform: async (target) => (target.isPreview ? undefined : run(desired, target)) }
+    const isBeforeSshd = desired.modules.some((name) => name === 'ssh' || name === 'write_files')
+    const guarded = (target: TargetMachine) => guardSshd(target, desired, isBeforeSshd, () => run(desired, target))
+    return { action: 'run', perform: async (target) => (target.isPreview ? undefined : guarded(target)) }
   },
 }
 

@@ -26,7 +26,7 @@ const UNMOUNT = ['sh', '-c', '! mountpoint -q "$1" || umount "$1"', 'unmount'] a
 export const mountHandler: ResourceHandler<'mount'> = {
   kind: 'mount',
   async inspect(declared, machine) {
-    const desired = { ...declared, device: await findDevice(machine, declared.device) }
+    const desired = await chooseEntry(declared, machine)
     const point = await mountPointOf(desired, machine)
     const path = await resolveOn(machine, FSTAB)
     const found = await readPresent(machine, path, MAX_EDITED_BYTES)
@@ -58,6 +58,21 @@ export const mountHandler: ResourceHandler<'mount'> = {
       },
     }
   },
+}
+
+/** Returns the first of the entries for a mount point whose device exists or is no disk, or else the first of all. */
+async function chooseEntry(declared: Mount, machine: TargetMachine): Promise<Mount> {
+  for (const entry of declared.alternatives === undefined ? [] : [declared, ...declared.alternatives]) {
+    const device = await findDevice(machine, entry.device)
+    const path = pathOfDevice(device)
+    if (!/^\/[^/]/.test(path) || (await machine.tree.entry(await resolveOn(machine, path))) !== undefined)
+      return { ...declared, ...entry, device }
+  }
+  return { ...declared, device: await findDevice(machine, declared.device) }
+}
+
+function pathOfDevice(device: string): string {
+  return device.replace(/^(\w+)=/, (_, tag: string) => `/dev/disk/by-${tag.toLowerCase()}/`)
 }
 
 /** Resolves a disk's name as cloud-init does: to the given partition, or else to the first one if there is any. */
@@ -120,8 +135,7 @@ async function activation(
   const { point, isStored, replaced } = state
   const device = unescapeField(desired.device)
   if (point === undefined) {
-    const byTag = device.replace(/^(\w+)=/, (_, tag: string) => `/dev/disk/by-${tag.toLowerCase()}/`)
-    return (await swapPaths()).includes(await resolveOn(machine, byTag)) ? [] : [['swapon', device]]
+    return (await swapPaths()).includes(await resolveOn(machine, pathOfDevice(device))) ? [] : [['swapon', device]]
   }
   const isFound = async (...filter: readonly string[]) =>
     (await machine.runTool({ argv: ['findmnt', '--mountpoint', point, ...filter] })).exitCode === 0

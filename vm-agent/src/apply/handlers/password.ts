@@ -1,5 +1,5 @@
 import { daysSinceEpoch, passwordHashOf, setPasswordHash } from '../accounts/account-edits.ts'
-import { findAccount, readAccountFiles, readLoginDefs } from '../accounts/account-files.ts'
+import { findAccount, isPerson, readAccountFiles, readLoginDefs } from '../accounts/account-files.ts'
 import { hasLockedPassword } from '../accounts/account-locks.ts'
 import { changeAccounts } from '../accounts/change-accounts.ts'
 import { hashOfRandomPassword, hashPassword, hasPassword, isHashOf, isLocked } from '../accounts/password-hash.ts'
@@ -17,9 +17,10 @@ type Password = ResourceOf<'password'>
 export const passwordHandler: ResourceHandler<'password'> = {
   kind: 'password',
   async inspect(declared, machine) {
-    const desired = forAccount(declared, machine)
     const files = await readAccountFiles(machine.tree)
-    if (findAccount(files, desired.user) === undefined) throw unknownUser(desired.user)
+    const account = findAccount(files, declared.user)
+    if (account === undefined) throw unknownUser(declared.user)
+    const desired = isPerson(account) ? declared : forAccount(declared, machine)
     const present = passwordHashOf(files, desired.user)
     if (isUpToDate(desired, present)) return UP_TO_DATE
     return {
@@ -43,7 +44,7 @@ export const passwordHandler: ResourceHandler<'password'> = {
   },
 }
 
-/** A password for new accounts only locks or unlocks an account that was already there. */
+/** A password for new accounts only locks or unlocks a system account that was already there. */
 function forAccount(desired: Password, { inventory }: TargetMachine): Password {
   if (desired.isForNewAccount !== true || isCreatedAccount(inventory, desired.user)) return desired
   return { ...desired, password: { form: desired.isLocked === true ? 'locked' : 'unlocked' } }

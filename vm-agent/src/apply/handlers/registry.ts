@@ -14,6 +14,7 @@ import { linkHandler } from './link.ts'
 import { mountHandler } from './mount.ts'
 import { passwordHandler } from './password.ts'
 import { portHandler } from './port.ts'
+import { restartHandler } from './restart.ts'
 import { scriptHandler } from './script.ts'
 import { serviceHandler } from './service.ts'
 import { sshKeyHandler } from './ssh-key.ts'
@@ -48,6 +49,8 @@ export function inspectResource(
       return sshKeyHandler.inspect(desired, machine)
     case 'service':
       return serviceHandler.inspect(desired, machine)
+    case 'restart':
+      return restartHandler.inspect(desired, machine)
     case 'hostname':
       return hostnameHandler.inspect(desired, machine)
     case 'swap':

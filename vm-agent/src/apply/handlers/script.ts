@@ -9,6 +9,7 @@ import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
+import { guardSshd } from '../services/sshd.ts'
 import { FAILED } from '../state/run-state.ts'
 import {
   type HandlerWarning,
@@ -54,13 +55,16 @@ export function hasRun(desired: Script, machine: TargetMachine): boolean {
 
 /** Key under which a run is recorded. It covers cluster values, so the script runs again when they change. */
 function runKey(desired: Script, { setting }: TargetMachine): string {
+  if (desired.isOnce === true) return desired.digest
   return desired.hasPlaceholders === true ? `${setting.contextDigest}+${desired.digest}` : setting.contextDigest
 }
 
 async function run(desired: Script, machine: TargetMachine, program: readonly string[]): Promise<Performed> {
   const address = addressOf(desired)
   const { result, warnings } = machine.setting.isLive
-    ? await runLive(desired, machine, program)
+    ? await guardSshd(machine, desired, desired.name !== undefined && desired.phase === 'before', () =>
+        runLive(desired, machine, program),
+      )
     : await runBelow(desired, machine, program)
   throwIfStopped(machine.setting.signal)
   const kept = await keepOutput(machine, address, result)

@@ -2,9 +2,11 @@ import { addAccount, daysSinceEpoch, passwordHashOf, setShellAndGroup } from '..
 import {
   type Account,
   type AccountFiles,
+  commentOf,
   findAccount,
   findGroupId,
   findNameOfId,
+  isPerson,
   readAccountFiles,
   readLoginDefs,
 } from '../accounts/account-files.ts'
@@ -19,7 +21,14 @@ import type { Mutation } from '../filesystem/entry.ts'
 import { isCreatedAccount, lockedAccount } from '../inventory/inventory-draft.ts'
 import { missingParents, resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { inspectClusterUser, isClusterUser } from './cluster-user.ts'
-import { type Finding, notDoneHere, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
+import {
+  type Finding,
+  type NotDoneNote,
+  notDoneHere,
+  type ResourceHandler,
+  type ResourceOf,
+  UP_TO_DATE,
+} from './handler.ts'
 
 type User = ResourceOf<'user'>
 
@@ -150,12 +159,13 @@ function update(
   files: AccountFiles,
   { present, machine }: { readonly present: Account; readonly machine: TargetMachine },
 ): Finding {
-  const isKept = desired.whenPresent === 'keep' && !isCreatedAccount(machine.inventory, desired.name)
-  const gid = isKept || desired.group === undefined ? present.gid : requireGroup(files, desired.group)
-  const shell = isKept ? present.shell : (desired.shell ?? present.shell)
+  const { gid, shell, comment, updates, notDone } = settingsFor(desired, present, files, machine)
   // An account that an earlier context created and a later one locked is treated as new.
   const isLocked = desired.whenMissing !== 'skip' && lockedAccount(machine.inventory, desired.name) !== undefined
-  const desiredGroups = isLocked ? [...new Set([...desired.groupsWhenCreated, ...desired.groups])] : desired.groups
+  const desiredGroups =
+    isLocked || updates?.includes('groups')
+      ? [...new Set([...desired.groupsWhenCreated, ...desired.groups])]
+      : desired.groups
   const missing = desiredGroups.filter((name) => {
     const fields = entryOf(files.group ?? '', name)
     return fields !== undefined && name !== desired.name && !membersOf(fields).includes(desired.name)
@@ -165,7 +175,9 @@ function update(
   if (present.gid !== gid) notes.push(`primary group ${present.gid}`)
   if (missing.length > 0) notes.push(`not yet in ${missing.join(', ')}`)
   if (isLocked) notes.push('is currently locked')
-  if (notes.length === 0) return UP_TO_DATE
+  if (comment !== undefined) notes.push('has another full name')
+  if (notes.length === 0) return { ...UP_TO_DATE, notDone }
+  const naming = comment === undefined ? [] : ['--comment', comment]
   const membership = missing.length > 0 ? ['--append', '--groups', missing.join(',')] : []
   const unlocking = isLocked
     ? ['--expiredate', '', ...(hasLockedPassword(passwordHashOf(files, desired.name)) ? ['--unlock'] : [])]
@@ -173,23 +185,62 @@ function update(
   return {
     action: 'update',
     notes,
+    notDone,
     async perform(target) {
       await changeAccounts(target, {
         tools: [
           {
-            argv: ['usermod', '--shell', shell, '--gid', `${gid}`, ...membership, ...unlocking, desired.name],
+            argv: [
+              'usermod',
+              '--shell',
+              shell,
+              '--gid',
+              `${gid}`,
+              ...naming,
+              ...membership,
+              ...unlocking,
+              desired.name,
+            ],
           },
         ],
         edit: async (now) =>
           missing.reduce(
             (result, name) => joinGroup(result, desired.name, name),
-            setShellAndGroup(isLocked ? unlockAccount(now, desired.name) : now, desired.name, shell, gid),
+            setShellAndGroup(isLocked ? unlockAccount(now, desired.name) : now, desired.name, shell, gid, comment),
           ),
         further: () => regroupMutations(target, present, gid),
       })
       return undefined
     },
   }
+}
+
+/** Returns what an existing account becomes. `comment` is undefined if it stays. */
+function settingsFor(desired: User, present: Account, files: AccountFiles, machine: TargetMachine) {
+  const isKept = desired.whenPresent === 'keep' && !isCreatedAccount(machine.inventory, desired.name)
+  const updates = isKept && !isPerson(present) ? undefined : desired.updates
+  const gid =
+    (isKept && updates === undefined) || desired.group === undefined ? present.gid : requireGroup(files, desired.group)
+  const shell = isKept && !updates?.includes('shell') ? present.shell : (desired.shell ?? present.shell)
+  const comment =
+    updates?.includes('gecos') && desired.comment !== commentOf(files, desired.name) ? desired.comment : undefined
+  const notDone = updates === undefined ? [] : findUnchangeable(desired, present, files)
+  return { gid, shell, comment, updates, notDone }
+}
+
+/** Reports the settings that only a new account can get. */
+function findUnchangeable({ name, uid, home, expiresOn }: User, present: Account, files: AccountFiles): NotDoneNote[] {
+  const expiresAt = Number(entryOf(files.shadow ?? '', name)?.[7]) * 86_400_000
+  const differences = Object.entries({
+    ID: uid !== undefined && uid !== present.uid,
+    home: home !== undefined && home !== present.home,
+    // useradd may read the date in local time.
+    'expiry date': expiresOn !== undefined && Math.abs(Date.parse(expiresOn) - expiresAt) > 86_400_000,
+  })
+  const hint = 'Change it with usermod, or use another name for the account.'
+  return differences.flatMap(([what, differs]) =>
+    differs ? { reason: `${name} already exists with another ${what}`, needsRoot: false, hint } : [],
+  )
 }
 
 /** @param name - a group's name or ID */

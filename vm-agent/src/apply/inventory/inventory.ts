@@ -56,7 +56,7 @@ export type LinesTrace = Static<typeof LinesTrace>
 const EffectTrace = Type.Object({ of: Type.Literal('effect'), what: Type.String(), done: Commands, undo: Commands })
 export type EffectTrace = Static<typeof EffectTrace>
 
-const Login = Type.Object({ shell: Type.String(), gid: Type.Integer() })
+const Login = Type.Object({ shell: Type.String(), gid: Type.Integer(), comment: Type.Optional(Type.String()) })
 const AccountTrace = Type.Object({
   of: Type.Literal('account'),
   name: Type.String(),

@@ -40,6 +40,7 @@ const ORDER: Readonly<Record<ManagedResource['kind'], number>> = {
   'cloud-init': 9,
   package: 8,
   repository: 9,
+  restart: 9,
   check: 9,
   command: 9,
   script: 9,
@@ -55,8 +56,10 @@ export function resourcesToPrune(inventory: InventoryDraft, plan: Plan): readonl
     if (resource?.kind !== managed.kind)
       return !managed.traces.some((trace) => trace.of === 'account' && trace.isLocked)
     const isProgram = managed.kind === 'script' || managed.kind === 'command'
+    // An account that was there before loses the groups and settings that the new context no longer gives it.
+    const isAdopted = managed.traces.some((trace) => trace.of === 'account' && trace.before !== null)
     return (
-      isProgram &&
+      (isProgram || isAdopted) &&
       inventory.context?.digest !== plan.contextDigest &&
       managed.specDigest !== specDigestOf(resource, inventory)
     )

@@ -1,6 +1,13 @@
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { passwordHashOf } from '../accounts/account-edits.ts'
-import { type AccountFiles, findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
+import {
+  type Account,
+  type AccountFiles,
+  commentOf,
+  findAccount,
+  findGroupId,
+  readAccountFiles,
+} from '../accounts/account-files.ts'
 import { entryOf } from '../accounts/account-lines.ts'
 import { groupsOf } from '../accounts/group-members.ts'
 import type { Performed } from '../handlers/handler.ts'
@@ -46,12 +53,12 @@ function accountTrace(name: string, { before, after, known }: Comparison): Accou
   if (is === undefined) return undefined
   const earlier = known?.of === 'account' ? known : undefined
   const joined = groupsOf(after, name).filter((group) => !groupsOf(before, name).includes(group))
-  const login = ({ shell, gid }: { readonly shell: string; readonly gid: number }) => ({ shell, gid })
+  const login = ({ shell, gid }: Account, files: AccountFiles) => ({ shell, gid, comment: commentOf(files, name) })
   return {
     of: 'account',
     name,
-    before: earlier !== undefined ? earlier.before : was === undefined ? null : login(was),
-    after: login(is),
+    before: earlier !== undefined ? earlier.before : was === undefined ? null : login(was, before),
+    after: login(is, after),
     joined: [...new Set([...(earlier?.joined ?? []), ...joined])],
     isLocked: false,
   }

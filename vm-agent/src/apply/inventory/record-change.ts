@@ -87,6 +87,12 @@ export function specDigestOf(resource: Resource, inventory: InventoryDraft): str
       return inventory.digestBytes(JSON.stringify(resource.edits))
     case 'append':
       return inventory.digestBytes(resource.content instanceof Secret ? resource.content.reveal() : resource.content)
+    case 'user': {
+      const { updates, groups, groupsWhenCreated, group } = resource
+      return updates === undefined
+        ? ''
+        : inventory.digestBytes(JSON.stringify([updates, groups, groupsWhenCreated, group]))
+    }
     case 'script':
       return inventory.digestBytes(resource.digest)
     case 'command':

@@ -2,6 +2,7 @@ import { passwordHashOf, setShellAndGroup } from '../accounts/account-edits.ts'
 import {
   type Account,
   type AccountFiles,
+  commentOf,
   findAccount,
   findGroupId,
   readAccountFiles,
@@ -22,7 +23,7 @@ export async function releaseAccount(trace: AccountTrace, machine: TargetMachine
   const groups = trace.joined.filter((group) => groupsOf(files, trace.name).includes(group))
   const leaving: readonly ToolCall[] = groups.map((group) => ({ argv: ['gpasswd', '--delete', trace.name, group] }))
   const left = (now: AccountFiles) => groups.reduce((result, group) => leaveGroup(result, trace.name, group), now)
-  if (trace.before !== null) return restoreLogin(trace, account, { leaving, left })
+  if (trace.before !== null) return restoreLogin(trace, account, commentOf(files, trace.name), { leaving, left })
   return {
     note: `is locked; its home ${account.home} is kept`,
     after: { ...trace, joined: [], isLocked: true },
@@ -42,20 +43,24 @@ interface Leaving {
   readonly left: (files: AccountFiles) => AccountFiles
 }
 
-function restoreLogin(trace: AccountTrace, account: Account, { leaving, left }: Leaving): Release {
+function restoreLogin(trace: AccountTrace, account: Account, present: string, { leaving, left }: Leaving): Release {
   const { name, before, after } = trace
   // Later changes by others stay.
   const shell = before !== null && account.shell === after.shell ? before.shell : account.shell
   const gid = before !== null && account.gid === after.gid ? before.gid : account.gid
-  const isSame = shell === account.shell && gid === account.gid
+  const comment = present === after.comment && present !== before?.comment ? before?.comment : undefined
+  const naming = comment === undefined ? [] : ['--comment', comment]
+  const isSame = shell === account.shell && gid === account.gid && comment === undefined
   if (isSame && leaving.length === 0) return {}
-  const login: readonly ToolCall[] = isSame ? [] : [{ argv: ['usermod', '--shell', shell, '--gid', `${gid}`, name] }]
+  const login: readonly ToolCall[] = isSame
+    ? []
+    : [{ argv: ['usermod', '--shell', shell, '--gid', `${gid}`, ...naming, name] }]
   return {
     note: 'is restored to its original settings',
     async perform(target) {
       await changeAccounts(target, {
         tools: [...login, ...leaving],
-        edit: async (now) => setShellAndGroup(left(now), name, shell, gid),
+        edit: async (now) => setShellAndGroup(left(now), name, shell, gid, comment),
         further: () => regroupMutations(target, account, gid),
       })
       return undefined

@@ -1,8 +1,11 @@
 import { CLOUD_CONFIG } from '@muster/contexts/cloud-config/read-values.ts'
-import type { Resource } from '@muster/contexts/resources/resource.ts'
-import { unitName } from './unit-files.ts'
+import { inApplyOrder } from '@muster/contexts/plan/order.ts'
+import type { Resource, RestartResource } from '@muster/contexts/resources/resource.ts'
+import type { TreeReader } from '../filesystem/entry.ts'
+import { findUnit, unitName } from './unit-files.ts'
 
-const UNIT_FILE = /^\/(?:etc|usr\/lib|lib)\/systemd\/system\/(\w[\w.:-]*(?:@[\w.:-]+)?\.service)(?:\.d\/[^/]+\.conf)?$/
+const UNIT_FILE =
+  /^\/(?:etc|usr\/lib|lib)\/systemd\/system\/(\w[\w.:-]*(?:@[\w.:-]+)?\.(?:service|socket|timer|path))(?:\.d\/[^/]+\.conf)?$/
 /** Captures NAME in /etc/NAME/…, /etc/NAME.conf, /etc/NAME.d/…, /etc/default/NAME and /etc/sysconfig/NAME. */
 const CONFIGURATION = /^\/etc\/(?:default\/|sysconfig\/)?(\w[\w-]*)(?:$|[./])/
 
@@ -15,11 +18,13 @@ export type DaemonSource = 'unit' | 'package'
  */
 export function findConfiguredDaemons(resources: readonly Resource[]): ReadonlyMap<string, DaemonSource> {
   const packages = resources.flatMap((one) => (one.kind === 'package' ? one.name : []))
-  const daemons = new Map<string, DaemonSource>()
-  for (const one of resources) {
-    if ((one.kind !== 'file' && one.kind !== 'append') || one.origin.plugin !== CLOUD_CONFIG) continue
+  const restarted = resources.flatMap((one) =>
+    one.kind === 'restart' && one.unit.endsWith('.service') ? one.unit : [],
+  )
+  const daemons = new Map<string, DaemonSource>(restarted.map((unit) => [unit, 'unit']))
+  for (const one of writtenFiles(resources)) {
     const unit = UNIT_FILE.exec(one.path)?.[1]
-    if (unit !== undefined) daemons.set(unit, 'unit')
+    if (unit?.endsWith('.service') === true) daemons.set(unit, 'unit')
     const name = CONFIGURATION.exec(one.path)?.[1]
     if (name === undefined || name === 'systemd') continue
     const owners = packages.filter((other) => /^[\w.-]+$/.test(other) && new RegExp(`^${name}(?:$|[.-])`).test(other))
@@ -28,4 +33,53 @@ export function findConfiguredDaemons(resources: readonly Resource[]): ReadonlyM
   }
   for (const one of resources) if (one.kind === 'service') daemons.delete(unitName(one.unit))
   return daemons
+}
+
+/** Daemons whose units are not named after their configuration. */
+const OTHER_NAMES = Object.entries({
+  '/etc/systemd/logind.conf': 'systemd-logind',
+  '/etc/exports': 'nfs-server',
+  '/etc/auto.': 'autofs',
+  '/etc/samba/': 'smbd',
+})
+/** Units that start before cloud-init writes files, or whose restart would end sessions or this apply. sshd has its own step. */
+const NOT_RESTARTED =
+  /^(?:muster|cloud-|systemd-(?!logind)|network|ifup|dbus|user[@-]|gdm|.*getty|(?:sshd?|udev|kmod|procps|apparmor|auditd|ufw|firewalld|nftables|ip6?tables|lightdm|sddm|display-manager)\.)/i
+
+/**
+ * At a first boot, daemons start after a cloud-config's files are written. This adds a restart for each installed one
+ * that those files configure, unless a script reloads or restarts it.
+ */
+export async function withRestarts(resources: readonly Resource[], tree: TreeReader): Promise<readonly Resource[]> {
+  const commands = resources.flatMap((one) =>
+    one.kind === 'script' && one.phase === 'after' ? one.text.reveal().split(/[\n;&]/) : [],
+  )
+  const reloaded = new Set(
+    commands
+      .filter((line) => /restart|(?<!daemon-)reload/.test(line))
+      .flatMap((line) => line.split(/[^\w@.:-]+/).map(unitName)),
+  )
+  const restarts = new Map<string, RestartResource>()
+  for (const { path, origin } of writtenFiles(resources)) {
+    for (const [name, start] of guessUnits(path)) {
+      const lookup = await findUnit(tree, unitName(name.slice(0, 200)))
+      const unit = lookup.found === 'unit' ? lookup.file.name : undefined
+      if (unit === undefined || NOT_RESTARTED.test(unit) || reloaded.has(unit)) continue
+      restarts.set(unit, { kind: 'restart', unit, paths: [...new Set(restarts.get(unit)?.paths).add(start)], origin })
+    }
+  }
+  return restarts.size === 0 ? resources : inApplyOrder([...resources, ...restarts.values()])
+}
+
+/** Returns the units that a file may configure, each with the prefix that its other files would have. */
+function guessUnits(path: string): readonly (readonly [unit: string, start: string])[] {
+  const unit = UNIT_FILE.exec(path)?.[1]
+  if (unit !== undefined) return [[unit, path.replace(/\.d\/.*/, '')]]
+  const [start = '', name] = OTHER_NAMES.find(([one]) => path.startsWith(one)) ?? CONFIGURATION.exec(path) ?? []
+  return name === undefined ? [] : [name, `${name}d`].map((one) => [one, start])
+}
+
+function writtenFiles(resources: readonly Resource[]) {
+  const files = resources.filter((one) => one.kind === 'file' || one.kind === 'append')
+  return files.filter(({ origin }) => origin.plugin === CLOUD_CONFIG)
 }

@@ -1,6 +1,6 @@
 import { addressOf, type ServiceResource } from '@muster/contexts/resources/resource.ts'
 import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE, warning } from '../handlers/handler.ts'
-import type { TargetMachine } from '../machine.ts'
+import type { TargetMachine, ToolCall } from '../machine.ts'
 import { FAILED } from '../state/run-state.ts'
 import { findUnit } from './unit-files.ts'
 import { isRunning, journalHint, readUnitState, type UnitState } from './unit-state.ts'
@@ -100,6 +100,18 @@ async function change(machine: TargetMachine, { unit, desired, state, verb }: Se
     else machine.forgetRun(addressOf(desired))
   }
   return { warnings: warnings.filter((one) => one !== undefined) }
+}
+
+/**
+ * Like `systemctl try-restart`, but also starts the units that have failed, as they may have when this is undone. A socket
+ * cannot start while its service runs, so both are stopped first.
+ */
+export function restartCall(units: readonly string[]): ToolCall {
+  const script = `systemctl daemon-reload
+units=$(for unit; do systemctl show -p LoadState,ActiveState "$unit" | grep -qE '=(inactive|not-found|masked)' || echo "$unit"; done)
+case $units in *.socket*) systemctl stop $units ;; esac
+[ -z "$units" ] || { systemctl reset-failed $units; systemctl restart $units; }`
+  return { argv: ['sh', '-c', script, 'try-restart', ...new Set(units)], timeoutMs: START_TIMEOUT_MS, isWaiting: true }
 }
 
 /** Starts a unit that has failed, with its current unit file. The caller checks the result. */

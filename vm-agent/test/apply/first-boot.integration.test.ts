@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest'
+import { applyText, depsFor } from './apply-fixture.ts'
+import { MINIMAL, makeTree, readTree } from './tree-fixture.ts'
+
+const SYSTEM = { ...MINIMAL, 'bin/sh': { text: '', mode: 0o755 }, 'bin/zsh': { text: '', mode: 0o755 } }
+const config = (keys: object) => `#cloud-config\n${JSON.stringify(keys)}\n`
+
+test.each(['sdb', 'vdb'])('of two names for a disk, the machine mounts its own: %s', async (disk) => {
+  const root = makeTree({ ...MINIMAL, [`dev/${disk}`]: '' })
+  const { summary } = await applyText(depsFor(root), '#cloud-config\nmounts: [[/dev/sdb, /scratch], [vdb, /scratch]]\n')
+  expect(summary.outcome).toBe('applied')
+  expect(readTree(root, 'etc/fstab')).toMatch(new RegExp(`^/dev/${disk}\t/scratch\t.*\n$`))
+})
+
+test('an existing account gets only the settings that are written, until the next context', async () => {
+  const passwd = `${MINIMAL['etc/passwd']}ada:x:1000:100:Ada:/home/ada:/bin/zsh\n`
+  const root = makeTree({ ...SYSTEM, 'etc/passwd': passwd, 'etc/shadow': 'ada:!:19000::::::\n' })
+  const deps = depsFor(root)
+  const { notDone } = await applyText(deps, config({ user: { name: 'ada', gecos: 'Zoë', groups: 'mail', uid: 2000 } }))
+  expect(notDone).toMatchObject([{ reason: 'ada already exists with another ID' }])
+  expect(readTree(root, 'etc/passwd')).toBe(passwd.replace('Ada', 'Zoë'))
+  expect(readTree(root, 'etc/group')).toContain('mail:x:8:ada')
+  await applyText(deps, config({ users: ['ada'] }))
+  expect([readTree(root, 'etc/passwd'), readTree(root, 'etc/group')]).toEqual([passwd, MINIMAL['etc/group']])
+})
+
+test('installed daemons are restarted for their files, unless that is unsafe or runcmd does it', async () => {
+  const units = ['chronyd', 'nginx', 'nftables', 'app', 'muster-agent'].map((name) => [
+    `usr/lib/systemd/system/${name}.service`,
+    '[Service]\n',
+  ])
+  const paths = [
+    'chrony.conf',
+    'nginx/nginx.conf',
+    'nftables.conf',
+    'motd',
+    'systemd/system/app.service.d/a.conf',
+    'default/muster-agent',
+  ]
+  const text = config({
+    write_files: paths.map((path) => ({ path: `/etc/${path}` })),
+    runcmd: [['systemctl', 'reload', 'nginx']],
+  })
+  const { changes } = await applyText(depsFor(makeTree({ ...MINIMAL, ...Object.fromEntries(units) })), text)
+  expect(changes.filter(({ kind }) => kind !== 'file').map(({ address }) => address)).toEqual([
+    'restart:chronyd.service',
+    'restart:app.service',
+    'script:runcmd',
+  ])
+})
