@@ -124,9 +124,9 @@ users:
   - {name: dan, plain_text_passwd: ${PASSWORD}, lock_passwd: false}
   - {name: eva, plain_text_passwd: ${PASSWORD}}
 `,
-    'an account that exists already': `
+    'an account of the image': `
 users:
-  - name: debian
+  - name: root
     shell: /bin/sh
     groups: users
     hashed_passwd: '${HASH}'

@@ -37,7 +37,7 @@ export interface StockMachine extends AsyncDisposable {
   /** Waits until cloud-init has finished, for example after a restart. */
   booted(): Promise<void>
   /** Boots another machine with the same options, in the same network. */
-  addMachine(name: string): Promise<StockMachine>
+  addMachine(name: string, userData?: string): Promise<StockMachine>
   /** Removes the network and all its machines. */
   remove(): Promise<void>
 }
@@ -61,7 +61,7 @@ export async function startStockMachine(options: StockOptions = {}): Promise<Sto
     const mirror = await startMirror(lab.gatewayOf('site'), { [release]: packages })
     stops.push(mirror.remove)
     const laptop = lab.addHost('site', 'desk')
-    const addMachine = async (name: string): Promise<StockMachine> => {
+    const addMachine = async (name: string, ownData = userData): Promise<StockMachine> => {
       const { namespace, address } = lab.addHost('site', name)
       const location: MachineLocation = {
         namespace,
@@ -74,7 +74,7 @@ export async function startStockMachine(options: StockOptions = {}): Promise<Sto
         atEnd: (stop) => stops.push(stop),
       }
       const binds = { [CHECKOUT]: PROJECT_ROOT, '/opt/node': realpathSync(process.execPath), ...parts.binds }
-      const seed = { instanceId: `${name}-1`, userData }
+      const seed = { instanceId: `${name}-1`, userData: ownData }
       const machine = await makeContainer(location, { ...parts, name, variant: 'stock', release, seed, binds })
       const stock = {
         ...commandsOf(machine),
