@@ -70,6 +70,13 @@ export interface Ownership {
   readonly ownsParents?: boolean
 }
 
+/** Where a configuration file sets the size of a cache. The agent lowers that size if it does not fit the disk. */
+export interface CacheSize {
+  readonly folder: string
+  /** The start of the line, up to the size in MB. */
+  readonly prefix: string
+}
+
 /** A whole file with its content. Missing parent folders are created as root with mode 0755. */
 export interface FileResource extends Common {
   readonly kind: 'file'
@@ -80,6 +87,7 @@ export interface FileResource extends Common {
   readonly content: Uint8Array | Secret | { readonly copyOf: string }
   /** What the file makes the machine do, if a reader could not tell from its path. */
   readonly effect?: string
+  readonly cacheSize?: CacheSize
   /** Permission bits, for example 0o644. */
   readonly mode: number
   readonly owner: Ownership
@@ -90,6 +98,7 @@ export interface EditResource extends Common {
   readonly kind: 'edit'
   readonly path: string
   readonly edits: readonly TextEdit[]
+  readonly cacheSize?: CacheSize
   /** Behavior when the file does not exist: `warn` skips the edit as `skip` does, and adds a warning. */
   readonly whenMissing: 'create' | 'skip' | 'warn' | 'fail'
   /** Permission bits of a file that is created; an existing file keeps its own. */

@@ -28,6 +28,7 @@ const WARNINGS = {
   'not-removed': FAILURE,
   'not-rolled-back': REMARK,
   'not-undoable': REMARK,
+  'cache-reduced': REMARK,
   'not-grown': REMARK,
   'unverified-repository': REMARK,
   'daemon-failed': REMARK,

@@ -3,6 +3,7 @@ import { applyTextEdits } from '@muster/contexts/resources/text-edit-apply.ts'
 import { ApplyError } from '../apply-error.ts'
 import { withoutEarlierLines } from '../inventory/record-change.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
+import { fitCacheSize } from './cache-size.ts'
 import { readPresent } from './file.ts'
 import { notDoneHere, type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
@@ -17,11 +18,14 @@ export const editHandler: ResourceHandler<'edit'> = {
     const found = await readPresent(machine, path, MAX_EDITED_BYTES)
     if (found === undefined && desired.whenMissing !== 'create') return missing(desired.path, desired.whenMissing)
     const { entry: present, content: before } = found ?? { entry: undefined, content: new Uint8Array() }
-    const content = editBytes(withoutEarlierLines(desired, machine, { path, content: before }), desired.edits)
-    if (Buffer.from(before).equals(content)) return UP_TO_DATE
+    const edited = editBytes(withoutEarlierLines(desired, machine, { path, content: before }), desired.edits)
+    const fitted = desired.cacheSize && (await fitCacheSize(machine, desired.cacheSize, edited, before))
+    const { content = edited, warnings = [] } = fitted ?? {}
+    if (Buffer.from(before).equals(content)) return { ...UP_TO_DATE, warnings }
     const mode = present?.mode ?? desired.mode
     return {
       action: present === undefined ? 'create' : 'update',
+      warnings,
       async perform(target) {
         const owner = givenOwner(target, present ?? { uid: 0, gid: 0 })
         await target.change([...(await missingParents(target, path)), { do: 'write', path, content, mode, owner }])

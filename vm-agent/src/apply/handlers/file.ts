@@ -6,6 +6,7 @@ import { isOpenToOthers } from '../filesystem/open-to-others.ts'
 import { missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import type { WarningCode } from '../warning-codes.ts'
 import { compareAttributes, pathWithId } from './attributes.ts'
+import { fitCacheSize } from './cache-size.ts'
 import { type Finding, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
 
 /** Maximum size of a file that is copied from elsewhere on the machine. */
@@ -26,14 +27,17 @@ export const fileHandler: ResourceHandler<'file'> = {
       return leftOut('path-taken', `${path} was not created: something else already exists at that path`)
     }
     const present = entry?.type === 'link' ? undefined : requireFile(entry, path)
-    const content = await contentOf(desired.content, machine)
-    if (content instanceof ApplyError) return leftOut('source-missing', `${path} was not created: ${content.message}`)
+    const planned = await contentOf(desired.content, machine)
+    if (planned instanceof ApplyError) return leftOut('source-missing', `${path} was not created: ${planned.message}`)
+    const before = desired.cacheSize && present && (await machine.tree.content(path, MAX_COPIED_BYTES))
+    const fitted = desired.cacheSize && (await fitCacheSize(machine, desired.cacheSize, planned, before))
+    const { content = planned, warnings = [] } = fitted ?? {}
     const attributes = await compareAttributes(machine, present, desired)
     const isSame = present !== undefined && !present.isForeign && (await hasContent(machine, path, present, content))
     const notes = [...notesOn(entry, isSame), ...attributes.notes]
     const { owner, notDone } = attributes
-    if (isSame && !attributes.differs) return { ...UP_TO_DATE, notDone }
-    const finding = { action: entry === undefined ? 'create' : 'update', notes, notDone } as const
+    if (isSame && !attributes.differs) return { ...UP_TO_DATE, notDone, warnings }
+    const finding = { action: entry === undefined ? 'create' : 'update', notes, notDone, warnings } as const
     // The previous owner may still have the file open: a new owner gets a new file.
     const isUnchanged = isSame && (owner === undefined || owner.uid === present.uid)
     const mutation = isUnchanged
