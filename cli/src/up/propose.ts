@@ -90,7 +90,15 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
       survey: await surveyCloud(deps, target, target.cloud === focus.cloud ? flags : {}),
     })),
   )
-  const withClouds = editClusterFile(found.text, { name, clouds: own })
+  // With "--cloud A --add-cloud B" the flags apply to B, but a new definition must fit both.
+  const others = surveyed.filter(
+    ({ target: { cloud } }) => found.isNew && cloud !== focus.cloud && own?.includes(cloud),
+  )
+  const withClouds = others.reduce(
+    (text, { survey }) =>
+      editClusterFile(text, { services: chooseServiceEdits(parseDefinition(text), survey, {}, true) }),
+    editClusterFile(found.text, { name, clouds: own }),
+  )
   const catalog =
     surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey.catalog ??
     (await reportedCatalog(deps, coordinator, focus))

@@ -23,6 +23,13 @@ export function fitFlavor(
   isCpusRequested: boolean,
 ): FlavorSpec {
   const { flavor = {} } = service
+  // Many clouds give every flavor the same small root disk.
+  const disks = catalog.flavors.filter(({ gpus }) => (gpus === undefined) === (flavor.gpus === undefined))
+  const largest = { diskGiB: Math.max(0, ...disks.map(({ diskGiB }) => diskGiB ?? Number.POSITIVE_INFINITY)) }
+  if (largest.diskGiB > 0 && largest.diskGiB < (flavor.diskGiB ?? 0)) {
+    const lowered = { ...service, flavor: { ...flavor, ...largest } }
+    return { ...largest, ...fitFlavor(lowered, { cloud, catalog }, isCpusRequested) }
+  }
   const counts = [...new Set(catalog.flavors.map(({ cpus }) => cpus))].toSorted((left, right) => right - left)
   const fewer = isCpusRequested ? [] : counts.filter((cpus) => cpus < (flavor.cpus ?? 1)).map((cpus) => ({ cpus }))
   const disk = { diskGiB: flavor.diskGiB ?? WORKER_DISK_GIB }
