@@ -8,11 +8,13 @@ services:
     type: fixed
     placement: perCloud
     context: muster/squid-cache
-    parameters: { size: 20000 }
+    parameters: { size: 10000 }
+    flavor: { diskGiB: 20 }
     provides: [{ name: http, port: 3128, probe: { type: tcp } }]
   - name: head
     type: fixed
-    context: muster/condor-head
+    context: muster/condor-lhc-head
+    flavor: { diskGiB: 20 }
     access: public
     demand: { source: htcondor }
     volumes: [{ name: home, sizeGiB: 50 }]
@@ -22,7 +24,7 @@ services:
     max: 20
     context: muster/condor-lhc-worker
     parameters: { cache: 20000 }
-    flavor: { cpus: 4 }
+    flavor: { cpus: 4, diskGiB: 40 }
     dependsOn: [cache, head]
 home: { volume: home }
 # You become the first admin. To add others: users: [{ name: emmy, keys: ["ssh-ed25519 AAAA…"] }]

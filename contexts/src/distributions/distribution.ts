@@ -28,6 +28,7 @@ export const SOFTWARE_TITLES = {
   wireguard: 'WireGuard',
   cvmfs: 'CernVM-FS',
   apptainer: 'Apptainer',
+  xrootd: 'XRootD',
   restic: 'restic',
   desktop: 'Xfce',
   jupyterlab: 'JupyterLab',

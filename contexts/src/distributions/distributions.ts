@@ -82,6 +82,7 @@ function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
     'jupyter-notebook': { packages: ['jupyter-notebook', 'python3-ipykernel'] },
     'python-venv': { packages: ['python3-venv'] },
     cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForApt(codename)] },
+    xrootd: { packages: ['xrootd-client', 'krb5-user', 'voms-clients'] },
     restic: { packages: ['restic'] },
     apptainer:
       os === 'ubuntu'
@@ -113,6 +114,7 @@ const EL_9 = {
     wireguard: { packages: ['iproute', 'wireguard-tools'] },
     cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForDnf(9)] },
     apptainer: { packages: ['apptainer'], repositories: [CRB, EPEL_9] },
+    xrootd: { packages: ['xrootd-client', 'krb5-workstation', 'voms-clients-cpp'], repositories: [CRB, EPEL_9] },
     restic: { packages: ['restic'], repositories: [CRB, EPEL_9] },
     desktop: { packages: EL_DESKTOP, repositories: [CRB, EPEL_9] },
     jupyterlab: FROM_PYPI,
@@ -137,6 +139,7 @@ const EL_10 = {
     condor: { packages: ['condor'], repositories: [CRB, EPEL_10, condorForDnf(10)] },
     cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForDnf(10)] },
     apptainer: { packages: ['apptainer'], repositories: [CRB, EPEL_10] },
+    xrootd: { packages: ['xrootd-client', 'krb5-workstation', 'voms-clients-cpp'], repositories: [CRB, EPEL_10] },
     restic: { packages: ['restic'], repositories: [CRB, EPEL_10] },
     desktop: { reason: 'it has no X server', hint: 'Use almalinux-9, rocky-9 or debian-13.' },
   },

@@ -1,5 +1,5 @@
 import type { InstanceFacts } from '../resources/facts.ts'
-import type { CommandResource, Origin, Resource } from '../resources/resource.ts'
+import type { CacheSize, CommandResource, Origin, Resource } from '../resources/resource.ts'
 import { shellAssignment } from '../resources/shell-assignment.ts'
 import type { TextEdit } from '../resources/text-edit.ts'
 import { type ExtraRepository, fullRepositoryName, planExtraRepositories } from './cvmfs-repositories.ts'
@@ -24,13 +24,27 @@ export interface CvmfsClient {
   readonly extraRepositories: readonly ExtraRepository[]
   /** Other changes to the site's settings. */
   readonly edits: readonly TextEdit[]
+  /** Set if `edits` has the size of the cache. */
+  readonly cacheSize?: CacheSize
   /** What must exist before a repository is mounted. @default none */
   readonly preparation?: readonly Resource[]
 }
 
+/** Sets the proxies. CERN's configuration replaces DIRECT with its own backup proxies, except in the `custom` profile. */
+export function proxyEdits(proxy: string): readonly TextEdit[] {
+  if (proxy === '') return []
+  // Without a proxy of the site, the client uses a CDN and no backup proxies.
+  const isFallback = /(^|[;|])\s*DIRECT\s*($|[;|])/.test(proxy) && !/^(auto;)?DIRECT$/.test(proxy)
+  return [
+    // A proxy URL may contain a password.
+    shellAssignment('CVMFS_HTTP_PROXY', proxy, { isSecret: proxy.includes('@') }),
+    ...(isFallback ? [shellAssignment('CVMFS_CLIENT_PROFILE', 'custom')] : []),
+  ]
+}
+
 /** Installs and configures the CernVM-FS client. The plans of `[cvmfs]` and `[cernvm]` can be merged. */
 export function planCvmfsClient(client: CvmfsClient, facts: InstanceFacts, origin: Origin): readonly Resource[] {
-  const { repositories, extraRepositories, preparation = [] } = client
+  const { repositories, extraRepositories, cacheSize, preparation = [] } = client
   const named = [...repositories, ...extraRepositories.map(({ name }) => name)]
   // A strict client only mounts what is listed. Extra repositories alone must not replace the site's list.
   const list = { ...shellAssignment('CVMFS_REPOSITORIES', [...new Set(named)].join(',')), isList: true }
@@ -48,7 +62,7 @@ export function planCvmfsClient(client: CvmfsClient, facts: InstanceFacts, origi
   const config: Resource = { kind: 'edit', path: CONFIG, edits, whenMissing: 'create', mode: 0o644, origin }
   return withSoftware('cvmfs', facts, origin, [
     { kind: 'file', path: FALLBACK_CONFIG, content, mode: 0o644, owner: {}, origin },
-    ...(edits.length === 0 ? [] : [config]),
+    ...(edits.length === 0 ? [] : [{ ...config, ...(cacheSize && { cacheSize }) }]),
     ...planExtraRepositories(extraRepositories, origin.plugin),
     ...preparation,
     // Registers /cvmfs with autofs, which mounts the repositories.

@@ -1,3 +1,4 @@
+import { textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { shellAssignment } from '../resources/shell-assignment.ts'
@@ -7,7 +8,7 @@ import { createProblemList, type ProblemList } from '../userdata/diagnostics/pro
 import type { Option } from '../userdata/ini/ini.ts'
 import { spanWithin } from '../userdata/text.ts'
 import { readCacheFolder } from './cache-folder.ts'
-import { planCvmfsClient } from './cvmfs-client.ts'
+import { planCvmfsClient, proxyEdits } from './cvmfs-client.ts'
 import { type ExtraRepository, readExtraRepositories, readRepositories } from './cvmfs-repositories.ts'
 import { isHostAndPort } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
@@ -15,6 +16,8 @@ import { planSelinuxLabel } from './selinux-label.ts'
 import { checkSoftware } from './software.ts'
 
 const DEFAULT_CACHE_DIR = '/var/lib/cvmfs'
+/** Repeats the client's default size, so that it is fitted to the disk too. The site's settings override it. */
+const DEFAULT_SIZE = { path: '/etc/cvmfs/default.d/01-muster-cache.conf', text: 'CVMFS_QUOTA_LIMIT=4000\n' }
 /** Minimum cache size. The client evicts down to half its quota, so a smaller cache would be useless. */
 const MIN_CACHE_MB = 1000
 
@@ -55,7 +58,7 @@ const schema: PluginSchema = {
       minimum: MIN_CACHE_MB,
       maximum: 100_000_000,
       description:
-        "Cache size in MB, shared by all repositories. Allow 20% more disk space. The client's default is 4000.",
+        "Cache size in MB, shared by all repositories. The client's default is 4000. It is lowered if it does not fit the free disk space.",
       example: '20000',
     },
     {
@@ -129,7 +132,6 @@ function planCvmfs(settings: CvmfsSettings, facts: InstanceFacts): readonly Reso
   const origin = { plugin: 'cvmfs' }
   const variables = {
     CVMFS_STRICT_MOUNT: hasUnlisted === undefined ? undefined : hasUnlisted ? 'no' : 'yes',
-    CVMFS_HTTP_PROXY: proxy,
     CVMFS_CACHE_BASE: cacheDir,
     CVMFS_QUOTA_LIMIT: cacheSize?.toString(),
   }
@@ -138,5 +140,9 @@ function planCvmfs(settings: CvmfsSettings, facts: InstanceFacts): readonly Reso
   )
   const cache = { name: 'cvmfs', path: cacheDir ?? DEFAULT_CACHE_DIR, original: DEFAULT_CACHE_DIR }
   const preparation = planSelinuxLabel(cache, facts, origin)
-  return planCvmfsClient({ repositories, extraRepositories, edits, preparation }, facts, origin)
+  const client = { repositories, extraRepositories, edits: [...proxyEdits(proxy ?? ''), ...edits], preparation }
+  const fitted = { cacheSize: { folder: cache.path, prefix: 'CVMFS_QUOTA_LIMIT=' } }
+  if (cacheSize !== undefined) return planCvmfsClient({ ...client, ...fitted }, facts, origin)
+  const defaultSize = { ...textFile(DEFAULT_SIZE.path, DEFAULT_SIZE.text), ...fitted, origin }
+  return planCvmfsClient({ ...client, preparation: [defaultSize, ...preparation] }, facts, origin)
 }

@@ -5,6 +5,7 @@ import { checksPlugin } from './checks.ts'
 import { condorPlugin } from './condor.ts'
 import { cvmfsPlugin } from './cvmfs.ts'
 import { disableSshPasswordPlugin } from './disablesshpasswdauth.ts'
+import { gridPlugin } from './grid.ts'
 import { hostnamePlugin } from './hostname.ts'
 import { jupyterPlugin } from './jupyter.ts'
 import { musterPlugin } from './muster.ts'
@@ -27,6 +28,7 @@ export const PLUGINS: ReadonlyMap<string, AnyContextPlugin> = new Map(
     cvmfsPlugin,
     cernvmPlugin,
     apptainerPlugin,
+    gridPlugin,
     jupyterPlugin,
     squidPlugin,
     condorPlugin,

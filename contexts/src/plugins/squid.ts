@@ -78,7 +78,7 @@ const schema: PluginSchema = {
       minimum: 1,
       maximum: MAX_CACHE_SIZE,
       default: `${DEFAULT_CACHE_SIZE}`,
-      description: 'Disk cache size in MB.',
+      description: 'Disk cache size in MB. It is lowered if it does not fit the free disk space.',
       example: '20000',
     },
   ],
@@ -139,8 +139,9 @@ export const squidPlugin = defineContextPlugin<SquidSettings>({
 function planSquid(settings: SquidSettings, facts: InstanceFacts): readonly Resource[] {
   const origin = ORIGIN
   const content = new TextEncoder().encode(squidConfig(settings, facts))
+  const cacheSize = { folder: settings.cacheDir, prefix: `cache_dir ufs ${settings.cacheDir} ` }
   return [
-    { kind: 'file', path: OWN_CONFIG, content, mode: 0o644, owner: {}, origin },
+    { kind: 'file', path: OWN_CONFIG, content, cacheSize, mode: 0o644, owner: {}, origin },
     {
       kind: 'edit',
       path: CONFIG,
@@ -236,6 +237,10 @@ function squidConfig(settings: SquidSettings, facts: InstanceFacts): string {
     'maximum_object_size 1024 MB',
     'cache_mem 128 MB',
     'maximum_object_size_in_memory 128 KB',
+    // Workers start together, and request the same objects at the same time.
+    'collapsed_forwarding on',
+    // By default, Squid does not store what expires within a minute, such as a repository's manifest.
+    'minimum_expiry_time 0 seconds',
     // How long a restart waits for clients, which have no cache in the meantime.
     'shutdown_lifetime 3 seconds',
     `cache_dir ufs ${cacheDir} ${cacheSize} 16 256`,

@@ -22,6 +22,7 @@ export const PLUGIN_ORDER: readonly string[] = [
   'cvmfs',
   'cernvm',
   'apptainer',
+  'grid',
   'jupyter',
   'openvpn',
   'tcpbuffers',

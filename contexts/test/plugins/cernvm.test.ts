@@ -95,6 +95,7 @@ describe('[cernvm] and its files', () => {
       'CERNVM_USER_SHELL=/bin/bash',
     ])
     expect(lines(planned.file(CVMFS))).toEqual([
+      'CVMFS_CLIENT_PROFILE=custom',
       'CVMFS_ENTITLEMENT_KEY=k1',
       'CVMFS_HTTP_PROXY="http://squid.example.org:3128;DIRECT"',
     ])

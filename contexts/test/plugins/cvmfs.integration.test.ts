@@ -10,6 +10,7 @@ const SELECT = '[amiconfig]\nplugins=cvmfs\n'
 const CONFIG = '/etc/cvmfs/default.local'
 const DOCUMENTED = [
   'CVMFS_CACHE_BASE',
+  'CVMFS_CLIENT_PROFILE',
   'CVMFS_HTTP_PROXY',
   'CVMFS_QUOTA_LIMIT',
   'CVMFS_REPOSITORIES',
@@ -61,6 +62,17 @@ describe('cvmfs', () => {
     ])
   })
 
+  it.each([
+    ['http://a:3128;DIRECT', 'custom'],
+    ['DIRECT|a:3128', 'custom'],
+    ['auto;a:3128;DIRECT', 'custom'],
+    ['http://DIRECT.example.org:3128', undefined],
+    ['auto;DIRECT', undefined],
+  ])("turns off CERN's backup proxies if they would replace DIRECT: %s", (proxy, profile) => {
+    for (const section of [`${SELECT}[cvmfs]`, '[cernvm]'])
+      expect(effective(`${section}\nproxy=${proxy}\n`)['CVMFS_CLIENT_PROFILE']).toBe(profile)
+  })
+
   it('accepts a proxy without a scheme, and the URL of a server', () => {
     const text = `${SELECT}[cvmfs]\nproxy=a:3128|b:3128\nextra_repositories=own|https://s.example.org/x/@fqrn@|a2V5\n`
     expect(effective(text)).toEqual({ CVMFS_HTTP_PROXY: 'a:3128|b:3128' })
@@ -80,6 +92,7 @@ cache_size=20000
       CVMFS_REPOSITORIES: 'atlas,sft.cern.ch',
       CVMFS_STRICT_MOUNT: 'yes',
       CVMFS_HTTP_PROXY: 'http://a.example.org:3128|http://b.example.org:3128;DIRECT',
+      CVMFS_CLIENT_PROFILE: 'custom',
       CVMFS_CACHE_BASE: '/scratch/cvmfs',
       CVMFS_QUOTA_LIMIT: '20000',
     })

@@ -3,7 +3,7 @@ import type { Resource } from '../../resources/resource.ts'
 import { shellAssignment } from '../../resources/shell-assignment.ts'
 import type { TextEdit } from '../../resources/text-edit.ts'
 import { unquote } from '../../sections/option-values.ts'
-import { planCvmfsClient } from '../cvmfs-client.ts'
+import { planCvmfsClient, proxyEdits } from '../cvmfs-client.ts'
 import { variableList } from './environment.ts'
 import type { CernvmSettings } from './settings.ts'
 
@@ -72,11 +72,9 @@ function siteEdits(settings: CernvmSettings): readonly TextEdit[] {
 
 function cvmfsEdits({ find }: CernvmSettings): readonly TextEdit[] {
   const entitlement = unquote(find('entitlement_key')?.value ?? '')
-  const proxy = unquote(find('proxy')?.value ?? '')
   return [
     ...(entitlement === '' ? [] : [shellAssignment('CVMFS_ENTITLEMENT_KEY', entitlement, { isSecret: true })]),
-    // A proxy URL may contain a password.
-    ...(proxy === '' ? [] : [shellAssignment('CVMFS_HTTP_PROXY', proxy, { isSecret: proxy.includes('@') })]),
+    ...proxyEdits(unquote(find('proxy')?.value ?? '')),
   ]
 }
 
