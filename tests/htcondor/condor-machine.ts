@@ -97,6 +97,7 @@ export function startCondorMachine(
     context === undefined ? [] : layContext(own, { name: context, plugin: 'condor', facts, values: given })
   for (const argv of lay(values)) if (argv.join().includes('useradd')) execFileSync('chroot', [tree, ...argv])
   writeFileSync(join(own, 'etc/condor/config.d/60-quick'), QUICK + settings)
+  if (context !== undefined) layContext(tree, { name: context, plugin: 'grid', facts, values })
   const apart = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
   const program = startProgram('nsenter', [
     `--net=/run/netns/${namespace}`,

@@ -12,6 +12,7 @@ createServer((request, response) => {
   const path = decodeURIComponent(new URL(request.url ?? '/', 'http://mirror').pathname)
   const file = join(folder, join('/', path), path.endsWith('/') ? 'index.html' : '')
   if (file.endsWith('.html')) response.setHeader('content-type', 'text/html')
+  if (path.startsWith('/cvmfs/')) response.setHeader('cache-control', 'max-age=3600')
   const stats = statSync(file, { throwIfNoEntry: false })
   const start = Number(/^bytes=(\d+)-$/.exec(request.headers.range ?? '')?.[1] ?? 0)
   process.stdout.write(`${request.socket.remoteAddress} ${path}${start > 0 ? ` from ${start}` : ''}\n`)

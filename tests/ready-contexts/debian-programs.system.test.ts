@@ -42,19 +42,27 @@ describe.runIf(canBuildTrees())("ready contexts with Debian's own programs", () 
   afterAll(() => tree?.remove())
 
   test('squid accepts the cache configuration', async () => {
-    await apply('squid-cache')
+    await apply('squid-cache', { size: '200' })
     const { status, output } = inTree('squid', '-k', 'parse')
     expect(status, output).toBe(0)
-    expect(output).toContain('cache_dir ufs /var/spool/squid 20000 16 256')
+    expect(output).toContain('cache_dir ufs /var/spool/squid 200 16 256')
     expect(output).not.toMatch(/WARNING|ERROR|FATAL/)
   })
 
-  test('squid lets only its clients fetch, and only from the web ports of its backends', async () => {
+  test('squid lets only its clients fetch, and only from the web ports of its backends, and merges simultaneous requests', async () => {
     await apply('squid-cache', { servers: '10.9.0.1', size: '100' })
     const apart = ['--net', '--pid', '--fork', '--kill-child', 'sh', '-ec', WITH_SQUID, 'sh', tree.root]
     const { code, stdout, stderr } = await startProgram('unshare', [...apart, process.execPath, PROXY_CLIENT]).ended
     expect(code, stderr).toBe(0)
-    expect(JSON.parse(stdout)).toEqual({ allowed: 200, stranger: 403, port: 403, tunnel: 403, post: 403, host: 403 })
+    expect(JSON.parse(stdout)).toEqual({
+      allowed: 200,
+      stranger: 403,
+      port: 403,
+      tunnel: 403,
+      post: 403,
+      host: 403,
+      downloads: 1,
+    })
   })
 
   test('sshd admits team members by key only, and sudo makes the first one an administrator', async () => {

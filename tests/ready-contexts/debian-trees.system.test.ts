@@ -54,6 +54,8 @@ const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'team-server': { members: TEAM.users, keys: TEAM.keys },
   'batch-worker': { manager: 'condor.example.org', token: 'a.b.c', swap: '1M', proxy: 'http://10.0.0.7:3128', ...JOBS },
   'slurm-head': SLURM,
+  'slurm-lhc-head': { ...SLURM, ...JOBS },
+  'condor-lhc-head': JOBS,
   'slurm-worker': { features: 'fast,large', ...SLURM },
   'slurm-lhc-worker': { features: 'fast', ...SLURM, ...JOBS },
   'condor-worker': { attributes: 'Storage=fast' },
@@ -128,8 +130,9 @@ describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (n
     // Documented at https://cvmfs.readthedocs.io, "Getting Started" and "Client Configuration".
     test('sets CernVM-FS up as its documentation says', () => {
       const settings = sourceSettings(tree.root, 'etc/cvmfs/default.local')
+      const proxy = name.endsWith('-head') ? 'cache.service.muster' : '10.0.0.7'
       expect(settings).toMatchObject({ CVMFS_REPOSITORIES: expect.stringMatching(/grid|eessi/) })
-      expect(settings).toMatchObject({ CVMFS_HTTP_PROXY: expect.stringContaining('http://10.0.0.7:3128') })
+      expect(settings).toMatchObject({ CVMFS_HTTP_PROXY: expect.stringContaining(`http://${proxy}:3128`) })
       expect(readFileSync(join(tree.root, 'etc/auto.master.d/cvmfs.autofs'), 'utf8')).toBe('/cvmfs /etc/auto.cvmfs\n')
       expect(enabledState(tree.root, 'autofs')).toBe('enabled')
     })

@@ -15,5 +15,5 @@ export function layContainerImage(tree: string, folder: string): void {
   }
   for (const name of ['passwd', 'group']) writeFileSync(join(image, 'etc', name), '')
   cpSync(join(tree, 'bin/busybox'), join(image, 'bin/busybox'))
-  for (const name of ['sh', 'ls']) symlinkSync('busybox', join(image, 'bin', name))
+  for (const name of ['sh', 'ls', 'env', 'true']) symlinkSync('busybox', join(image, 'bin', name))
 }

@@ -146,11 +146,27 @@ export const VIRTUALBOX: TreeRecipe = {
   packages: ['virtualbox', 'virtualbox-source', 'systemd-standalone-sysusers'],
 }
 
+/** An XRootD server and a Kerberos KDC, with their clients. */
+export const XROOTD: TreeRecipe = {
+  ...NO_FIXTURES,
+  name: 'xrootd',
+  release: 'trixie',
+  packages: [
+    'xrootd-server',
+    'xrootd-client',
+    'krb5-kdc',
+    'krb5-admin-server',
+    'openssl',
+    'busybox-static',
+    'iproute2',
+  ],
+}
+
 /** The recipes that are built ahead, in the order in which a test run needs them. */
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
 
 /** The recipes that only one test needs, and builds when it runs. */
-export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, SLURM_CLIENTS, VIRTUALBOX]
+export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, SLURM_CLIENTS, VIRTUALBOX, XROOTD]
 
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {

@@ -42,6 +42,10 @@ test('head and gateway grow with max, and the plan has the bandwidth where it is
   expect(await plan('--max-workers 4500')).toMatch(/designed for up to 1000 .* addresses for about \d+ of 4500/)
 })
 
+test.each(['slurm-lhc', 'htcondor-lhc'])('%s also fits a cloud with small disks', async (name) => {
+  expect(await (await startProject()).plan(`muster/${name}`)).toMatch(/ worker .* c4 /)
+})
+
 test('a tight quota is left to the workers', async () => {
   const plan = await (await startProject(10)).plan('--max-workers 1000')
   expect(flavorsIn(plan)).toEqual(['m1.small', 'm1.small'])

@@ -123,7 +123,10 @@ describe.runIf(hasChromium())('the market', () => {
     await there.getByRole('heading', { level: 1, name: 'Slurm cluster for LHC jobs' }).waitFor()
     await there.getByText('official', { exact: true }).waitFor()
     await there.getByText(/^On Debian, Apptainer comes/).waitFor()
-    await there.getByText(/^Not tested: .*the real CernVM-FS client/).waitFor()
+    await there
+      .getByText(/^Not tested: .*the real CernVM-FS client/)
+      .first()
+      .waitFor()
     expect(await findViolations(there)).toEqual([])
     expect(consoleErrors).toEqual([])
   })

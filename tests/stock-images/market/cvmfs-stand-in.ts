@@ -23,8 +23,9 @@ const PACKAGES = {
     'etc/cvmfs/default.conf': `CVMFS_SERVER_URL=http://${CVMFS_SERVER}/cvmfs/@fqrn@\n`,
   },
   autofs: {
+    'usr/sbin/automount': '#!/bin/sh\nexec sleep infinity\n',
     'usr/lib/systemd/system/autofs.service':
-      '[Service]\nExecStart=/bin/sleep infinity\n\n[Install]\nWantedBy=multi-user.target\n',
+      '[Service]\nExecStart=/usr/sbin/automount\n\n[Install]\nWantedBy=multi-user.target\n',
   },
 }
 
