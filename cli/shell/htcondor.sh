@@ -123,8 +123,10 @@ batch_count_tasks() {
   if [[ -z $lines ]] && ((unborn == 0)); then
     echo "0 0 $(condor_read_events | grep -o -m 1 'HTCondor: .*')"
   else
-    awk -F'|' -v pending="$unborn" '$1 == "PENDING" { pending++; if (!reason) reason = $3; next } NF { running++ }
-      END { print pending + 0, running + 0, reason }' <<<"$lines"
+    # Tasks that are leaving the queue keep the sweep from ending, but most of them may never have run.
+    awk -F'|' -v pending="$unborn" '$1 == "PENDING" { pending++; if (!reason) reason = $3; next }
+      $1 == "COMPLETING" { leaving = 1; next } NF { running++ }
+      END { print pending + 0, running ? running : leaving + 0, reason }' <<<"$lines"
   fi
 }
 
@@ -140,7 +142,16 @@ batch_cancel_pending() { :; }
 # HTCondor cannot signal a job, so start.sh polls this file.
 batch_signal() { echo "$2" >>signals; }
 batch_list_folders() { condor_q "$USER" -autoformat Iwd; }
-batch_attach() { condor_ssh_to_job -ssh 'ssh -qt' "$1" 'bash start.sh session'; }
+
+# A job can be reached only some seconds after its start. -auto-retry would pause for 30, and never give up.
+batch_attach() {
+  local error
+  until error=$(condor_ssh_to_job "$1" true 2>&1 </dev/null); do
+    ((SECONDS < 30)) || { echo "muster: a shell needs condor_ssh_to_job, which failed: $error" >&2 && batch_cancel "$1"; return 1; }
+    sleep 2
+  done
+  condor_ssh_to_job -ssh 'ssh -qt' "$1" 'bash start.sh session'
+}
 
 # Prints an expression for a job's attribute as one short line.
 condor_text() { printf 'replaceall("[[:cntrl:]]", substr(string(%s ?: "-"), 0, 80), "?")' "$1"; }

@@ -39,6 +39,8 @@ FILESYSTEM_DOMAIN = campus
 TRUST_UID_DOMAIN = True
 SEC_DEFAULT_AUTHENTICATION_METHODS = FS, CLAIMTOBE
 SEC_CLIENT_AUTHENTICATION_METHODS = FS, CLAIMTOBE
+ALLOW_DAEMON = *
+ALLOW_NEGOTIATOR = *
 NUM_CPUS = 2
 MEMORY = 4000
 `
@@ -80,6 +82,7 @@ export async function startCampus(stack: AsyncDisposableStack, batch: 'Slurm' | 
   if (batch === 'HTCondor') {
     const tree = stack.use(await copyTree(WITH_HTCONDOR)).root
     appendFileSync(join(tree, 'etc/passwd'), account)
+    appendFileSync(join(tree, 'etc/group'), `physics:x:${UID}:\n`)
     writeFileSync(join(tree, 'etc/resolv.conf'), '')
     const start = (host: typeof login, daemons: string) => {
       const settings = `${CONDOR_CONFIG}DAEMON_LIST = MASTER ${daemons}\n`
