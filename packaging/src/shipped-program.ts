@@ -17,7 +17,7 @@ export interface ShippedProgram {
   readonly startsWith: readonly string[]
   /** Highest glibc version that it may require. */
   readonly glibc: string
-  /** Embedded V8 flags. See docs/benchmarks.md for measurements. */
+  /** Embedded V8 flags. */
   readonly flags: readonly string[]
   /** Maximum size of the executable, in bytes. */
   readonly maxBytes: number

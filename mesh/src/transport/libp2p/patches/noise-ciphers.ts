@@ -23,8 +23,7 @@ export const NATIVE_CIPHERS: ICryptoInterface = {
  * Configures noise with {@link NATIVE_CIPHERS}; the wire format is the same.
  *
  * Gain: V8 needs no WebAssembly compiler, so the agent can run with its compilers switched off, which saves 16 MiB of
- * resident memory. Without the flags for that it gains nothing (docs/benchmarks.md, "Effect of the agent's V8
- * flags"). It costs a few microseconds for each small message.
+ * resident memory. Without the flags for that it gains nothing. It costs a few microseconds for each small message.
  */
 export function noiseWithNativeCiphers(): (components: NoiseComponents) => ConnectionEncrypter {
   return noise({ crypto: NATIVE_CIPHERS })
