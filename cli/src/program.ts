@@ -70,6 +70,7 @@ import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
 import { addVmDoctor } from './commands/vm/doctor.ts'
 import { addVmList } from './commands/vm/list.ts'
+import { addVmPrune } from './commands/vm/prune.ts'
 import { addVmRegister } from './commands/vm/register.ts'
 import { addVmRun } from './commands/vm/run.ts'
 import { addVmSsh } from './commands/vm/ssh.ts'
@@ -121,7 +122,16 @@ function group(name: string, description: string, commands: readonly AddCommand[
   }
 }
 
-const VM_COMMANDS = [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete, addVmDoctor, addVmRegister] as const
+const VM_COMMANDS = [
+  addVmRun,
+  addVmList,
+  addVmStartAndStop,
+  addVmSsh,
+  addVmDelete,
+  addVmPrune,
+  addVmDoctor,
+  addVmRegister,
+] as const
 
 const CONTEXT_COMMANDS = [
   addContextNew,

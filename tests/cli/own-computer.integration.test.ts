@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs'
+import { mkdirSync, readdirSync, renameSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -101,3 +101,26 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
     )
   })
 })
+
+test.runIf(hasProgram('qemu-img'))(
+  'prune keeps the images of VMs, also of a moved one, and of the local cloud',
+  async () => {
+    const state = at('state/muster')
+    const [unused = '', ...used] = ['a', 'b', 'c'].map((digit) => `${digit.repeat(32)}-debian.qcow2`)
+    const folders = [at('elsewhere'), `${state}/local/machines/head`]
+    for (const folder of [`${state}/images`, `${state}/vms`, ...folders]) mkdirSync(folder, { recursive: true })
+    symlinkSync(at('elsewhere'), `${state}/vms/moved`)
+    const create = (...args: string[]) => execFileSync('qemu-img', ['create', '-f', 'qcow2', ...args, '1M'])
+    for (const name of [unused, ...used]) create(`${state}/images/${name}`)
+    for (const [index, name] of used.entries())
+      create('-F', 'qcow2', '-b', `${state}/images/${name}`, `${folders[index]}/disk.qcow2`)
+    const prune = (...args: string[]) => cli.run(['vm', 'prune', ...args], { env: { XDG_STATE_HOME: at('state') } })
+
+    expect((await prune()).code).not.toBe(0)
+    expect(readdirSync(`${state}/images`)).toContain(unused)
+    expect((await prune('--yes')).stdout).toContain('Freed')
+    renameSync(at('elsewhere'), at('unplugged'))
+    expect((await prune('--yes')).code).not.toBe(0)
+    expect(readdirSync(`${state}/images`)).toEqual(used)
+  },
+)

@@ -1,4 +1,5 @@
 import { deleteVm } from '@muster/local-vm/vm/lifecycle.ts'
+import { findUnusedImages } from '@muster/local-vm/vm/unused-images.ts'
 import { findVm } from '@muster/local-vm/vm/vm-folder.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -27,6 +28,8 @@ async function remove(deps: CliDeps, name: string, isSure: boolean): Promise<Exi
   }
   const isForgotten = await deleteVm(vmDeps(deps), vm)
   deps.terminal.print(`Deleted ${name}.`)
+  const unused = await findUnusedImages(deps).catch(() => [])
+  if (unused.length > 0) deps.terminal.note('"muster vm prune" also deletes the images that no VM uses.')
   deps.terminal.printJson({ name, isForgotten })
   return EXIT.done
 }

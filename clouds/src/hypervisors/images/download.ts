@@ -37,7 +37,7 @@ const KEY_LENGTH = 32
 
 /**
  * Returns the path of a file in the cache, and downloads it first if necessary. An interrupted download resumes. A file
- * gets its final name only once it is verified, and is never changed or removed afterwards, because it may be the
+ * gets its final name only once it is verified, and is never changed afterwards, because it may be the
  * backing file of a VM's disk.
  *
  * @throws {VmError} download-failed, checksum-mismatch, disk-full; the signal's reason
