@@ -6,6 +6,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findViolationsInEachLayout } from '../browser/accessibility.ts'
 import { launchChromium, openPageOf } from '../browser/chromium.ts'
+import { chooseContext } from '../browser/page-actions.ts'
 import { saveScreenshot } from '../browser/screenshots.ts'
 import { readStored } from '../browser/stack.ts'
 import { hasChromium } from '../capabilities.ts'
@@ -49,6 +50,8 @@ open = http://localhost:${port}/
 open.help = Then open, and enter the token
 `
 
+const EXAM = '[cernvm]\nusers=candidate:candidate:\n\n[usage]\nlogin = ssh candidate@{{self.address}}\n'
+
 describe.runIf(computerMissing() === undefined && hasChromium())('Run on my computer', { timeout: BOOT_MS }, () => {
   const stack = new AsyncDisposableStack()
   let laptop: Computer
@@ -77,7 +80,9 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
       license: 'MIT',
     })
     const browser = stack.adopt(await launchChromium(), (launched) => launched.close())
-    const opened = await openPageOf(await signUp(coordinator.url, 'ada'), browser, coordinator.url)
+    const ada = await signUp(coordinator.url, 'ada')
+    await ada.api.contexts.create({ name: 'exam', description: '', note: '', format: 'plain', body: EXAM })
+    const opened = await openPageOf(ada, browser, coordinator.url)
     page = opened.page
     consoleErrors = opened.consoleErrors
     page.setDefaultTimeout(120_000)
@@ -163,6 +168,31 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     expect(await laptop.run(`ssh notebook 'bash -lc env'`)).toContain(`COURSE=${COURSE}`)
   })
 
+  test('the page pairs it, and its context can be changed and undone', async () => {
+    const link = page.getByRole('link', { name: 'Change or undo its context' })
+    const login = (user: string) => page.getByText(`Log in as ${user}`).waitFor({ timeout: 300_000 })
+    const start = page.url()
+    await link.click({ timeout: 300_000 })
+    await page.getByRole('link', { name: 'Change context' }).click()
+    await chooseContext(page, 'exam')
+    await press('Preview changes')
+    await press('Apply')
+    await page.getByRole('heading', { name: 'Applied', exact: true }).waitFor()
+    await page.goto('/machines')
+    await page.getByRole('table', { name: 'Machines' }).getByText('exam, version 1').waitFor()
+    await login('candidate')
+    expect(await laptop.run(`ssh notebook 'whoami; cat /mnt/thesis/notes'`)).toBe('candidate\nchapter one')
+
+    await link.click()
+    await press('Undo last apply')
+    await press('Undo')
+    await page.getByRole('region', { name: 'Context' }).getByText('notebook').first().waitFor()
+    await page.goto('/machines')
+    await login('student')
+    expect(await laptop.run('ssh notebook whoami')).toBe('student')
+    await page.goto(start)
+  })
+
   test('its notebook opens with a token that the coordinator has never seen', async () => {
     const link = page.getByRole('link', { name: 'Open notebook' })
     const url = new URL((await link.getAttribute('href')) ?? '')
@@ -187,7 +217,12 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     await press('Stop')
     await see('Asleep or offline')
     await page.getByText('Last seen').waitFor()
-    expect(await page.getByText(/^(Online|Running)$/).count()).toBe(0)
+    expect(
+      await page
+        .getByRole('region', { name: 'Your computers' })
+        .getByText(/^(Online|Running)$/)
+        .count(),
+    ).toBe(0)
     await checkLayouts()
     await signal('CONT')
     await see('Running')
@@ -199,6 +234,7 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     await press('Stop')
     await see('Stopped')
     expect(await localVms()).toMatchObject([{ state: 'stopped' }])
+    await muster('vm prune --yes')
     await press('Start')
     await untilRunning()
     expect(await laptop.run('ssh notebook ls')).toContain('kept')
@@ -211,6 +247,9 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     await press('Delete this VM')
     await page.getByText('No VMs yet').waitFor()
     expect(await laptop.run(`ls -A ${STATE}/vms; ss -Hltp | grep users: || cat thesis/notes`)).toBe('chapter one')
+    await page.getByRole('table', { name: 'Machines' }).waitFor({ state: 'detached' })
+    await muster('vm prune --yes')
+    expect(await laptop.run(`ls ${STATE}/images`)).not.toContain('.qcow2')
     await muster('vm unregister')
     await page.getByText('Your computers').waitFor({ state: 'detached' })
     expect(consoleErrors).toEqual([])

@@ -44,6 +44,7 @@ export async function createOrderHandler(
       throw new Refusal('unregistered', 'This computer accepts no orders', { hint: 'Run "muster vm register" on it.' })
     }
     if (request.type === 'get-link') return { type: 'link', ...withoutUndefined({ url: await vms.link(request.name) }) }
+    if (request.type === 'pair-vm') return await vms.pair(request.name, registration.server)
     if (request.type === 'change-vm') {
       tickets.redeem(request.ticket)
       await vms.change(request.change, policy)

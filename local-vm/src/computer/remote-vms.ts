@@ -10,6 +10,7 @@ import {
   remainingCapacity,
   VM_NAME,
   type VmChange,
+  type VmPairing,
   VmProblem,
   type VmSize,
 } from '@muster/protocol/wire/machines/computers.ts'
@@ -22,6 +23,7 @@ import { type Static, Type } from 'typebox'
 import type { VmDeps } from '../deps.ts'
 import { deleteVm, describeVm, startVm, stopVm, type VmState } from '../vm/lifecycle.ts'
 import { findLink } from '../vm/open-usage.ts'
+import { advancePairing } from '../vm/paired-vm.ts'
 import { runVm } from '../vm/run-vm.ts'
 import { listVms, readVm, type Vm } from '../vm/vm-folder.ts'
 import { requireFreeSshName } from '../vm/vm-ssh.ts'
@@ -34,6 +36,8 @@ export interface RemoteVms extends AsyncDisposable {
   /** Starts a change, which continues in the background. @throws {Refusal} */
   change(change: VmChange, policy: ComputerPolicy): Promise<void>
   link(name: string): Promise<string | undefined>
+  /** @throws {Refusal} unless the VM's setup is complete */
+  pair(name: string, server: string): Promise<VmPairing>
   isBusy(): boolean
 }
 
@@ -78,11 +82,13 @@ export function openRemoteVms(deps: VmDeps): RemoteVms {
     const stored = await readStored(deps, name)
     if (stored === undefined) return undefined
     const { setup, vm, context, size } = stored
-    if (progress !== undefined) return { name, context, size, isRunning: false, usage: [], progress }
+    const { machineId, appliedAt } = vm?.record ?? {}
+    const known = { name, context, size, ...withoutUndefined({ machineId, appliedAt }) }
+    if (progress !== undefined) return { ...known, isRunning: false, usage: [], progress }
     const { state, usage } = vm === undefined ? ({ state: 'stopped', usage: [] } as const) : await describeVm(deps, vm)
     const unfinished = setup && (setup.problem ?? INTERRUPTED)
     const problem = problems.get(name) ?? unfinished ?? STATE_PROBLEMS[state]
-    return { name, context, size, isRunning: state !== 'stopped', usage: [...usage], ...withoutUndefined({ problem }) }
+    return { ...known, isRunning: state !== 'stopped', usage: [...usage], ...withoutUndefined({ problem }) }
   }
 
   async function list(): Promise<ComputerVm[]> {
@@ -162,6 +168,11 @@ export function openRemoteVms(deps: VmDeps): RemoteVms {
     async link(name) {
       const vm = (await readStored(deps, name))?.vm
       return vm && (await findLink(deps, vm))
+    },
+    async pair(name, server) {
+      const { vm, setup } = (await readStored(deps, name)) ?? {}
+      if (vm !== undefined && setup === undefined) return await advancePairing(deps, vm, server)
+      throw new Refusal('not-found', `No VM named ${name} was set up from a browser`, { hint: 'See "muster vm list".' })
     },
     isBusy: () => jobs.size > 0,
     async [Symbol.asyncDispose]() {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { lastPin } from '@muster/clouds/hypervisors/console-text.ts'
 import { HOST_ADDRESS } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { IS_PRESENT } from '@muster/contexts/bootstrap/program.ts'
@@ -12,9 +13,11 @@ import { parseUsageLines, USAGE_HEADING, type UsageEntry } from '@muster/protoco
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import type { VmDeps } from '../deps.ts'
+import { stopForwarder } from './forwarder.ts'
+import { readUsage } from './local-usage.ts'
 import { installFromSeed, readLoginKey } from './seed.ts'
-import type { Vm } from './vm-folder.ts'
-import { runInVm, SSH_FAILED, scriptError, tryInVm } from './vm-ssh.ts'
+import { saveVm, type Vm } from './vm-folder.ts'
+import { runInVm, SSH_FAILED, scriptError, tryInVm, writeSshEntry } from './vm-ssh.ts'
 
 /** The account that a VM is paired with. */
 export interface VmAccount {
@@ -42,7 +45,7 @@ export interface Applied {
 }
 
 /** What the agent shows on the console. */
-const BANNER_FILE = '/run/muster/muster.issue'
+export const BANNER_FILE = '/run/muster/muster.issue'
 const PIN_TIMEOUT_SECONDS = 180
 const MAX_KEPT_LINES = 100
 
@@ -59,7 +62,8 @@ ${installFromSeed(options)}`
   await runInVm(deps, vm, script)
 }
 
-function urlInVm(server: string): string {
+/** A coordinator's URL as a VM reaches it. */
+export function urlInVm(server: string): string {
   const url = new URL(server)
   if (isLoopback(server)) url.hostname = HOST_ADDRESS
   return url.href
@@ -137,8 +141,24 @@ function resultOf({ record: { name } }: Vm, exitCode: number, usage: readonly Us
   })
 }
 
+/** Saves the record of a VM whose context has changed, and makes `ssh NAME` log in to the account in its usage. */
+export async function recordApplied(deps: VmDeps, before: Vm, record: Vm['record']): Promise<Vm> {
+  const { user = 'root' } = readUsage(record.usage)
+  const hasUser = user !== 'root' && (await authorizeUser(deps, before, user))
+  const vm = await updateVm(deps, before, { ...record, user: hasUser ? user : 'root' })
+  await writeSshEntry(deps, vm)
+  return vm
+}
+
+/** Saves a record. The forwarder is stopped only if its work changes, because that breaks open files and notebooks. */
+export async function updateVm(deps: VmDeps, vm: Vm, record: Vm['record']): Promise<Vm> {
+  const forwarded = ({ folders, ports, user, usage }: Vm['record']) => [folders, ports, user, readUsage(usage).ports]
+  if (!isDeepStrictEqual(forwarded(vm.record), forwarded(record))) await stopForwarder(deps, vm)
+  return await saveVm({ ...vm, record })
+}
+
 /** Lets this computer log in to an account of the VM. @returns false if there is no such account */
-export async function authorizeUser(deps: VmDeps, vm: Vm, user: string): Promise<boolean> {
+async function authorizeUser(deps: VmDeps, vm: Vm, user: string): Promise<boolean> {
   const append =
     'umask 077; cd && mkdir -p .ssh && cd .ssh && { grep -qsF "$0" authorized_keys || printf "\\n%s\\n" "$0" >>authorized_keys; }'
   const script = ['runuser', '-u', user, '--', 'sh', '-c', append, await readLoginKey(vm)].map(quoteShell).join(' ')

@@ -10,6 +10,7 @@ import { bootVm } from './boot.ts'
 import { isForwarding, needsForwarder, startForwarder, stopForwarder } from './forwarder.ts'
 import { hostOf } from './host.ts'
 import { localUsage } from './local-usage.ts'
+import { followContext } from './paired-vm.ts'
 import { resolveSharedFolders } from './shared-folders.ts'
 import { findVm, type Vm, type VmRecord, withVmLock } from './vm-folder.ts'
 import { enableSshName, runInVm, sshEntryOf } from './vm-ssh.ts'
@@ -65,7 +66,8 @@ export async function startVm(deps: VmDeps, { record: { name } }: Vm): Promise<V
       throw new OperationError('usage', `${name} was never set up`, {
         hint: 'Repeat the "muster vm run" that created it.',
       })
-    return await connectVm(deps, await bootVm(deps, await hypervisorOf(deps, vm), vm))
+    const booted = await bootVm(deps, await hypervisorOf(deps, vm), vm)
+    return await connectVm(deps, await followContext(deps, booted))
   })
 }
 

@@ -1,5 +1,4 @@
 import { mkdir } from 'node:fs/promises'
-import { isDeepStrictEqual } from 'node:util'
 import { VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import { nameOf, type Proposal } from '@muster/protocol/orders/owned-machine.ts'
@@ -8,15 +7,13 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { VmDeps } from '../deps.ts'
 import { findAgentProgram } from './agent-program.ts'
 import { bootVm } from './boot.ts'
-import { applyByOrder, applyOverSsh, authorizeUser, installAgent, pairVm, type VmOwner } from './configure.ts'
-import { needsForwarder, removeMountPoint, stopForwarder } from './forwarder.ts'
+import { applyByOrder, applyOverSsh, installAgent, pairVm, recordApplied, updateVm, type VmOwner } from './configure.ts'
+import { needsForwarder, removeMountPoint } from './forwarder.ts'
 import { hostOf } from './host.ts'
 import { connectVm, removeVm } from './lifecycle.ts'
-import { readUsage } from './local-usage.ts'
 import { planVm, type VmPlan, type VmRequest } from './plan-vm.ts'
 import { createSeed, readLoginKey } from './seed.ts'
 import { readVm, saveVm, type Vm, withVmLock } from './vm-folder.ts'
-import { writeSshEntry } from './vm-ssh.ts'
 
 const DISK_CHECK_MS = 5000
 
@@ -128,7 +125,7 @@ async function resume({ deps, step, hypervisor, vm, existing = vm, removedFolder
       type: 'warning',
       message: `The new size takes effect after "muster vm stop ${name}" and "muster vm start ${name}".`,
     })
-  const booted = await bootVm(deps, hypervisor, await update(deps, existing, vm.record))
+  const booted = await bootVm(deps, hypervisor, await updateVm(deps, existing, vm.record))
   for (const folder of removedFolders) await removeMountPoint(deps, booted, folder)
   return booted
 }
@@ -153,21 +150,11 @@ async function configure(run: Run, booted: Vm, proposal: Proposal): Promise<Vm> 
   const { isPartial, usage } = await (owner === undefined
     ? applyOverSsh(deps, vm, filled)
     : applyByOrder(deps, vm, owner, filled))
-  const { user = 'root' } = readUsage(usage)
-  vm = await update(deps, vm, {
+  return await recordApplied(deps, vm, {
     ...vm.record,
     stage: isPartial ? 'booted' : 'ready',
+    context: proposal.context.name,
     appliedDigest: proposal.context.digest,
     usage: [...usage],
-    user: user !== 'root' && (await authorizeUser(deps, vm, user)) ? user : 'root',
   })
-  await writeSshEntry(deps, vm)
-  return vm
-}
-
-/** Saves a record. The forwarder is stopped only if its work changes, because that breaks open files and notebooks. */
-async function update(deps: VmDeps, vm: Vm, record: Vm['record']): Promise<Vm> {
-  const forwarded = ({ folders, ports, user, usage }: Vm['record']) => [folders, ports, user, readUsage(usage).ports]
-  if (!isDeepStrictEqual(forwarded(vm.record), forwarded(record))) await stopForwarder(deps, vm)
-  return await saveVm(vm, record)
 }

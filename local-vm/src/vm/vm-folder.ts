@@ -31,6 +31,8 @@ export const VmRecord = Type.Object({
   source: Type.String(),
   /** SHA-256 of the text that was last applied, fully or in part. */
   appliedDigest: Type.Optional(Type.String()),
+  /** When that apply finished, as a paired VM last reported it. */
+  appliedAt: Type.Optional(Type.String()),
   hypervisor: Type.Enum(HYPERVISOR_NAMES),
   /** The name of a stock image, or a file. */
   image: Type.String(),

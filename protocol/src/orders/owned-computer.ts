@@ -6,6 +6,7 @@ import {
   SignedComputerReply,
   TICKET_TTL_MS,
   type VmChange,
+  type VmPairing,
 } from '../wire/machines/computers.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
@@ -20,6 +21,8 @@ export interface OwnedComputer {
   change(change: VmChange): Promise<ComputerView>
   /** The URL of a running VM's notebook, if it has one. It contains a secret. */
   link(name: string): Promise<string | undefined>
+  /** Makes a running VM show its PIN, unless it is paired. Repeat the call until it returns the one or the other. */
+  pair(name: string): Promise<VmPairing>
 }
 
 /** Creates a remote control for the computer with these keys. Nothing is sent before the first call. */
@@ -53,6 +56,11 @@ export function openComputer(
         })
       }
       return await view({ type: 'change-vm', ticket, change })
+    },
+    async pair(name) {
+      const reply = await send({ type: 'pair-vm', name })
+      if (reply.type !== 'pairing') throw unexpectedResponse(reply)
+      return reply
     },
     async link(name) {
       const reply = await send({ type: 'get-link', name })

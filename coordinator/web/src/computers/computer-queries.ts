@@ -1,15 +1,19 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { canSendOrdersTo } from '@muster/protocol/orders/followers.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { type OwnedComputer, openComputer } from '@muster/protocol/orders/owned-computer.ts'
+import { parsePin } from '@muster/protocol/pairing/pin.ts'
 import type { ComputerView, VmChange } from '@muster/protocol/wire/machines/computers.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { type QueryClient, queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 import { browserClock } from '../api/browser-clock.ts'
+import { browserRandom } from '../api/browser-random.ts'
 import { ensureOwner, useOwner } from '../orders/owner-query.ts'
 import { useNow } from '../shell/time/use-now.ts'
 
 const BUSY_POLL_MS = 3000
+const MAX_PAIRING_POLLS = 20
 const IDLE_POLL_MS = 20_000
 /** An older view is not shown, because its computer may have gone to sleep. */
 const MAX_VIEW_AGE_MS = IDLE_POLL_MS + 15_000
@@ -83,6 +87,47 @@ export function useVmLink(computer: Machine, name: string) {
     // A notebook may need longer to start than an order may take.
     retry: 4,
     gcTime: 0,
+  })
+}
+
+/** Pairs a running VM. Its PIN arrives sealed from its computer, so nobody has to read or confirm it. */
+export function usePairVm(computer: Machine, name: string, isNeeded: boolean) {
+  return useQuery({
+    queryKey: ['vm-pairing', computer.id, name],
+    async queryFn({ client, signal }) {
+      const machineId = await pairVm(client, computer, name, signal)
+      await client.invalidateQueries({ queryKey: ['machines', 'list'] })
+      await client.invalidateQueries({ queryKey: ['computer-view', computer.id] })
+      return machineId
+    },
+    enabled: isNeeded,
+    retry: 2,
+    gcTime: 0,
+  })
+}
+
+async function pairVm(queries: QueryClient, computer: Machine, name: string, signal: AbortSignal): Promise<string> {
+  const { claimMachine } = await import('@muster/protocol/pairing/claimant.ts')
+  const owned = await connect(queries, computer, signal)
+  let isClaimed = false
+  for (let polls = 0; polls < MAX_PAIRING_POLLS; polls++) {
+    const { machineId, pin } = await owned.pair(name)
+    if (machineId !== undefined) return machineId
+    if (pin === undefined || isClaimed) {
+      await browserClock.sleep(BUSY_POLL_MS, signal)
+      continue
+    }
+    const claimed = await claimMachine({ api, pin: parsePin(pin), random: browserRandom, clock: browserClock, signal })
+    isClaimed = true
+    try {
+      await claimed.connect()
+      await claimed.introduce((await ensureOwner(queries)).client)
+    } finally {
+      await claimed.close()
+    }
+  }
+  throw new OrderError('refused', `${name} works, but could not be added to your machines`, {
+    hint: `It must be able to reach this coordinator. Run "muster vm ssh ${name} --root muster-agent doctor".`,
   })
 }
 

@@ -1,5 +1,6 @@
 import { Anchor, Button, Group, NativeSelect, Stack, UnstyledButton } from '@mantine/core'
 import { useDisclosure, useLocalStorage } from '@mantine/hooks'
+import { vmNameFor } from '@muster/protocol/wire/machines/computers.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconDeviceLaptop } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -97,7 +98,7 @@ function ContextVms({ computer, context }: ContextProps & { readonly computer: M
   const [isAdding, setAdding] = useState(false)
   // The form stays while the computer reconnects, so that its input survives a visit to another tab.
   const { lastView } = state
-  const vms = lastView?.vms.filter((vm) => vm.context === context.name) ?? []
+  const vms = lastView?.vms.filter((vm) => [context.name, vmNameFor(context.name)].includes(vm.context)) ?? []
   const hasForm = isAdding || vms.length === 0
   return (
     <>

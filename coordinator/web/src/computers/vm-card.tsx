@@ -4,12 +4,14 @@ import { type ComputerVm, formatVmSize } from '@muster/protocol/wire/machines/co
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { linkOf } from '@muster/protocol/wire/machines/usage.ts'
 import { IconAlertTriangle, IconCheck, IconExternalLink, IconHourglass, IconPlayerStop } from '@tabler/icons-react'
+import { useForgetMachine } from '../api/machine-mutations.ts'
 import { StepLine } from '../applying/step-line.tsx'
 import { UsageList } from '../machines/usage-list.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { StateBadge, type StatusStyle } from '../shell/state-badge.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
 import { useChangeVm, useVmLink } from './computer-queries.ts'
+import { VmPairing } from './vm-pairing.tsx'
 
 interface VmProps {
   readonly computer: Machine
@@ -71,6 +73,7 @@ export function VmCard({ computer, vm }: VmProps) {
           </Alert>
         )}
         {vm.isRunning && <Connect computer={computer} vm={vm} />}
+        <VmPairing computer={computer} vm={vm} />
         <Controls computer={computer} vm={vm} />
       </Stack>
     </Paper>
@@ -100,9 +103,15 @@ function Connect({ computer, vm }: VmProps) {
   )
 }
 
-function Controls({ computer, vm: { name, progress, problem, isRunning } }: VmProps) {
+function Controls({ computer, vm: { name, progress, problem, isRunning, machineId } }: VmProps) {
   const change = useChangeVm(computer)
   const [isConfirming, confirmation] = useDisclosure(false)
+  const forget = useForgetMachine()
+  const onDeleted = () => {
+    confirmation.close()
+    // The computer cannot do this, because it has no access to the account.
+    if (machineId !== undefined) forget.mutate(machineId)
+  }
   if (progress?.action === 'delete') return null
   if (isConfirming) {
     return (
@@ -112,7 +121,7 @@ function Controls({ computer, vm: { name, progress, problem, isRunning } }: VmPr
         isPending={change.isPending}
         error={change.error}
         onCancel={confirmation.close}
-        onConfirm={() => change.mutate({ action: 'delete', name }, { onSuccess: confirmation.close })}
+        onConfirm={() => change.mutateAsync({ action: 'delete', name }).then(onDeleted, () => undefined)}
       >
         <Text size="sm">Everything on its disk is lost. Folders that it shares with {computer.name} are kept.</Text>
       </TypedConfirmation>

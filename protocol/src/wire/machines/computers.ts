@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { MachineId } from './machines.ts'
 import { Nonce, Order, OrderRequest, Proposed, Refused, SignedReply } from './order-messages.ts'
 import { UsageEntry } from './usage.ts'
 
@@ -6,6 +7,7 @@ import { UsageEntry } from './usage.ts'
  * Signed and sealed messages between the owner's clients and a registered computer. Each request has one reply.
  *
  *   list-vms ──► vms        change-vm ──► vms | refused        get-link ──► link | refused
+ *   pair-vm ──► pairing | refused
  *
  * A change requires the ticket of a recent `vms` reply. It continues after its reply, and `list-vms` shows its progress.
  */
@@ -73,6 +75,7 @@ export const ComputerRequest = Type.Union([
   Type.Object({ type: Type.Literal('list-vms') }),
   Type.Object({ type: Type.Literal('change-vm'), ticket: Nonce, change: VmChange }),
   Type.Object({ type: Type.Literal('get-link'), name: VmName }),
+  Type.Object({ type: Type.Literal('pair-vm'), name: VmName }),
 ])
 export type ComputerRequest = Static<typeof ComputerRequest>
 
@@ -89,6 +92,10 @@ export const ComputerVm = Type.Object({
   name: VmName,
   /** The name of its context. */
   context: Type.String(),
+  /** The `finishedAt` of the apply that its login and ports were set up for. */
+  appliedAt: Type.Optional(Type.String()),
+  /** Set once it is paired. */
+  machineId: Type.Optional(MachineId),
   size: VmSize,
   /** False while a change is in progress. */
   isRunning: Type.Boolean(),
@@ -118,7 +125,16 @@ export const ComputerView = Type.Object({
 })
 export type ComputerView = Static<typeof ComputerView>
 
+/** A running VM's PIN, or its ID once it is paired. It has neither while its agent starts. */
+export const VmPairing = Type.Object({
+  type: Type.Literal('pairing'),
+  pin: Type.Optional(Type.String()),
+  machineId: Type.Optional(MachineId),
+})
+export type VmPairing = Static<typeof VmPairing>
+
 export const ComputerReply = Type.Union([
+  VmPairing,
   ComputerView,
   /** The URL of a VM's notebook or other page, with its token. It works only on the computer itself. */
   Type.Object({ type: Type.Literal('link'), url: Type.Optional(Type.String()) }),

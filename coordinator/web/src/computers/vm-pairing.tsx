@@ -1,0 +1,54 @@
+import { Anchor, Button, Text } from '@mantine/core'
+import type { ComputerVm } from '@muster/protocol/wire/machines/computers.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { useQuery } from '@tanstack/react-query'
+import { Link } from '@tanstack/react-router'
+import { useEffect, useRef } from 'react'
+import { machinesQuery } from '../api/queries.ts'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
+import { useChangeVm, usePairVm } from './computer-queries.ts'
+
+/** Pairs a running VM and links to its page. When its context has changed there, its computer reconnects to it. */
+export function VmPairing({ computer, vm }: { readonly computer: Machine; readonly vm: ComputerVm }) {
+  const { name } = vm
+  const machines = useQuery(machinesQuery).data
+  const machine = machines?.find(({ id }) => id === vm.machineId)
+  const isReady = vm.isRunning && vm.problem === undefined
+  const pairing = usePairVm(computer, name, isReady && machines !== undefined && machine === undefined)
+
+  const { mutate } = useChangeVm(computer)
+  const appliedAt = machine?.status.lastApply?.finishedAt
+  const isOutdated = isReady && machine?.isOnline === true && appliedAt !== vm.appliedAt
+  const followed = useRef<string | undefined>(null)
+  useEffect(() => {
+    if (!isOutdated || followed.current === appliedAt) return
+    followed.current = appliedAt
+    mutate({ action: 'start', name })
+  }, [isOutdated, appliedAt, mutate, name])
+
+  if (machine !== undefined) {
+    return (
+      <Anchor size="sm" renderRoot={(props) => <Link to="/machines/$id" params={{ id: machine.id }} {...props} />}>
+        Change or undo its context
+      </Anchor>
+    )
+  }
+  if (!isReady || machines === undefined) return null
+  if (pairing.isError && !pairing.isFetching) {
+    return (
+      <>
+        <ProblemAlert error={pairing.error} />
+        <Button variant="default" onClick={() => pairing.refetch()}>
+          Pair again
+        </Button>
+      </>
+    )
+  }
+  return (
+    <Text size="sm" c="dimmed">
+      {pairing.isSuccess && !pairing.isFetching
+        ? `It is not among your machines. To add it, run “muster vm ssh ${name} --root muster-agent pair --yes”, and reload this page.`
+        : 'Adding it to your machines …'}
+    </Text>
+  )
+}
