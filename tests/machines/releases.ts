@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { AGENT_VERSION } from '@muster/vm-agent/machine/agent-version.ts'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
 
 /** The releases that a site's coordinator serves, signed with the site's key. */
@@ -34,7 +35,7 @@ export async function createReleases(folder: string, others: readonly string[] =
     const output = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
     await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file, ...more])
   }
-  await publish({ version: '0.2.0', file: (await cachedBuild()).file }, others)
+  await publish({ version: AGENT_VERSION, file: (await cachedBuild()).file }, others)
   return {
     publicKey,
     publish,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
+import { AGENT_VERSION } from '@muster/vm-agent/machine/agent-version.ts'
 import { NEWER_VERSION } from '../../packaging/newer-version.ts'
 import { logIn, type Shell } from '../log-in.ts'
 import type { Machine } from '../machine.ts'
@@ -35,7 +36,7 @@ export const selfUpdate: MachineCase = {
     })
     const pin = await machine.console().pin()
     const shell = await logInAsRoot(machine)
-    await expectAgent(shell, '0.2.0', '/usr/lib/muster/muster-agent')
+    await expectAgent(shell, AGENT_VERSION, '/usr/lib/muster/muster-agent')
     await site.releases.publish({ channel: CHANNEL, version: NEWER_VERSION, file: (await newer).file })
     assert.match(
       await shell.run('muster-agent update'),
@@ -88,7 +89,7 @@ async function expectAgent(shell: Shell, version: string, program?: string): Pro
   const runs = await shell.run(`readlink /proc/${main}/exe`)
   if (program === undefined) assert.match(runs, new RegExp(`^/var/lib/muster/versions/${version}-[0-9a-f]{12}/`))
   else assert.equal(runs, program)
-  assert.equal(await shell.run('/usr/lib/muster/muster-agent --version'), '0.2.0')
+  assert.equal(await shell.run('/usr/lib/muster/muster-agent --version'), AGENT_VERSION)
   assert.match(await shell.run('muster-agent verify || true'), / 2 differences\.$/)
 }
 
