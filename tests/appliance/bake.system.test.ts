@@ -35,6 +35,7 @@ describe.runIf(canBuildTrees() && hasProgram('guestfish'))('muster-agent bake', 
     folder = mkdtempSync(join(tmpdir(), 'muster-bake-test-'))
     mkdirSync(join(folder, 'cache'))
     // libguestfs boots the kernel in /boot, which a container does not have.
+    mkdirSync('/lib/modules', { recursive: true })
     const tree = await applianceTree()
     const [version] = readdirSync(join(tree, 'usr/lib/modules'))
     env = {
