@@ -29,8 +29,8 @@ export async function promptUntil(deps: PromptDeps, screen: string, isConfigured
   const started = isVirtualTerminal(screen) ? [startPrompt(deps, screen, 'Alt-F1', ['Restart=always'])] : []
   for (const getty of await namesIn(GETTYS)) {
     const terminal = /^serial-getty@(\w+)\.service$/.exec(getty)?.[1]
-    const inPlace = [`Conflicts=${getty}`, `After=${getty}`, `ExecStopPost=-/bin/systemctl start --no-block ${getty}`]
-    if (terminal !== undefined) started.push(startPrompt(deps, `/dev/${terminal}`, 'Ctrl-D', inPlace))
+    const takeover = [`Conflicts=${getty}`, `After=${getty}`, `ExecStopPost=-/bin/systemctl start --no-block ${getty}`]
+    if (terminal !== undefined) started.push(startPrompt(deps, `/dev/${terminal}`, 'Ctrl-D', takeover))
   }
   await Promise.all(started)
   const systemd = createSystemdNotifier(deps)
