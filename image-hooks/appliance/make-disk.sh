@@ -13,6 +13,9 @@ tar -C "$here/root" --owner=0 --group=0 --mode=u=rwX,go=rX -c . | tar -x
 install -D -m 644 "$here/../files/ssh-host-keys.conf" etc/systemd/system/ssh.service.d/host-keys.conf
 ln -sf ../run/systemd/resolve/stub-resolv.conf etc/resolv.conf
 sed -i 's/^#PasswordAuthentication yes/PasswordAuthentication no/' etc/ssh/sshd_config
+# This generator opens sshd to the hypervisor's host, or else prints an error on the console.
+mkdir -p etc/systemd/system-generators
+ln -s /dev/null etc/systemd/system-generators/systemd-ssh-generator
 in_tree systemctl --quiet enable systemd-networkd.service unique-hostname.service
 kernel=$(ls usr/lib/modules)
 in_tree mkinitramfs -o "/boot/initrd.img-$kernel" "$kernel"
@@ -30,7 +33,7 @@ boot
 END
 cat >etc/fstab <<END
 UUID=$uuid / ext4 discard,errors=remount-ro,x-systemd.growfs 0 1
-LABEL=MUSTER-EFI /boot/efi vfat umask=0077,nofail,x-systemd.device-timeout=10min 0 0
+LABEL=MUSTER-EFI /boot/efi vfat umask=0077,nofail 0 0
 END
 # Makes grub-cloud reinstall both boot loaders when they are updated.
 touch etc/grub.d/enable_cloud

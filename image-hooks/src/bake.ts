@@ -47,6 +47,8 @@ export async function bake(deps: BakeDeps, request: BakeRequest): Promise<void> 
   const run = (argv: ProgramRequest['argv'], input = '') =>
     runTool({ ...deps, argv, input, directory: work.path }, image)
 
+  // qemu-img takes these for raw disks.
+  if (/\.(ova|tar|zip|gz|xz|zst)$/i.test(image)) throw refusal(image, 'it is an archive, so unpack it first')
   const info = JSON.parse(await run(['qemu-img', 'info', '--output=json', image]))
   if (!['qcow2', 'raw'].includes(info.format)) throw refusal(image, `its format is ${info.format}`)
   // Either could name any file of this computer, which would then end up in the result.
