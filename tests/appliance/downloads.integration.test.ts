@@ -3,8 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { examineAppliance } from '@muster/coordinator/releases/examine.ts'
 import { createTestApp } from '@muster/coordinator/test/test-app.ts'
 import { packOva } from '@muster/packaging/appliance.ts'
+import { writeChecksums } from '@muster/packaging/checksums.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { expect, onTestFinished, test } from 'vitest'
 
@@ -52,4 +54,15 @@ test('the newest version is served, and a half-copied OVA is not', async () => {
     truncateSync(ova, size)
     expect((await get('muster.ova')).json()).toMatchObject({ code: 'release-broken' })
   }
+})
+
+test('doctor approves only images that match their checksums, with a usable authority', async () => {
+  const { folder, ova } = await servingApp()
+  expect(await examineAppliance(folder)).toMatchObject({ severity: 'warning' })
+  await writeChecksums(folder, [ova])
+  expect(await examineAppliance(folder)).toMatchObject({ severity: 'ok' })
+  writeFileSync(join(folder, 'muster-appliance-1.0.0-x64.qcow2'), 'half')
+  expect((await examineAppliance(folder)).detail).toContain('.qcow2 does not match')
+  writeFileSync(join(folder, 'ca.pem'), Uint8Array.of(0x30, 0x82))
+  expect((await examineAppliance(folder)).detail).toContain('ca.pem')
 })

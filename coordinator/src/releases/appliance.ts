@@ -39,9 +39,7 @@ export async function listAppliance(folder: string | undefined): Promise<Applian
  * @param folder - its `ca.pem`, if any, becomes a trusted certificate authority
  */
 export async function createSeed(folder: string | undefined, url: string, releaseKeys: readonly string[]) {
-  const authority = folder === undefined ? '' : await readIfPresent(join(folder, 'ca.pem'))
-  // Only certificates, in case the file also has a private key.
-  const trusted = authority.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
+  const trusted = folder === undefined ? null : await readAuthorities(folder)
   const address = isLoopback(url) ? url.replace(new URL(url).hostname, HOST_BEHIND_NAT) : url
   const configure = [
     "grep -q '^ *coordinator *=' /etc/muster/agent.conf && exit",
@@ -82,9 +80,18 @@ export async function openAppliance(
   }
 }
 
-async function openNewest(folder: string | undefined, format: ApplianceFormat): Promise<OpenedFile | undefined> {
+/** Returns only certificates, in case the file also has a private key. @throws {ApiError} release-broken */
+export async function readAuthorities(folder: string): Promise<readonly string[] | null> {
+  const text = await readIfPresent(join(folder, 'ca.pem')).catch(() => undefined)
+  const certificates = text?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? null
+  if (certificates !== null || text === '') return certificates
+  throw new ApiError('release-broken', 'The operator’s ca.pem is unreadable, or has no certificate in PEM format.')
+}
+
+/** Opens an image as it is stored. The caller must close it. */
+export async function openNewest(folder: string | undefined, format: ApplianceFormat): Promise<OpenedFile | undefined> {
   if (folder === undefined) return undefined
-  const names = (await namesIn(folder)).filter((name) => name.startsWith('muster-appliance-') && name.endsWith(format))
+  const names = (await namesIn(folder)).filter((name) => /^muster-appliance-\d/.test(name) && name.endsWith(format))
   const newest = names.sort(new Intl.Collator('en', { numeric: true }).compare).at(-1)
   return newest === undefined ? undefined : await openRegular(join(folder, newest))
 }

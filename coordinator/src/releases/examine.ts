@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto'
+import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import type { ReleaseConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'
-import { listAppliance, openAppliance } from './appliance.ts'
+import { listAppliance, openNewest, readAuthorities } from './appliance.ts'
 import { openReleases } from './open-releases.ts'
 import type { Channel, ReleaseFolder } from './release-folder.ts'
 
@@ -27,16 +29,25 @@ export async function examineReleases(config: ReleaseConfig | undefined): Promis
   }
 }
 
-/** Checks that the folder has images, and that the seed can be added to the OVA. */
+/** Checks that the folder has images, and that they match the release's checksums. */
 export async function examineAppliance(folder: string): Promise<Finding> {
-  const problem = { check: 'appliance', fix: `Copy muster-appliance-* from a release into ${folder}.` }
+  const problem = { check: 'appliance', fix: `Copy muster-appliance-* and SHA256SUMS from a release into ${folder}.` }
   try {
     const formats = (await listAppliance(folder)).map(({ format }) => format)
     if (formats.length === 0) return { ...problem, severity: 'warning', detail: `there is no image in ${folder}` }
-    await (await openAppliance(folder, 'ova', new Uint8Array()))?.handle.close()
+    await readAuthorities(folder)
+    const sums = await readIfPresent(join(folder, 'SHA256SUMS'))
+    if (sums === '')
+      return { ...problem, severity: 'warning', detail: 'the images cannot be verified without SHA256SUMS' }
+    for (const format of formats) {
+      const hash = createHash('sha256')
+      for await (const chunk of (await openNewest(folder, format))?.handle.createReadStream() ?? []) hash.update(chunk)
+      if (!sums.includes(hash.digest('hex')))
+        return { ...problem, severity: 'error', detail: `the newest .${format} does not match SHA256SUMS` }
+    }
     return { check: 'appliance', severity: 'ok', detail: formats.join(', ') }
   } catch (error) {
-    return { ...problem, severity: 'error', detail: messageOf(error) }
+    return { ...problem, severity: 'error', detail: messageOf(error), fix: `Check the files in ${folder}.` }
   }
 }
 
