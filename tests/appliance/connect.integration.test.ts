@@ -16,8 +16,9 @@ test('the console saves only an address at which a coordinator responds, and nev
     runMuster('muster-agent', ['connect', '--config', config], { stdin: lines.join('\n') })
 
   const invalid = ['two words', 'ftp://example.org', 'ann:secret@example.org', 'example.org/pin/short', 'x'.repeat(600)]
-  const { code, stdout } = await connect(...invalid, `${url}/elsewhere`, `${url}/pair/`)
+  const { code, stdout } = await connect(...invalid, new URL(url).host, `${url}/elsewhere`, `${url}/pair/`)
   expect(code).toBe(0)
+  expect(stdout).toContain('does not use HTTPS')
   expect(stdout.match(/not a valid address/g)).toHaveLength(invalid.length)
   expect(await connect(url)).toMatchObject({ code: 78, stdout: '', stderr: expect.stringContaining('already has') })
   expect(readFileSync(config, 'utf8')).toBe(`state = ${folder}\ncoordinator = ${url}\n`)

@@ -67,6 +67,8 @@ async function prompt(io: CommandIo, flags: ConnectFlags) {
   terminal.once('close', () => {
     isOpen = false
   })
+  // There is no shell that could resume a suspended prompt.
+  terminal.on('SIGTSTP', () => undefined)
   terminal.on('SIGINT', () => terminal.write(undefined, { ctrl: true, name: 'u' }))
   terminal.prompt()
   for await (const line of terminal) {
@@ -119,6 +121,8 @@ async function probe(baseUrl: string, signal: AbortSignal): Promise<readonly str
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const { cause, detail } = problemOf(error)
+    if (detail.includes('WRONG_VERSION_NUMBER'))
+      return ['The server at this address does not use HTTPS.', HINTS.unknown]
     if (cause === 'refuses') return ['The server at this address is not a Muster coordinator.', HINTS['not-muster']]
     if (/^(localhost|127\.)/.test(new URL(baseUrl).hostname) && cause === 'refused')
       return [detail, 'That address is this machine itself. In QEMU and VirtualBox, your computer is 10.0.2.2.']
