@@ -90,5 +90,5 @@ test("the agent's login banner is preserved, and a container writes to its only 
 test('the agent does not wait for a network that stays down, and takes over the consoles when it starts', () => {
   const ordered = UNIT.split('\n').filter((line) => /^(After|Wants|Requires|BindsTo)=/.test(line))
   expect(ordered).toEqual(['After=network.target cloud-init.service cloud-init-network.service'])
-  expect(UNIT).toContain("ExecStartPre=-/bin/sh -c 'systemctl stop muster-starting.service'\n")
+  expect(UNIT).toContain("ExecStartPre=-/bin/sh -c 'systemctl stop muster-starting.service;")
 })

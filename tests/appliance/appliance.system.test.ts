@@ -177,13 +177,13 @@ ntp:
     })
 
     test('boots after a boot loader update, and never prompts again, even if its setting is lost', async () => {
+      await using _stopped = vm
       await ssh("sudo dpkg-reconfigure grub-cloud-amd64 && sudo sed -i '/^coordinator/d' /etc/muster/agent.conf")
       const after = vm.serial.position()
       await ssh('sudo systemd-run --on-active=1 systemctl reboot')
       await vm.serial.expect(/Muster is not running[\s\S]*login: /, { after })
       expect(vm.serial.text().slice(after)).not.toMatch(PROMPT)
       expect(await ssh("hostname; systemctl list-units --no-legend 'muster-connect-*'")).toBe(first.name)
-      await vm[Symbol.asyncDispose]()
     })
 
     test('is imported by VirtualBox with its seed, and those disks boot with Secure Boot as another machine', async () => {
