@@ -40,8 +40,9 @@ describe.skipIf(lhcMissing())('htcondor-lhc on two clouds', { timeout: TIMEOUT_M
     await shareHomeFolder(site())
     // The gateway, the head, the cache and one worker.
     await site().lxc(['project', 'set', 'cloud-a', 'limits.instances=4'])
+    // These containers keep their disks in memory, so the smallest flavor cannot hold the software.
     await laptop().run(
-      'muster up muster/htcondor-lhc --cloud cloud-a --add-cloud cloud-b --home mounted --cpus 1 --max-workers 3 --yes',
+      'muster up muster/htcondor-lhc --cloud cloud-a --add-cloud cloud-b --home mounted --cpus 1 --memory 2G --max-workers 3 --yes',
     )
     expect(await namesIn('cloud-a')).toEqual(['cache-cloud-a-0', 'gateway', 'head-0'])
     expect(await namesIn('cloud-b')).toEqual(['gateway'])
