@@ -42,7 +42,8 @@ export async function fitCacheSize(
 
   const isKept = present > spaceMB * min && present <= spaceMB * max
   const fitted = isKept ? present : Math.max(1, Math.floor(spaceMB * target))
-  const message = `the cache in ${folder} gets ${fitted} MB instead of ${requested} MB, because only ${spaceMB} MB are free`
+  // Without the folder, which may be made from a secret value.
+  const message = `the cache gets ${fitted} MB instead of ${requested} MB, because only ${spaceMB} MB are free`
   return {
     content: bytesOf(textOf(content).replace(size, `${fitted}`)),
     warnings: [{ code: 'cache-reduced', message, hint: 'Use a larger disk, or set a smaller cache size.' }],
