@@ -70,7 +70,6 @@ import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
 import { addVmDoctor } from './commands/vm/doctor.ts'
 import { addVmList } from './commands/vm/list.ts'
-import { addVmPrune } from './commands/vm/prune.ts'
 import { addVmRegister } from './commands/vm/register.ts'
 import { addVmRun } from './commands/vm/run.ts'
 import { addVmSsh } from './commands/vm/ssh.ts'
@@ -128,7 +127,7 @@ const VM_COMMANDS = [
   addVmStartAndStop,
   addVmSsh,
   addVmDelete,
-  addVmPrune,
+
   addVmDoctor,
   addVmRegister,
 ] as const

@@ -103,7 +103,7 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
 })
 
 test.runIf(hasProgram('qemu-img'))(
-  'prune keeps the images of VMs, also of a moved one, and of the local cloud',
+  '--unused-images keeps the images of VMs, also of a moved one, and of the local cloud',
   async () => {
     const state = at('state/muster')
     const [unused = '', ...used] = ['a', 'b', 'c'].map((digit) => `${digit.repeat(32)}-debian.qcow2`)
@@ -114,7 +114,8 @@ test.runIf(hasProgram('qemu-img'))(
     for (const name of [unused, ...used]) create(`${state}/images/${name}`)
     for (const [index, name] of used.entries())
       create('-F', 'qcow2', '-b', `${state}/images/${name}`, `${folders[index]}/disk.qcow2`)
-    const prune = (...args: string[]) => cli.run(['vm', 'prune', ...args], { env: { XDG_STATE_HOME: at('state') } })
+    const prune = (...args: string[]) =>
+      cli.run(['vm', 'delete', '--unused-images', ...args], { env: { XDG_STATE_HOME: at('state') } })
 
     expect((await prune()).code).not.toBe(0)
     expect(readdirSync(`${state}/images`)).toContain(unused)

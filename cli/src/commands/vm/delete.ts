@@ -1,6 +1,8 @@
+import { rm } from 'node:fs/promises'
 import { deleteVm } from '@muster/local-vm/vm/lifecycle.ts'
 import { findUnusedImages } from '@muster/local-vm/vm/unused-images.ts'
 import { findVm } from '@muster/local-vm/vm/vm-folder.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
@@ -13,10 +15,15 @@ export function addVmDelete(parent: Command, host: CommandHost): void {
   const command = parent
     .command('delete')
     .description('Delete a local VM and its disk, and remove it from your account')
-    .argument('<name>', 'VM name')
+    .argument('[name]', 'VM name')
+    .option('--unused-images', 'Instead, delete the downloaded images that no local VM or cluster uses')
     .option('-y, --yes', 'Skip the confirmation prompt')
-  command.action((name: string, { yes = false }: { readonly yes?: boolean }) =>
-    host.run(command, (deps) => remove(deps, name, yes)),
+  command.action((name: string | undefined, { yes = false, unusedImages = false }) =>
+    host.run(command, async (deps) => {
+      if (unusedImages === (name !== undefined))
+        throw new CliError('usage', "Give either a VM's name or --unused-images", { hint: 'See "muster vm list".' })
+      return await (name === undefined ? removeImages(deps, yes) : remove(deps, name, yes))
+    }),
   )
 }
 
@@ -29,7 +36,26 @@ async function remove(deps: CliDeps, name: string, isSure: boolean): Promise<Exi
   const isForgotten = await deleteVm(vmDeps(deps), vm)
   deps.terminal.print(`Deleted ${name}.`)
   const unused = await findUnusedImages(deps).catch(() => [])
-  if (unused.length > 0) deps.terminal.note('"muster vm prune" also deletes the images that no VM uses.')
+  if (unused.length > 0) deps.terminal.note('"muster vm delete --unused-images" frees more space.')
   deps.terminal.printJson({ name, isForgotten })
+  return EXIT.done
+}
+
+async function removeImages(deps: CliDeps, isSure: boolean): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const shown = await findUnusedImages(deps)
+  for (const { path, sizeBytes } of shown) terminal.note(`${path} (${formatBytes(sizeBytes)})`)
+  if (
+    shown.length > 0 &&
+    !isSure &&
+    !(await terminal.confirm('Delete these? A new VM downloads its image again.', signal))
+  )
+    throw new CliError('declined', 'Nothing was changed')
+  // A VM may have been created while the prompt was open.
+  const deleted = (await findUnusedImages(deps)).filter((image) => shown.some(({ path }) => path === image.path))
+  for (const { path } of deleted) await rm(path, { force: true })
+  const freed = deleted.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  terminal.print(deleted.length === 0 ? 'There are no unused images.' : `Freed ${formatBytes(freed)}.`)
+  terminal.printJson({ deleted })
   return EXIT.done
 }
