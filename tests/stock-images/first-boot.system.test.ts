@@ -31,7 +31,10 @@ const CONFIG = config({
     },
   },
   users: ['default', password('ann'), password('bea')],
-  bootcmd: ['echo bootcmd >> /srv/order'],
+  bootcmd: [
+    'echo bootcmd >> /srv/order',
+    `echo '${script('created')}' | install -D /dev/stdin /var/lib/cloud/scripts/per-instance/created`,
+  ],
   runcmd: ['echo runcmd >> /srv/order'],
   mounts: [['tmpfs', '/scratch', 'tmpfs', 'size=8m', '0', '0']],
   write_files: [
@@ -67,7 +70,7 @@ done; done | sort`
 const STATE = {
   ports: PORTS,
   logins: LOGINS,
-  account: 'getent passwd debian | cut -d: -f5-; id -nG debian | grep -o containers',
+  account: 'getent passwd debian | cut -d: -f5-; id -nG debian | xargs -n1 | sort',
   sudo: 'for program in id whoami; do runuser -u debian -- sudo -n $program; done',
   mounts: 'findmnt -no FSTYPE,SIZE /scratch',
   cron: 'xargs -0 < /proc/$(systemctl show -P MainPID cron)/cmdline',

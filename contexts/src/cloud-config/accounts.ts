@@ -51,6 +51,7 @@ export function planAccounts(planning: Planning): readonly Resource[] {
   const setsPasswords = scalarsIn(childOf(root, 'runcmd')).some(({ scalar }) =>
     /(?<!etc\/)\b(?:chpasswd|passwd)\b|usermod.{0,80} (?:-p|--password)/.test(scalar.text),
   )
+  const distribution = findDistribution(planning.facts.os)
   const resources: Resource[] = [...groups]
   const created = new Map<string, ConfigMap>()
   for (const [name, user] of users) {
@@ -61,8 +62,13 @@ export function planAccounts(planning: Planning): readonly Resource[] {
     if (own === undefined) continue
     // The next apply would lock or replace a password that is set afterward.
     const isSetLater = withPassword.has(name) || (setsPasswords && !PASSWORD_KEYS.some((key) => user.entries.has(key)))
-    resources.push(...own.filter(({ kind }) => kind !== 'password' || !isSetLater))
-    const isDefault = name === defaultName || name === findDistribution(planning.facts.os)?.loginUser
+    const isDefault = name === defaultName || name === distribution?.loginUser
+    const atBoot = isDefault && (isGiven('groups') || isGiven('sudo')) ? distribution?.loginProfile.groups : undefined
+    resources.push(
+      ...own
+        .filter(({ kind }) => kind !== 'password' || !isSetLater)
+        .map((one) => (one.kind === 'user' && atBoot !== undefined ? withoutGroups(one, atBoot.split(',')) : one)),
+    )
     if (isDefault && isGiven('sudo')) resources.push(...revokeDefaultRule(name, user, own))
     created.set(name, user)
   }
@@ -82,7 +88,29 @@ export function planAccounts(planning: Planning): readonly Resource[] {
     ...planTopLevelKeys(planning, defaultName !== undefined && created.has(defaultName) ? defaultName : undefined),
   )
   passUserSettings(planning, created, defaultName)
+  if (distribution !== undefined && !users.has(distribution.loginUser))
+    warnOfOmitted(distribution.loginUser, defaultName !== undefined, planning)
   return resources
+}
+
+/** Takes the default account out of the groups that it got at boot, such as `sudo`, unless the text names them. */
+function withoutGroups(user: UserResource, atBoot: readonly string[]): UserResource {
+  const leaves = atBoot.filter((group) => ![...user.groupsWhenCreated, ...user.groups].includes(group))
+  return leaves.length === 0 ? user : { ...user, leaves }
+}
+
+/** A first boot would not create this account. It is not locked, because it may be the owner's only way in. */
+function warnOfOmitted(name: string, isRenamed: boolean, { root, facts, problems }: Planning): void {
+  const keys = isRenamed ? ['user', 'system_info'] : ['users']
+  const [span] = keys.flatMap((key) => root.entries.get(key)?.keySpan ?? [])
+  if (span === undefined || facts.accounts?.includes(name) !== true) return
+  const hint = `To lock it, add "usermod --expiredate 1 ${name}" to runcmd.`
+  problems.add(
+    'unusual-value',
+    span,
+    `The default account "${name}" is not listed, but exists and can still log in`,
+    hint,
+  )
 }
 
 /** Removes the rule that the default account got at boot, which would override stricter ones. */

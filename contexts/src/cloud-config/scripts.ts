@@ -73,11 +73,19 @@ export function planScripts(
         "Add permissions: '0755'.",
       )
   }
+  const bootcmd = planCommands('bootcmd', planning)
   for (const runcmd of planCommands('runcmd', planning)) byPath.set(`${CLOUD}instance/scripts/runcmd`, runcmd)
-  const sorted = [...byPath].sort(
+  const programs = [...byPath.keys()]
+  const created = FOLDERS.flatMap((folder) => {
+    const creator = [...hooks, ...bootcmd].find(({ text }) => text.reveal().includes(CLOUD + folder))
+    return creator === undefined
+      ? []
+      : [[`${CLOUD}${folder}/*`, planCreatedScripts(folder, creator, programs)] as const]
+  })
+  const sorted = [...byPath, ...created].sort(
     ([left], [right]) => scriptRankOf(left) - scriptRankOf(right) || (left < right ? -1 : 1),
   )
-  const perBoot = sorted.filter(([path]) => path.includes('/per-boot/'))
+  const perBoot = sorted.filter(([path]) => path.includes('/per-boot/') && programs.includes(path))
   const unit =
     perBoot[0] &&
     planBootUnit(
@@ -87,9 +95,29 @@ export function planScripts(
       perBoot[0][1],
     )
   return {
-    first: [...planBootScripts('boothook', hooks), ...planBootScripts('bootcmd', planCommands('bootcmd', planning))],
+    first: [...planBootScripts('boothook', hooks), ...planBootScripts('bootcmd', bootcmd)],
     last: [...files.values(), ...(unit ?? []), ...sorted.map(([, script]) => script)],
   }
+}
+
+/**
+ * Runs the programs that a boot command has put into one of cloud-init's folders. Those from before the end of the boot
+ * have run already.
+ * @param planned - the paths of the programs that have steps of their own
+ */
+function planCreatedScripts(folder: string, creator: ScriptResource, planned: readonly string[]): ScriptResource {
+  const text = `#!/bin/sh
+booted=${CLOUD}instance/boot-finished status=0
+for program in ${CLOUD}${folder}/*; do
+  case $program in ${['', ...planned].map(quoteShell).join('|')}) continue ;; esac
+  [ -f "$program" ] && [ -x "$program" ] || continue
+  [ ! -e $booted ] || [ -n "$(find "$program" -cnewer $booted)" ] || continue
+  "$program" || status=$?
+done
+exit $status
+`
+  const isOnce = folder.endsWith('per-once')
+  return { ...toScript(`${folder}/*`, 'after', text, creator.origin, isOnce ? '' : creator.digest), isOnce }
 }
 
 /** Starts the `@reboot` jobs in a crontab, which cron would have found at a first boot. A cron that starts later runs them itself. */

@@ -199,6 +199,7 @@ function describeUser(resource: UserResource): string {
     parts.push(
       `added to ${resource.groupsWhenCreated.join(', ')}${resource.updates?.includes('groups') === true ? '' : ' on creation'}`,
     )
+  if (resource.leaves !== undefined) parts.push(`not in ${resource.leaves.join(', ')}`)
   if (resource.whenMissing === 'skip') parts.push('only if it exists')
   const title = `${resource.isSystem === true ? 'system user' : 'user'} ${resource.name}`
   return parts.length === 0 ? title : `${title} (${parts.join('; ')})`

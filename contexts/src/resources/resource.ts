@@ -161,6 +161,8 @@ export interface UserResource extends Common {
    * been new. It is then a failure if its `uid`, `home` or `expiresOn` differ.
    */
   readonly updates?: readonly ('groups' | 'shell' | 'gecos')[]
+  /** Groups that an existing account is removed from. */
+  readonly leaves?: readonly string[]
   /** With `skip`, a missing account is not created. @default 'create' */
   readonly whenMissing?: 'create' | 'skip'
   /**

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { applyText, depsFor } from './apply-fixture.ts'
 import { MINIMAL, makeTree, readTree } from './tree-fixture.ts'
 
@@ -22,6 +22,41 @@ test('an existing account gets only the settings that are written, until the nex
   expect(readTree(root, 'etc/group')).toContain('mail:x:8:ada')
   await applyText(deps, config({ users: ['ada'] }))
   expect([readTree(root, 'etc/passwd'), readTree(root, 'etc/group')]).toEqual([passwd, MINIMAL['etc/group']])
+})
+
+describe('the default account', () => {
+  const group = 'root:x:0:\nusers:x:100:\nadm:x:4:debian\nsudo:x:27:debian\ndocker:x:999:debian\n'
+  const files = {
+    ...SYSTEM,
+    'etc/os-release': 'ID=debian\nVERSION_ID=12\n',
+    'etc/passwd': `${MINIMAL['etc/passwd']}debian:x:1000:100::/home/debian:/bin/sh\n`,
+    'etc/shadow': 'debian:!:19000::::::\n',
+    'etc/group': group,
+  }
+
+  test.each([
+    [{ users: [{ name: 'debian', sudo: false }] }, ['docker']],
+    [{ system_info: { default_user: { groups: ['adm'] } } }, ['adm', 'docker']],
+    [{ user: { sudo: false } }, ['adm', 'sudo', 'docker']],
+  ])('keeps only the groups of a first boot with %j, and those it got later', async (keys, kept) => {
+    const root = makeTree(files)
+    const deps = depsFor(root)
+    const memberships = () => readTree(root, 'etc/group')?.match(/^\w+(?=:.*:debian$)/gm)
+    await applyText(deps, config(keys))
+    expect(memberships()).toEqual(kept)
+    await applyText(deps, config({ users: ['debian'] }))
+    expect(memberships()).toEqual(['adm', 'sudo', 'docker'])
+  })
+
+  test.each([
+    [{ users: ['ann'] }, true],
+    [{ user: { name: 'ann' } }, true],
+    [{ users: ['default', 'ann'] }, false],
+    [{ hostname: 'node' }, false],
+  ])('is reported if %j omits it: %s', async (keys, isReported) => {
+    const { diagnostics } = await applyText(depsFor(makeTree(files)), config(keys))
+    expect(diagnostics.some(({ message }) => message.includes('can still log in'))).toBe(isReported)
+  })
 })
 
 test('installed daemons are restarted for their files, unless that is unsafe or runcmd does it', async () => {

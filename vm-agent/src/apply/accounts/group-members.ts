@@ -18,6 +18,16 @@ export function membersOf(fields: readonly string[]): readonly string[] {
   return (fields[3] ?? '').split(',').filter((member) => member !== '')
 }
 
+/** Adds an account to some groups, and removes it from others. */
+export function changeGroups(
+  files: AccountFiles,
+  name: string,
+  { join = [], leave = [] }: Partial<Record<'join' | 'leave', readonly string[]>>,
+): AccountFiles {
+  const joined = join.reduce((result, group) => joinGroup(result, name, group), files)
+  return leave.reduce((result, group) => leaveGroup(result, name, group), joined)
+}
+
 /** Adds an account to a group, in group and gshadow. Does nothing if the group does not exist. */
 export function joinGroup(files: AccountFiles, name: string, group: string): AccountFiles {
   const fields = entryOf(files.group ?? '', group)
@@ -31,7 +41,7 @@ export function joinGroup(files: AccountFiles, name: string, group: string): Acc
 }
 
 /** Removes an account from a group, in group and gshadow. */
-export function leaveGroup(files: AccountFiles, name: string, group: string): AccountFiles {
+function leaveGroup(files: AccountFiles, name: string, group: string): AccountFiles {
   const without = (text: string | undefined) => {
     const fields = entryOf(text ?? '', group)
     if (text === undefined || fields === undefined || !membersOf(fields).includes(name)) return text

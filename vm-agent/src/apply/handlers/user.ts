@@ -13,7 +13,7 @@ import {
 import { entryOf } from '../accounts/account-lines.ts'
 import { hasLockedPassword, unlockAccount } from '../accounts/account-locks.ts'
 import { changeAccounts } from '../accounts/change-accounts.ts'
-import { joinGroup, membersOf } from '../accounts/group-members.ts'
+import { changeGroups, groupsOf, membersOf } from '../accounts/group-members.ts'
 import { homeMutations, regroupMutations } from '../accounts/home-directory.ts'
 import type { LoginDefs } from '../accounts/login-defs.ts'
 import { ApplyError } from '../apply-error.ts'
@@ -134,7 +134,7 @@ function addTo(
   const { name, group, shell = defs.shell } = desired
   const added = addAccount(files, defs, { ...desired, home, shell, gid, today: daysSinceEpoch(machine.setting.clock) })
   const placed = group === undefined ? added : setShellAndGroup(added, name, shell, requireGroup(added, group))
-  return joined.reduce((result, one) => joinGroup(result, name, one), placed)
+  return changeGroups(placed, name, { join: joined })
 }
 
 async function newHome(
@@ -170,10 +170,12 @@ function update(
     const fields = entryOf(files.group ?? '', name)
     return fields !== undefined && name !== desired.name && !membersOf(fields).includes(desired.name)
   })
+  const extra = groupsOf(files, desired.name).filter((name) => desired.leaves?.includes(name))
   const notes: string[] = []
   if (present.shell !== shell) notes.push(`shell ${present.shell}`)
   if (present.gid !== gid) notes.push(`primary group ${present.gid}`)
   if (missing.length > 0) notes.push(`not yet in ${missing.join(', ')}`)
+  if (extra.length > 0) notes.push(`still in ${extra.join(', ')}`)
   if (isLocked) notes.push('is currently locked')
   if (comment !== undefined) notes.push('has another full name')
   if (notes.length === 0) return { ...UP_TO_DATE, notDone }
@@ -202,11 +204,13 @@ function update(
               desired.name,
             ],
           },
+          ...extra.map((group): ToolCall => ({ argv: ['gpasswd', '--delete', desired.name, group] })),
         ],
         edit: async (now) =>
-          missing.reduce(
-            (result, name) => joinGroup(result, desired.name, name),
+          changeGroups(
             setShellAndGroup(isLocked ? unlockAccount(now, desired.name) : now, desired.name, shell, gid, comment),
+            desired.name,
+            { join: missing, leave: extra },
           ),
         further: () => regroupMutations(target, present, gid),
       })

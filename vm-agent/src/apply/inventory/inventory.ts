@@ -65,6 +65,8 @@ const AccountTrace = Type.Object({
   after: Login,
   /** Groups that a context added it to. */
   joined: Type.Array(Type.String()),
+  /** Groups that a context removed it from. */
+  left: Type.Optional(Type.Array(Type.String())),
   /** Whether it was locked because no context declares it any more. */
   isLocked: Type.Boolean(),
 })

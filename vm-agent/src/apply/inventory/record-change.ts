@@ -88,10 +88,10 @@ export function specDigestOf(resource: Resource, inventory: InventoryDraft): str
     case 'append':
       return inventory.digestBytes(resource.content instanceof Secret ? resource.content.reveal() : resource.content)
     case 'user': {
-      const { updates, groups, groupsWhenCreated, group } = resource
+      const { updates, groups, groupsWhenCreated, group, leaves } = resource
       return updates === undefined
         ? ''
-        : inventory.digestBytes(JSON.stringify([updates, groups, groupsWhenCreated, group]))
+        : inventory.digestBytes(JSON.stringify([updates, groups, groupsWhenCreated, group, leaves]))
     }
     case 'script':
       return inventory.digestBytes(resource.digest)

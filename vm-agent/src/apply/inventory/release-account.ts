@@ -9,7 +9,7 @@ import {
 } from '../accounts/account-files.ts'
 import { LONG_EXPIRED, lockAccount, restorePassword } from '../accounts/account-locks.ts'
 import { changeAccounts } from '../accounts/change-accounts.ts'
-import { groupsOf, hasMembers, leaveGroup, removeGroup } from '../accounts/group-members.ts'
+import { changeGroups, groupsOf, hasMembers, removeGroup } from '../accounts/group-members.ts'
 import { regroupMutations } from '../accounts/home-directory.ts'
 import type { TargetMachine, ToolCall } from '../machine.ts'
 import type { AccountTrace, GroupTrace, PasswordTrace } from './inventory.ts'
@@ -20,30 +20,41 @@ export async function releaseAccount(trace: AccountTrace, machine: TargetMachine
   const files = await readAccountFiles(machine.tree)
   const account = findAccount(files, trace.name)
   if (account === undefined) return {}
-  const groups = trace.joined.filter((group) => groupsOf(files, trace.name).includes(group))
-  const leaving: readonly ToolCall[] = groups.map((group) => ({ argv: ['gpasswd', '--delete', trace.name, group] }))
-  const left = (now: AccountFiles) => groups.reduce((result, group) => leaveGroup(result, trace.name, group), now)
-  if (trace.before !== null) return restoreLogin(trace, account, commentOf(files, trace.name), { leaving, left })
+  const groups = restoreGroups(trace, files)
+  if (trace.before !== null) return restoreLogin(trace, account, commentOf(files, trace.name), groups)
   return {
     note: `is locked; its home ${account.home} is kept`,
     after: { ...trace, joined: [], isLocked: true },
     async perform(target) {
       const lock: ToolCall = { argv: ['usermod', '--lock', '--expiredate', LONG_EXPIRED, trace.name] }
       await changeAccounts(target, {
-        tools: [...leaving, lock],
-        edit: async (now) => lockAccount(left(now), trace.name),
+        tools: [...groups.tools, lock],
+        edit: async (now) => lockAccount(groups.edit(now), trace.name),
       })
       return undefined
     },
   }
 }
 
-interface Leaving {
-  readonly leaving: readonly ToolCall[]
-  readonly left: (files: AccountFiles) => AccountFiles
+/** A change of an account's memberships, as commands and as an edit of the account files. */
+interface GroupChange {
+  readonly tools: readonly ToolCall[]
+  readonly edit: (files: AccountFiles) => AccountFiles
 }
 
-function restoreLogin(trace: AccountTrace, account: Account, present: string, { leaving, left }: Leaving): Release {
+function restoreGroups({ name, before, joined, left = [] }: AccountTrace, files: AccountFiles): GroupChange {
+  const isMember = (group: string) => groupsOf(files, name).includes(group)
+  const leave = joined.filter(isMember)
+  const join =
+    before === null ? [] : left.filter((group) => findGroupId(files, group) !== undefined && !isMember(group))
+  const gpasswd = (option: string, group: string): ToolCall => ({ argv: ['gpasswd', option, name, group] })
+  return {
+    tools: [...leave.map((group) => gpasswd('--delete', group)), ...join.map((group) => gpasswd('--add', group))],
+    edit: (now) => changeGroups(now, name, { join, leave }),
+  }
+}
+
+function restoreLogin(trace: AccountTrace, account: Account, present: string, groups: GroupChange): Release {
   const { name, before, after } = trace
   // Later changes by others stay.
   const shell = before !== null && account.shell === after.shell ? before.shell : account.shell
@@ -51,7 +62,7 @@ function restoreLogin(trace: AccountTrace, account: Account, present: string, { 
   const comment = present === after.comment && present !== before?.comment ? before?.comment : undefined
   const naming = comment === undefined ? [] : ['--comment', comment]
   const isSame = shell === account.shell && gid === account.gid && comment === undefined
-  if (isSame && leaving.length === 0) return {}
+  if (isSame && groups.tools.length === 0) return {}
   const login: readonly ToolCall[] = isSame
     ? []
     : [{ argv: ['usermod', '--shell', shell, '--gid', `${gid}`, ...naming, name] }]
@@ -59,8 +70,8 @@ function restoreLogin(trace: AccountTrace, account: Account, present: string, { 
     note: 'is restored to its original settings',
     async perform(target) {
       await changeAccounts(target, {
-        tools: [...login, ...leaving],
-        edit: async (now) => setShellAndGroup(left(now), name, shell, gid, comment),
+        tools: [...login, ...groups.tools],
+        edit: async (now) => setShellAndGroup(groups.edit(now), name, shell, gid, comment),
         further: () => regroupMutations(target, account, gid),
       })
       return undefined
