@@ -146,7 +146,7 @@ batch_list_folders() { condor_q "$USER" -autoformat Iwd; }
 # A job can be reached only some seconds after its start. -auto-retry would pause for 30, and never give up.
 batch_attach() {
   local error
-  until error=$(condor_ssh_to_job "$1" true 2>&1 </dev/null); do
+  until error=$(condor_ssh_to_job -ssh 'ssh -tt' "$1" true 2>&1 </dev/null); do
     ((SECONDS < 30)) || { echo "muster: a shell needs condor_ssh_to_job, which failed: $error" >&2 && batch_cancel "$1"; return 1; }
     sleep 2
   done

@@ -22,6 +22,8 @@ const START = `tree="$1" own="$2" name="$3" shared="$4" target="$5"
 mount --bind "$tree" "$tree"
 for folder in ${FOLDERS.join(' ')} etc/hosts; do mount --bind "$own/$folder" "$tree/$folder"; done
 mount --rbind /dev "$tree/dev"
+# As systemd mounts it. Otherwise the unprivileged sshd of condor_ssh_to_job cannot give its terminal to group tty.
+mount -t devpts -o gid=5,mode=620 devpts "$tree/dev/pts"
 mount -t proc proc "$tree/proc"
 mount -t tmpfs tmpfs "$tree/run"
 # Else machines with one /tmp would take each other for one computer, and ask for no password.
