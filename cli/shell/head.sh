@@ -119,8 +119,8 @@ submit() {
     return
   fi
   write_line job "$id"
-  # A job that is killed, or never starts, cannot delete its own secrets.
-  if [[ -e .muster-secrets/variables ]]; then
+  # A job that is killed, or never starts, cannot delete its own secrets. On HTCondor, a task cannot stop its sweep either.
+  if [[ -e .muster-secrets/variables || ($batch == htcondor && -e values) ]]; then
     # shellcheck disable=SC2016
     setsid bash -c 'for file in common batch head; do . "./$file.sh"; done; await_end' >/dev/null 2>&1 9>&- &
   fi
