@@ -24,6 +24,9 @@ if [ -e /lib/systemd/system/ssh.service ]; then
   install -D -m 644 /tmp/ssh-host-keys.conf /etc/systemd/system/ssh.service.d/host-keys.conf
 fi
 
+# The installer keeps existing settings, such as the coordinator of an image that was baked before.
+[ "$1" != --coordinator ] || [ ! -e /etc/muster/agent.conf ] || sed -i '/^[[:blank:]]*coordinator[[:blank:]]*=/d' /etc/muster/agent.conf
+
 # Under another path, the installer treats the system as an image, and takes SELinux labels from its policy files.
 mkdir /tmp/image
 mount --rbind / /tmp/image

@@ -12,7 +12,7 @@ import { outputOf, startProgram } from '../program.ts'
 import { startCoordinator } from '../running/coordinator.ts'
 import { freePort } from '../running/free-port.ts'
 import { until } from '../until.ts'
-import { applianceTree } from './build.ts'
+import { applianceTree, testAppliance } from './build.ts'
 import { SERVER_ADDRESS, startVm } from './vm.ts'
 
 const TIMEOUT_MS = 900_000
@@ -63,6 +63,15 @@ describe.runIf(canBuildTrees() && hasProgram('guestfish'))('muster-agent bake', 
     const full = join(folder, 'full.raw')
     await runTool('mkfs.ext4', ['-q', '-d', tree, full, `${usedMiB + 120}M`])
     expect(await bake(full)).toMatchObject(refusal(/has \d+ MB free[\s\S]*virt-resize/))
+  })
+
+  test('replaces the coordinator of an image that was baked before', async () => {
+    const first = await bake((await testAppliance()).qcow2, '--coordinator', 'https://old.example.org')
+    const second = await bake(first.result, '--coordinator', 'https://new.example.org')
+    expect(second, first.stderr + second.stderr).toMatchObject({ code: 0 })
+    const args = ['--ro', '-a', second.result, '-i', 'cat', '/etc/muster/agent.conf']
+    const config = await outputOf(startProgram('guestfish', args, { env }))
+    expect(config.match(/^coordinator *=.*/gm)).toEqual([expect.stringContaining('new.example.org')])
   })
 
   test('turns a stock Debian 12 into an image that asks on its serial line, and then shows a PIN', async () => {
