@@ -65,6 +65,10 @@ async function secondsUntil(pattern: RegExp, options: VmOptions): Promise<number
 async function removeAgent(disk: string): Promise<void> {
   const { partitiontable } = JSON.parse(await outputOf(startProgram('sfdisk', ['--json', disk])))
   const root = `${disk}?offset=${partitiontable.partitions.at(-1).start * 512}`
-  for (const unit of ['agent', 'starting', 'console'])
-    await runTool('debugfs', ['-w', '-R', `rm /usr/lib/systemd/system/muster-${unit}.service`, root])
+  for (const unit of ['agent', 'starting', 'console']) {
+    const args = ['-w', '-R', `rm /usr/lib/systemd/system/muster-${unit}.service`, root]
+    const { code, stderr } = await startProgram('debugfs', args).ended
+    // debugfs exits with 0 even if its command fails.
+    if (code !== 0 || /^rm: |while /m.test(stderr)) throw new Error(`the agent was not removed: ${stderr}`)
+  }
 }
