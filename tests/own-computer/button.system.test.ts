@@ -51,6 +51,7 @@ open.help = Then open, and enter the token
 `
 
 const EXAM = '[cernvm]\nusers=candidate:candidate:\n\n[usage]\nlogin = ssh candidate@{{self.address}}\n'
+const FAILING = '#cloud-config\nruncmd: [exit 1]\n'
 
 describe.runIf(computerMissing() === undefined && hasChromium())('Run on my computer', { timeout: BOOT_MS }, () => {
   const stack = new AsyncDisposableStack()
@@ -59,6 +60,7 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
   let page: Page
   let consoleErrors: readonly string[]
   let contextId: string
+  let failingId: string
   beforeAll(async () => {
     const folder = stack.adopt(mkdtempSync(join(tmpdir(), 'muster-release-')), (path) =>
       rmSync(path, { recursive: true }),
@@ -82,6 +84,8 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     const browser = stack.adopt(await launchChromium(), (launched) => launched.close())
     const ada = await signUp(coordinator.url, 'ada')
     await ada.api.contexts.create({ name: 'exam', description: '', note: '', format: 'plain', body: EXAM })
+    const failing = { name: 'failing', description: '', note: '', format: 'plain', body: FAILING } as const
+    failingId = (await ada.api.contexts.create(failing)).value.id
     const opened = await openPageOf(ada, browser, coordinator.url)
     page = opened.page
     consoleErrors = opened.consoleErrors
@@ -185,12 +189,14 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
 
     await link.click()
     await press('Undo last apply')
+    await page.getByRole('checkbox', { name: /^Restore these files too/ }).check()
     await press('Undo')
     await page.getByRole('region', { name: 'Context' }).getByText('notebook').first().waitFor()
     await page.goto('/machines')
     await login('student')
     expect(await laptop.run('ssh notebook whoami')).toBe('student')
     await page.goto(start)
+    await press('Run on my computer')
   })
 
   test('its notebook opens with a token that the coordinator has never seen', async () => {
@@ -216,13 +222,9 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     await signal('STOP')
     await press('Stop')
     await see('Asleep or offline')
-    await page.getByText('Last seen').waitFor()
-    expect(
-      await page
-        .getByRole('region', { name: 'Your computers' })
-        .getByText(/^(Online|Running)$/)
-        .count(),
-    ).toBe(0)
+    const computers = page.getByRole('region', { name: 'Your computers' })
+    await computers.getByText('Last seen').waitFor()
+    expect(await computers.getByText(/^(Online|Running)$/).count()).toBe(0)
     await checkLayouts()
     await signal('CONT')
     await see('Running')
@@ -248,6 +250,23 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     await page.getByText('No VMs yet').waitFor()
     expect(await laptop.run(`ls -A ${STATE}/vms; ss -Hltp | grep users: || cat thesis/notes`)).toBe('chapter one')
     await page.getByRole('table', { name: 'Machines' }).waitFor({ state: 'detached' })
+  })
+
+  test('a VM whose context is only partly applied is paired too, so that the context can be replaced', async () => {
+    await page.goto(`/contexts/${failingId}`)
+    await press('Run on my computer')
+    await page.getByLabel('Memory').fill('1024')
+    await press('Create VM')
+    await page.getByText('The context is only partly applied').waitFor({ timeout: BOOT_MS })
+    await page.getByRole('link', { name: 'Change or undo its context' }).waitFor({ timeout: 300_000 })
+    await page.getByText('page shows what failed').waitFor()
+    await page.getByRole('button', { name: 'Try again' }).waitFor({ state: 'detached' })
+  })
+
+  test('nothing is left after the images are deleted and the computer is unregistered', async () => {
+    await page.goto('/machines')
+    await see('Your computers')
+    await muster('vm delete failing --yes')
     await muster('vm delete --unused-images --yes')
     expect(await laptop.run(`ls ${STATE}/images`)).not.toContain('.qcow2')
     await muster('vm unregister')

@@ -134,6 +134,13 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
     expect(await listVms()).toEqual([])
   })
 
+  test('refuses a repeated order to pair a VM', async () => {
+    const { ticket } = await computer.list()
+    const { body } = await sealOrder(owner, [keys], { type: 'pair-vm', ticket, name: 'none' })
+    expect(await deliver(body)).toMatchObject({ code: 'not-found' })
+    expect(await deliver(body)).toMatchObject({ code: 'ticket-stale' })
+  })
+
   test.each(['now', 'monotonic'] as const)('refuses an order that is late by the clock "%s" alone', async (kind) => {
     let elapsedMs = 0
     const deps = depsOf({ ...systemClock, [kind]: () => elapsedMs })

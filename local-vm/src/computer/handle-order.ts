@@ -44,9 +44,9 @@ export async function createOrderHandler(
       throw new Refusal('unregistered', 'This computer accepts no orders', { hint: 'Run "muster vm register" on it.' })
     }
     if (request.type === 'get-link') return { type: 'link', ...withoutUndefined({ url: await vms.link(request.name) }) }
+    if (request.type === 'pair-vm' || request.type === 'change-vm') tickets.redeem(request.ticket)
     if (request.type === 'pair-vm') return await vms.pair(request.name, registration.server)
     if (request.type === 'change-vm') {
-      tickets.redeem(request.ticket)
       await vms.change(request.change, policy)
     } else if (request.type !== 'list-vms') {
       throw new Refusal('is-computer', 'This is a registered computer, which applies contexts only inside VMs', {

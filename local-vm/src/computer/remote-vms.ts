@@ -36,7 +36,7 @@ export interface RemoteVms extends AsyncDisposable {
   /** Starts a change, which continues in the background. @throws {Refusal} */
   change(change: VmChange, policy: ComputerPolicy): Promise<void>
   link(name: string): Promise<string | undefined>
-  /** @throws {Refusal} unless the VM's setup is complete */
+  /** @throws {Refusal} unless the VM's context is at least partly applied */
   pair(name: string, server: string): Promise<VmPairing>
   isBusy(): boolean
 }
@@ -171,8 +171,14 @@ export function openRemoteVms(deps: VmDeps): RemoteVms {
     },
     async pair(name, server) {
       const { vm, setup } = (await readStored(deps, name)) ?? {}
-      if (vm !== undefined && setup === undefined) return await advancePairing(deps, vm, server)
-      throw new Refusal('not-found', `No VM named ${name} was set up from a browser`, { hint: 'See "muster vm list".' })
+      if (vm === undefined || (setup !== undefined && setup.problem?.isPartial !== true))
+        throw new Refusal('not-found', `No VM named ${name} was set up from a browser`, {
+          hint: 'See "muster vm list".',
+        })
+      const pairing = await advancePairing(deps, vm, server)
+      // From now on the machine's page retries or replaces the context, which a resumed setup would overwrite.
+      if (pairing.machineId !== undefined && !jobs.has(name)) await removeFile(setupPath(deps, name))
+      return pairing
     },
     isBusy: () => jobs.size > 0,
     async [Symbol.asyncDispose]() {
@@ -250,7 +256,8 @@ async function setUp(deps: VmDeps, request: NewVm, progress: Progress): Promise<
     const { exitCode } = await runVm(deps, { name, proposal, file, cpus, memoryMiB, diskGiB, folders })
     if (exitCode === EXIT.done) return await removeFile(file)
     const hint = `See what failed: muster vm ssh ${name} --root muster-agent history`
-    await writePrivateFile(file, { request, problem: { message: 'The context is only partly applied', hint } })
+    const problem = { message: 'The context is only partly applied', hint, isPartial: true }
+    await writePrivateFile(file, { request, problem })
   } catch (error) {
     deps.signal.throwIfAborted()
     const problem = problemOf(error)

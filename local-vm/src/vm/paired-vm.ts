@@ -53,6 +53,7 @@ export async function followContext(deps: VmDeps, vm: Vm): Promise<Vm> {
   return await recordApplied(deps, vm, {
     ...record,
     usage,
+    ...(['applied', 'unchanged'].includes(lastApply.summary.outcome) && { stage: 'ready' }),
     appliedAt: lastApply.summary.finishedAt,
     ...(isChanged && { context: printable(context?.name ?? 'none') }),
     ...withoutUndefined({ appliedDigest: context?.digest }),

@@ -58,7 +58,8 @@ export function openComputer(
       return await view({ type: 'change-vm', ticket, change })
     },
     async pair(name) {
-      const reply = await send({ type: 'pair-vm', name })
+      const { ticket } = await view({ type: 'list-vms' })
+      const reply = await send({ type: 'pair-vm', ticket, name })
       if (reply.type !== 'pairing') throw unexpectedResponse(reply)
       return reply
     },

@@ -109,7 +109,7 @@ function Controls({ computer, vm: { name, progress, problem, isRunning, machineI
   const forget = useForgetMachine()
   const onDeleted = () => {
     confirmation.close()
-    // The computer cannot do this, because it has no access to the account.
+    // The computer can do this only if its CLI is signed in.
     if (machineId !== undefined) forget.mutate(machineId)
   }
   if (progress?.action === 'delete') return null

@@ -1,6 +1,7 @@
-import { Anchor, Button, Text } from '@mantine/core'
+import { Alert, Anchor, Button, Text } from '@mantine/core'
 import type { ComputerVm } from '@muster/protocol/wire/machines/computers.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { IconAlertTriangle } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { useEffect, useRef } from 'react'
@@ -14,7 +15,8 @@ export function VmPairing({ computer, vm }: { readonly computer: Machine; readon
   const machines = useQuery(machinesQuery).data
   const machine = machines?.find(({ id }) => id === vm.machineId)
   const isReady = vm.isRunning && vm.problem === undefined
-  const pairing = usePairVm(computer, name, isReady && machines !== undefined && machine === undefined)
+  const canPair = isReady || (vm.isRunning && vm.problem?.isPartial === true)
+  const pairing = usePairVm(computer, name, canPair && machines !== undefined && machine === undefined)
 
   const { mutate } = useChangeVm(computer)
   const appliedAt = machine?.status.lastApply?.finishedAt
@@ -28,12 +30,19 @@ export function VmPairing({ computer, vm }: { readonly computer: Machine; readon
 
   if (machine !== undefined) {
     return (
-      <Anchor size="sm" renderRoot={(props) => <Link to="/machines/$id" params={{ id: machine.id }} {...props} />}>
-        Change or undo its context
-      </Anchor>
+      <>
+        {machine.status.lastApply?.outcome === 'partial' && (
+          <Alert color="yellow" variant="light" icon={<IconAlertTriangle />}>
+            The context is only partly applied. The machine’s page shows what failed.
+          </Alert>
+        )}
+        <Anchor size="sm" renderRoot={(props) => <Link to="/machines/$id" params={{ id: machine.id }} {...props} />}>
+          Change or undo its context
+        </Anchor>
+      </>
     )
   }
-  if (!isReady || machines === undefined) return null
+  if (!canPair || machines === undefined) return null
   if (pairing.isError && !pairing.isFetching) {
     return (
       <>

@@ -9,7 +9,8 @@ import { UsageEntry } from './usage.ts'
  *   list-vms ──► vms        change-vm ──► vms | refused        get-link ──► link | refused
  *   pair-vm ──► pairing | refused
  *
- * A change requires the ticket of a recent `vms` reply. It continues after its reply, and `list-vms` shows its progress.
+ * `change-vm` and `pair-vm` require the ticket of a recent `vms` reply. A change continues after its reply, and
+ * `list-vms` shows its progress.
  */
 
 /** A ticket expires after this long by the computer's own clock, so a delayed order has no effect. */
@@ -75,7 +76,7 @@ export const ComputerRequest = Type.Union([
   Type.Object({ type: Type.Literal('list-vms') }),
   Type.Object({ type: Type.Literal('change-vm'), ticket: Nonce, change: VmChange }),
   Type.Object({ type: Type.Literal('get-link'), name: VmName }),
-  Type.Object({ type: Type.Literal('pair-vm'), name: VmName }),
+  Type.Object({ type: Type.Literal('pair-vm'), ticket: Nonce, name: VmName }),
 ])
 export type ComputerRequest = Static<typeof ComputerRequest>
 
@@ -84,7 +85,12 @@ export const AnyOrder = Type.Object({ ...Order.properties, request: Type.Union([
 export type AnyOrder = Static<typeof AnyOrder>
 
 /** Why the last change of a VM failed. */
-export const VmProblem = Type.Object({ message: Type.String(), hint: Type.Optional(Type.String()) })
+export const VmProblem = Type.Object({
+  message: Type.String(),
+  hint: Type.Optional(Type.String()),
+  /** Set if the VM is set up, except for a part of its context. */
+  isPartial: Type.Optional(Type.Boolean()),
+})
 export type VmProblem = Static<typeof VmProblem>
 
 /** A VM that an order has created. */
