@@ -63,13 +63,15 @@ export function planAccounts(planning: Planning): readonly Resource[] {
     // The next apply would lock or replace a password that is set afterward.
     const isSetLater = withPassword.has(name) || (setsPasswords && !PASSWORD_KEYS.some((key) => user.entries.has(key)))
     const isDefault = name === defaultName || name === distribution?.loginUser
-    const atBoot = isDefault && (isGiven('groups') || isGiven('sudo')) ? distribution?.loginProfile.groups : undefined
+    // Listed by name instead of as `default`, it would have got nothing from the distribution.
+    const replaces = (key: string) => isDefault && (name !== defaultName || isGiven(key))
+    const atBoot = replaces('groups') ? distribution?.loginProfile.groups : undefined
     resources.push(
       ...own
         .filter(({ kind }) => kind !== 'password' || !isSetLater)
         .map((one) => (one.kind === 'user' && atBoot !== undefined ? withoutGroups(one, atBoot.split(',')) : one)),
     )
-    if (isDefault && isGiven('sudo')) resources.push(...revokeDefaultRule(name, user, own))
+    if (replaces('sudo')) resources.push(...revokeDefaultRule(name, user, own))
     created.set(name, user)
   }
   for (const [name, { groups: joined, node }] of members) {

@@ -77,7 +77,7 @@ export function planScripts(
   for (const runcmd of planCommands('runcmd', planning)) byPath.set(`${CLOUD}instance/scripts/runcmd`, runcmd)
   const programs = [...byPath.keys()]
   const created = FOLDERS.flatMap((folder) => {
-    const creator = [...hooks, ...bootcmd].find(({ text }) => text.reveal().includes(CLOUD + folder))
+    const creator = [...hooks, ...bootcmd].find(({ text }) => mentions(text.reveal(), folder))
     return creator === undefined
       ? []
       : [[`${CLOUD}${folder}/*`, planCreatedScripts(folder, creator, programs)] as const]
@@ -98,6 +98,11 @@ export function planScripts(
     first: [...planBootScripts('boothook', hooks), ...planBootScripts('bootcmd', bootcmd)],
     last: [...files.values(), ...(unit ?? []), ...sorted.map(([, script]) => script)],
   }
+}
+
+/** Whether shell code may refer to one of the folders. It often builds the path from parts. */
+function mentions(code: string, folder: string): boolean {
+  return code.includes(CLOUD.slice(0, -1)) && code.includes(folder.replace(/.*scripts\//, ''))
 }
 
 /**

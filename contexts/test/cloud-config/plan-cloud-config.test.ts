@@ -451,6 +451,15 @@ write_files:
   expect(problems).toEqual(['4:unusual-value'])
 })
 
+test.each([
+  ['cp /a /var/lib/cloud/scripts/per-instance/', ['scripts/per-instance/*']],
+  ['cd /var/lib/cloud/scripts && cp /a per-boot/ && cp /b per-once/', ['scripts/per-once/*', 'scripts/per-boot/*']],
+  ['cat /var/lib/cloud/data/instance-id', []],
+])('the programs that bootcmd may have created are run: %s', (command, steps) => {
+  const { of } = plan(`bootcmd: ['${command}']\nruncmd: [ls]`)
+  expect(of('script').map(({ name }) => name)).toEqual(['bootcmd', ...steps, 'runcmd'])
+})
+
 test('the metadata service is blocked at later boots too', () => {
   expect(plan('disable_ec2_metadata: true').addresses).toContain(
     'path:/etc/cloud/cloud.cfg.d/99_muster_disable_ec2_metadata.cfg',

@@ -36,6 +36,7 @@ describe('the default account', () => {
 
   test.each([
     [{ users: [{ name: 'debian', sudo: false }] }, ['docker']],
+    [{ users: ['debian'] }, ['docker']],
     [{ system_info: { default_user: { groups: ['adm'] } } }, ['adm', 'docker']],
     [{ user: { sudo: false } }, ['adm', 'sudo', 'docker']],
   ])('keeps only the groups of a first boot with %j, and those it got later', async (keys, kept) => {
@@ -44,8 +45,18 @@ describe('the default account', () => {
     const memberships = () => readTree(root, 'etc/group')?.match(/^\w+(?=:.*:debian$)/gm)
     await applyText(deps, config(keys))
     expect(memberships()).toEqual(kept)
-    await applyText(deps, config({ users: ['debian'] }))
+    await applyText(deps, config({ users: ['default'] }))
     expect(memberships()).toEqual(['adm', 'sudo', 'docker'])
+  })
+
+  test.each([
+    ['debian', false],
+    ['default', true],
+  ])('listed as "%s", keeps the sudo rule of its boot: %s', async (entry, isKept) => {
+    const rules = 'etc/sudoers.d/90-cloud-init-users'
+    const root = makeTree({ ...files, [rules]: 'debian ALL=(ALL) NOPASSWD:ALL\n' })
+    await applyText(depsFor(root), config({ users: [entry] }))
+    expect(readTree(root, rules)?.includes('NOPASSWD')).toBe(isKept)
   })
 
   test.each([
