@@ -247,6 +247,8 @@ function squidLines(backends: readonly string[]): string {
     'maximum_object_size 1024 MB',
     'cache_mem 128 MB',
     'maximum_object_size_in_memory 128 KB',
+    'collapsed_forwarding on',
+    'minimum_expiry_time 0 seconds',
     'shutdown_lifetime 3 seconds',
     'cache_dir ufs /var/spool/squid 1000 16 256',
     'acl backend_client src 127.0.0.0/8 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 ::1 fc00::/7 fe80::/10',
