@@ -1,11 +1,12 @@
-import type { Reporter, TestModule, TestSpecification } from 'vitest/node'
+import type { Reporter, TestCase, TestModule, TestSpecification, TestSuite } from 'vitest/node'
 import { appendResult, formatCounts, formatTime, type Result } from './results.ts'
 
 /** How often a log gets a line. A terminal's is redrawn after each file. */
 const LOG_INTERVAL_MS = 30_000
+const MAX_ERROR_LENGTH = 4_000
 const CLEAR_LINE = '\r\u001b[K'
 
-/** Shows a progress line, and appends each file's result to MUSTER_TEST_RESULTS. */
+/** Shows a progress line and failures as they happen, and appends each file's result to MUSTER_TEST_RESULTS. */
 export default class ProgressReporter implements Reporter {
   readonly #results: Result[] = []
   #total = 0
@@ -15,7 +16,17 @@ export default class ProgressReporter implements Reporter {
     this.#total = files.length
   }
 
+  onTestCaseResult(test: TestCase): void {
+    const { state, errors } = test.result()
+    if (state === 'failed') printFailure(`${test.module.relativeModuleId} > ${test.fullName}`, errors[0])
+  }
+
+  onTestSuiteResult(suite: TestSuite): void {
+    for (const error of suite.errors()) printFailure(`${suite.module.relativeModuleId} > ${suite.fullName}`, error)
+  }
+
   onTestModuleEnd(file: TestModule): void {
+    for (const error of file.errors()) printFailure(file.relativeModuleId, error)
     const result = summarize(file)
     this.#results.push(result)
     const path = process.env['MUSTER_TEST_RESULTS']
@@ -33,6 +44,12 @@ export default class ProgressReporter implements Reporter {
   onTestRunEnd(): void {
     if (process.stdout.isTTY) process.stdout.write(CLEAR_LINE)
   }
+}
+
+/** Vitest prints errors only when the run ends, which can be hours later. */
+function printFailure(name: string, error: { readonly message: string; readonly stack?: string } | undefined): void {
+  const text = (error?.stack ?? error?.message ?? '').slice(0, MAX_ERROR_LENGTH)
+  console.log(`${process.stdout.isTTY ? CLEAR_LINE : ''}FAILED ${name}\n${text.replace(/^/gm, '  ')}`)
 }
 
 function summarize(file: TestModule): Result {

@@ -23,7 +23,11 @@ test('tests are counted by outcome, and a file that cannot be loaded or set up i
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, `${name}.test.js`), text)
   const env = { MUSTER_TEST_RESULTS: join(folder, 'results') }
   const options = ['--root', folder, '--globals', `--reporter=${join(import.meta.dirname, 'reporter.ts')}`]
-  await startProgram(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...options], { env }).ended
+  const run = startProgram(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...options], { env })
+  const { stdout } = await run.ended
+  expect(stdout).toContain('FAILED mixed.test.js > b\n')
+  expect(stdout).toContain('FAILED broken.test.js\n  Error: no\n')
+  expect(stdout).toContain('FAILED setup.test.js > a\n')
   expect(Object.fromEntries(readResults(env.MUSTER_TEST_RESULTS).map((one) => [one.name, one]))).toMatchObject({
     'mixed.test.js': { passed: 1, failed: ['b'], skipped: 1 },
     'broken.test.js': { failed: ['no'] },
