@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { startMailServer } from '@muster/coordinator/test/notifications/mail-server.ts'
 import { startWebhookServer } from '@muster/coordinator/test/notifications/webhook-server.ts'
 import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
@@ -37,7 +38,9 @@ test.runIf(programs)(
       configFile: cli.file('coordinator.ini', `${mail.settings}webhook-allowed-hosts = 127.0.0.1\n`),
     }
     const one = stack.adopt(await startCoordinator(options), ({ stop }) => stop())
-    const other = stack.adopt(await startCoordinator({ ...options, hasMesh: false }), ({ stop }) => stop())
+    // The mesh key also decrypts the webhook's URL, and either replica may make the retry.
+    const replica = { ...options, hasMesh: false, keyFile: join(one.dataFolder, 'mesh.key') }
+    const other = stack.adopt(await startCoordinator(replica), ({ stop }) => stop())
     const { api } = await signUp(one.url, 'alice')
     const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
     const muster = async (line: string, stdin = '') => {

@@ -40,6 +40,8 @@ export interface CoordinatorOptions {
   readonly distFolder?: string
   /** Store on a server, `postgres://…`. @default an embedded one in the data folder */
   readonly databaseUrl?: string
+  /** The mesh key file, which replicas on one database must share. @default `mesh.key` in the data folder */
+  readonly keyFile?: string
   /** Configuration file; it is read at the start. @default none */
   readonly configFile?: string
   /** False: it takes no part in any mesh. @default true */
@@ -72,7 +74,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
     ...(options.configFile === undefined ? [] : ['--config', options.configFile]),
   ]
   // A store on a server has no folder for the key of the mesh.
-  const keyFile = join(dataFolder, 'mesh.key')
+  const keyFile = options.keyFile ?? join(dataFolder, 'mesh.key')
   const server = options.databaseUrl === undefined ? {} : { MUSTER_MESH_KEY_FILE: keyFile }
   const built = options.programs === undefined ? {} : { MUSTER_PROGRAMS: options.programs }
   const env = { DATABASE_URL: options.databaseUrl ?? '', ...server, ...built }
