@@ -1,5 +1,7 @@
 import type { ProblemList } from '../diagnostics/problem.ts'
+import { MAX_CONTEXT_BYTES } from '../document.ts'
 import { decodeBase64Leniently } from '../encoding/base64.ts'
+import { gunzip } from '../encoding/gunzip.ts'
 import { readBytesAsText } from '../encoding/readable-text.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from '../text.ts'
 
@@ -13,6 +15,9 @@ export const CONTEXT_TYPES: ReadonlySet<string> = new Set([
   'text/x-amiconfig',
   'text/x-amiconfig-user-data',
 ])
+
+/** The types that cloud-init decompresses (`DECOMP_TYPES` in its user_data.py). */
+const GZIP_TYPES = /^application\/(?:gzip(?:ped|-compressed)?|x-(?:compress(?:ed)?|gunzip|gzip(?:-compressed)?))$/
 
 /** One leaf of a MIME message. */
 export interface MimePart {
@@ -32,6 +37,13 @@ type Headers = ReadonlyMap<string, string>
 interface Entity {
   readonly headers: Headers
   readonly body: readonly Line[]
+}
+
+interface Reading {
+  readonly parts: MimePart[]
+  readonly problems: ProblemList
+  /** What compressed parts may still expand to. All share one limit, so that many small bombs are harmless too. */
+  remainingBytes: number
 }
 
 /**
@@ -54,12 +66,13 @@ function messageIn(lines: readonly Line[]): { readonly isMailbox: boolean; reado
 
 /** Returns all leaf parts of a message in order. Parts that cannot be decoded are skipped with a diagnostic. */
 export function readMime(lines: readonly Line[], problems: ProblemList): readonly MimePart[] {
-  const parts: MimePart[] = []
-  collectParts(readEntity(messageIn(lines).entity), 0, parts, problems)
-  return parts
+  const reading: Reading = { parts: [], problems, remainingBytes: MAX_CONTEXT_BYTES }
+  collectParts(readEntity(messageIn(lines).entity), 0, reading)
+  return reading.parts
 }
 
-function collectParts(entity: Entity, depth: number, parts: MimePart[], problems: ProblemList): void {
+function collectParts(entity: Entity, depth: number, reading: Reading): void {
+  const { parts, problems } = reading
   const type = entity.headers.get('content-type') ?? 'text/plain'
   const span = bodySpan(entity.body)
   if (parts.length >= MAX_PARTS || depth > MAX_DEPTH) {
@@ -68,7 +81,7 @@ function collectParts(entity: Entity, depth: number, parts: MimePart[], problems
     return
   }
   if (!/^multipart\//i.test(type)) {
-    const part = decodePart(entity, type, span, problems)
+    const part = decodePart(entity, type, span, reading)
     if (part !== undefined) parts.push(part)
     return
   }
@@ -79,7 +92,7 @@ function collectParts(entity: Entity, depth: number, parts: MimePart[], problems
   }
   for (const body of splitAt(entity.body, boundary)) {
     if (parts.length > MAX_PARTS) return
-    collectParts(readEntity(body), depth + 1, parts, problems)
+    collectParts(readEntity(body), depth + 1, reading)
   }
 }
 
@@ -93,7 +106,7 @@ function boundaryOf(type: string, body: readonly Line[]): string | undefined {
     .trimEnd()
 }
 
-function decodePart(entity: Entity, type: string, span: Span, problems: ProblemList): MimePart | undefined {
+function decodePart(entity: Entity, type: string, span: Span, reading: Reading): MimePart | undefined {
   const contentType = (type.split(';', 1)[0] ?? '').trim().toLowerCase()
   const filename = parameterOf(entity.headers.get('content-disposition') ?? '', 'filename')
   const mergeType = entity.headers.get('merge-type') ?? entity.headers.get('x-merge-type')
@@ -101,14 +114,31 @@ function decodePart(entity: Entity, type: string, span: Span, problems: ProblemL
   if (['7bit', '8bit', 'binary', ''].includes(encoding)) {
     return { contentType, filename, mergeType, lines: entity.body, encodedSpan: undefined }
   }
-  const bytes = decodeBody(entity.body, encoding)
+  const decoded = decodeBody(entity.body, encoding)
+  const isCompressed = decoded !== undefined && GZIP_TYPES.test(contentType)
+  const bytes = isCompressed ? decompress(decoded, span, reading) : decoded
+  if (isCompressed && bytes === undefined) return undefined
   const found = bytes === undefined || bytes.length === 0 ? undefined : readBytesAsText(bytes)
   if (found === undefined) {
     const message = `A part of type ${contentType} is not ${encoding}-encoded text and is ignored`
-    problems.add('mime-invalid', span, message, 'Regenerate the message with plain-text parts.')
+    reading.problems.add('mime-invalid', span, message, 'Regenerate the message with plain-text parts.')
     return undefined
   }
-  return { contentType, filename, mergeType, lines: splitLines(found.text), encodedSpan: span }
+  // cloud-init detects the format of a decompressed part by its first line, and drops its Merge-Type.
+  const format = isCompressed ? { contentType: 'text/plain', mergeType: undefined } : { contentType, mergeType }
+  return { ...format, filename, lines: splitLines(found.text), encodedSpan: span }
+}
+
+function decompress(bytes: Uint8Array, span: Span, reading: Reading): Uint8Array | undefined {
+  const { content, failure } = gunzip(bytes, reading.remainingBytes)
+  reading.remainingBytes -= content.length
+  if (failure === undefined) return content
+  const [reason, hint] =
+    failure === 'invalid'
+      ? ['is not valid gzip data', 'Regenerate the message.']
+      : [`exceeds the limit of ${MAX_CONTEXT_BYTES} bytes for all such parts`, 'Download large files in a script.']
+  reading.problems.add('mime-invalid', span, `A compressed part ${reason} and is ignored`, hint)
+  return undefined
 }
 
 function decodeBody(body: readonly Line[], encoding: string): Uint8Array | undefined {

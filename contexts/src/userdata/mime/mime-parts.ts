@@ -72,10 +72,7 @@ export function ownLines({ contentType, lines }: MimePart): readonly Line[] | un
 
 /** Whether cloud-init takes a part for a cloud-config. It also detects the format of untyped parts. */
 export function isCloudConfigPart({ contentType, lines }: Pick<MimePart, 'contentType' | 'lines'>): boolean {
-  return (
-    contentType === 'text/cloud-config' ||
-    ((SCRIPT_TYPES.test(contentType) || contentType.includes('gzip')) && startsAsCloudConfig(lines))
-  )
+  return contentType === 'text/cloud-config' || (SCRIPT_TYPES.test(contentType) && startsAsCloudConfig(lines))
 }
 
 /** Reads the parts of a message or an archive. */
@@ -96,7 +93,7 @@ function readPart(part: MimePart, number: number, readText: TextReader): Context
       : { ...parts, cloudConfigs: parts.cloudConfigs.map((one) => ({ ...one, mergeType })) }
   }
   const marked = first.text.trimStart().startsWith('#!') ? 'text/x-shellscript' : typeByMarker(first.text)
-  const type = (/^text\/(?:plain|x-not-multipart|x-shellscript)$|gzip/.test(contentType) && marked) || contentType
+  const type = (/^text\/(?:plain|x-not-multipart|x-shellscript)$/.test(contentType) && marked) || contentType
   if (type === 'text/cloud-config-archive')
     return locate(
       readText(

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { decodeContext } from '../../../src/userdata/decode.ts'
 import { printDocument } from '../../../src/userdata/document.ts'
@@ -174,5 +175,35 @@ describe('a text for cloud-init', () => {
     ])
     expect([...ini.sections.keys()]).toEqual(['muster'])
     expect(diagnostics).toMatchObject([{ severity: 'warning', code: 'part-for-cloud-init' }])
+  })
+})
+
+describe('a compressed part', () => {
+  const compressed = (text: string, type = 'application/x-gzip'): Part => {
+    return { type, encoding: 'base64', body: gzipSync(text).toString('base64') }
+  }
+  const messagesOf = (parts: readonly Part[]) => decodeContext(message(parts)).diagnostics.map((one) => one.message)
+
+  it('is read by its first line, as cloud-init does', () => {
+    const script = '#!/bin/sh\necho hello\n'
+    const parts = [compressed('#cloud-config\ntimezone: UTC\n'), compressed(script, 'application/gzip')]
+    const text = message([...parts, compressed(CONTEXT, 'application/x-gunzip')])
+    const { cloudConfigs, foreignParts } = decodeContext(text)
+    expect(cloudConfigs).toMatchObject([{ text: expect.stringContaining('timezone: UTC') }])
+    expect(foreignParts).toMatchObject([{ contentType: 'text/x-shellscript', filename: 'file', text: script }])
+    expect(pluginsOf(text)).toContain('cernvm')
+  })
+
+  it('is reported if it is damaged', () => {
+    const part = compressed(CONTEXT)
+    expect(messagesOf([{ ...part, body: part.body.slice(0, 40) }])).toContain(
+      'A compressed part is not valid gzip data and is ignored',
+    )
+  })
+
+  it('shares one size limit with the others', () => {
+    const large = compressed(`#!/bin/sh\n${'#'.repeat(600_000)}\n`)
+    expect(decodeContext(message([large, large])).foreignParts).toHaveLength(1)
+    expect(messagesOf([large, large])).toContainEqual(expect.stringContaining('exceeds the limit'))
   })
 })
