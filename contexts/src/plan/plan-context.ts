@@ -85,8 +85,8 @@ export function planContext(written: ContextDocument, machine: InstanceFacts, op
   const named = withoutOtherHostNames(desired, facts)
   const merged = mergeResources(named.resources)
   diagnostics.push(...named.diagnostics, ...merged.diagnostics)
-  const resources =
-    waitingFor.length > 0 ? merged.resources.filter(isOfJoining) : inApplyOrder(withScripts(document, merged.resources))
+  const all = withOtherCaches(merged.resources)
+  const resources = waitingFor.length > 0 ? all.filter(isOfJoining) : inApplyOrder(withScripts(document, all))
   diagnostics.push(...findMissingAccounts(resources, facts))
   if (resources.length > MAX_RESOURCES) diagnostics.push(tooMany(resources.length))
   const open = diagnostics.filter((one) => one.code !== 'plain-password' || !isFilledInSecretly(written, one))
@@ -139,6 +139,17 @@ function checkSections(ini: IniPart, selected: readonly string[]): readonly Diag
   }
   const selection = ini.sections.get(SELECTION_SECTION)
   return [...problems.all(), ...(selection === undefined ? [] : checkSection(selection, SELECTION_SCHEMA))]
+}
+
+/** Tells each cache where the others are, so that together they fit their disk. */
+function withOtherCaches(resources: readonly Resource[]): readonly Resource[] {
+  const caches = resources.flatMap((one) => ('cacheSize' in one && one.cacheSize) || [])
+  if (caches.length < 2) return resources
+  return resources.map((one) => {
+    if (!('cacheSize' in one && one.cacheSize)) return one
+    const otherFolders = caches.filter((other) => other !== one.cacheSize).map(({ folder }) => folder)
+    return { ...one, cacheSize: { ...one.cacheSize, otherFolders } }
+  })
 }
 
 function isOfJoining(resource: Resource): boolean {

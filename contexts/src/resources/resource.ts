@@ -75,6 +75,8 @@ export interface CacheSize {
   readonly folder: string
   /** The start of the line, up to the size in MB. */
   readonly prefix: string
+  /** The folders of the plan's other caches. Those that are on the same disk share its space equally. */
+  readonly otherFolders?: readonly string[]
 }
 
 /** A whole file with its content. Missing parent folders are created as root with mode 0755. */

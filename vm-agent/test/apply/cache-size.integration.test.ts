@@ -16,6 +16,12 @@ async function applyTo(root: string, text: string, file: string) {
   }
 }
 
+function mountDisk(folder: string): Disposable {
+  mkdirSync(folder)
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=100m,mode=755', 'tmpfs', folder])
+  return { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', folder]) }
+}
+
 test('a size that fits is used as it is, and another is lowered with a warning', async () => {
   const apply = (size: number) => applyTo(makeTree(MINIMAL), `${SQUID}cache_dir_size=${size}`, 'etc/squid/cernvm.conf')
   expect(await apply(10)).toEqual({ size: 10, warning: undefined })
@@ -31,9 +37,7 @@ describe.runIf(process.getuid?.() === 0)('on a disk of 100 MB', () => {
   ])('%s follows the free space, but neither small changes nor its own files', async (file, text) => {
     const root = makeTree(MINIMAL)
     const disk = join(root, 'data')
-    mkdirSync(disk)
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=100m,mode=755', 'tmpfs', disk])
-    using _mounted = { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', disk]) }
+    using _mounted = mountDisk(disk)
     const sizeWith = async (path: string, sizeMB: number) => {
       writeFileSync(join(disk, path), Buffer.alloc(sizeMB * 2 ** 20))
       return (await applyTo(root, text, file)).size
@@ -44,5 +48,22 @@ describe.runIf(process.getuid?.() === 0)('on a disk of 100 MB', () => {
     expect(await sizeWith('other', 5)).toBe(70)
     expect(await sizeWith('other', 50)).toBe(35)
     expect(await sizeWith('other', 0)).toBe(70)
+  })
+
+  test('two caches share it, also when one has filled, but not with a cache on another disk', async () => {
+    const root = makeTree(MINIMAL)
+    using _mounted = mountDisk(join(root, 'data'))
+    const apply = (cvmfsFolder: string) => {
+      const cvmfs = `[cvmfs]\ncache_dir=${cvmfsFolder}\n`
+      const text = `[amiconfig]\nplugins=cvmfs squid\n${cvmfs}[squid]\ncache_dir=/data/squid\ncache_dir_size=60\n`
+      return applyTo(root, text, 'etc/squid/cernvm.conf')
+    }
+    const shared = { size: 35, warning: expect.stringContaining('only 100 MB are free for 2 caches') }
+    expect(await apply('/data/cvmfs')).toEqual(shared)
+    expect(readTree(root, 'etc/cvmfs/default.d/01-muster-cache.conf')).toContain('CVMFS_QUOTA_LIMIT=35')
+    mkdirSync(join(root, 'data/cvmfs'), { recursive: true })
+    writeFileSync(join(root, 'data/cvmfs/objects'), Buffer.alloc(20 * 2 ** 20))
+    expect(await apply('/data/cvmfs')).toEqual(shared)
+    expect(await apply('/var/cache/cvmfs')).toEqual({ size: 60, warning: undefined })
   })
 })

@@ -21,43 +21,49 @@ const OTHER_DISK = { min: 0.5, target: 0.7, max: 0.8 }
  */
 export async function fitCacheSize(
   machine: TargetMachine,
-  { folder, prefix }: CacheSize,
+  { folder, prefix, otherFolders = [] }: CacheSize,
   content: Uint8Array,
   before: Uint8Array = new Uint8Array(),
 ): Promise<{ readonly content: Uint8Array; readonly warnings?: readonly HandlerWarning[] }> {
   const size = new RegExp(`(?<=^${RegExp.escape(prefix)})\\d+`, 'm')
   const [requested = 0, present = 0] = [content, before].map((one) => Number(size.exec(textOf(one))?.[0] ?? 0))
-  const { root } = machine.setting
-  const path = join(root, await resolveOn(machine, folder))
-  const [disk, rootDisk] = [await diskOf(path), await diskOf(root)]
-  const { min, target, max } = disk.blocks === rootDisk.blocks ? ROOT_DISK : OTHER_DISK
-  const freeMB = Math.floor((disk.bavail * disk.bsize) / 2 ** 20)
-  if (requested <= freeMB * max) return { content }
+  const locate = async (one: string) => locateCache(join(machine.setting.root, await resolveOn(machine, one)))
+  const [own, rootDisk] = [await locate(folder), await locate('/')]
+  const others = (await Promise.all(otherFolders.map(locate))).filter(({ blocks }) => blocks === own.blocks)
+  const caches = [own, ...others]
+  const { min, target, max } = own.blocks === rootDisk.blocks ? ROOT_DISK : OTHER_DISK
+  const freeMB = Math.floor((own.bavail * own.bsize) / 2 ** 20)
+  if (requested <= (freeMB / caches.length) * max) return { content }
 
-  // The cache's own files count as free. If there are too many to count, it is taken to be full.
-  const { output } = await machine.runTool({ argv: ['du', '-sxm', path], isWaiting: true })
-  const fullMB = disk.path === path ? Math.min(present, ((disk.blocks - disk.bfree) * disk.bsize) / 2 ** 20) : 0
-  const spaceMB = freeMB + Math.floor(Number(/^\d+/m.exec(textOf(output))?.[0] ?? fullMB))
+  // The caches' own files count as free. If there are too many to count, a cache is taken to be full.
+  const fullMB = Math.min(present, ((own.blocks - own.bfree) * own.bsize) / 2 ** 20 / caches.length)
+  let totalMB = freeMB
+  for (const { path } of caches.filter(({ exists }) => exists)) {
+    const { output } = await machine.runTool({ argv: ['du', '-sxm', path], isWaiting: true })
+    totalMB += Math.floor(Number(/^\d+/m.exec(textOf(output))?.[0] ?? fullMB))
+  }
+  const spaceMB = totalMB / caches.length
   if (requested <= spaceMB * max) return { content }
 
   const isKept = present > spaceMB * min && present <= spaceMB * max
   const fitted = isKept ? present : Math.max(1, Math.floor(spaceMB * target))
   // Without the folder, which may be made from a secret value.
-  const message = `the cache gets ${fitted} MB instead of ${requested} MB, because only ${spaceMB} MB are free`
+  const shared = others.length === 0 ? '' : ` for ${caches.length} caches`
+  const message = `the cache gets ${fitted} MB instead of ${requested} MB, because only ${totalMB} MB are free${shared}`
   return {
     content: bytesOf(textOf(content).replace(size, `${fitted}`)),
     warnings: [{ code: 'cache-reduced', message, hint: 'Use a larger disk, or set a smaller cache size.' }],
   }
 }
 
-/** Returns the filesystem that a folder is on, or will be created on. */
-async function diskOf(
+/** Describes the filesystem that a folder is on, or will be created on. */
+async function locateCache(
   path: string,
-): Promise<Record<'blocks' | 'bfree' | 'bavail' | 'bsize', number> & { path: string }> {
+): Promise<Record<'blocks' | 'bfree' | 'bavail' | 'bsize', number> & { path: string; exists: boolean }> {
   try {
-    return { ...(await statfs(path)), path }
+    return { ...(await statfs(path)), path, exists: true }
   } catch (error) {
     if (path === '/') throw error
-    return diskOf(parentOf(path))
+    return { ...(await locateCache(parentOf(path))), path, exists: false }
   }
 }
