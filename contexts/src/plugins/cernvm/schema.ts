@@ -199,7 +199,8 @@ const MACHINE: readonly KeySchema[] = [
     label: 'EOS storage',
     aliases: ['eos_server'],
     type: 'text',
-    description: 'EOS storage to mount, by host or root:// URL.',
+    description:
+      'EOS storage to mount, by host or root:// URL. Only CernVM images have the client (eosd). On others, use [grid] and read files by URL.',
     example: 'root://eospublic.cern.ch',
   },
   {
