@@ -114,11 +114,12 @@ test('CloudStack in an isolated network, removed from a laptop that has only the
   timeout: TIMEOUT_MS,
 }, async () => {
   const { server, networking, newLaptop } = await startCloudstack(NETWORKS.isolated)
-  const ssh = await newLaptop().up(CLOUDSTACK_CREATES, 5, '--copy-credentials')
+  // The machine, its volume, and one rule: with one cloud, only ssh is forwarded.
+  const ssh = await newLaptop().up(CLOUDSTACK_CREATES, 3, '--copy-credentials')
   const rule = networking.forwardingRules.find(({ privateport }) => privateport === '22')
   expect(ssh).toContain(`Port=${rule?.['publicport']}\n`)
   expect(ssh).toContain('root@203.0.113.7\n')
-  expect([server.machines().length, server.volumes.all().length, networking.forwardingRules.length]).toEqual([1, 1, 3])
+  expect([server.machines().length, server.volumes.all().length, networking.forwardingRules.length]).toEqual([1, 1, 1])
   const [gateway = ''] = /gw[0-9a-f]{10}/.exec(ssh) ?? []
   await newLaptop().down(CLOUDSTACK_DELETES, '--gateway', gateway, '--set', 'zone=geneva')
   expect([...server.machines(), ...server.volumes.all(), ...networking.forwardingRules]).toEqual([])
@@ -129,7 +130,8 @@ test('CloudStack in a shared network with security groups', { timeout: TIMEOUT_M
   server.allowExpunge()
   const groupsBefore = structuredClone(networking.groups)
   const laptop = newLaptop()
-  expect(await laptop.up(CLOUDSTACK_CREATES, 13, '--copy-credentials')).toContain('root@10.1.0.1\n')
+  // The machine, its volume, three groups, and two rules: ssh to the gateway, and everything among the machines.
+  expect(await laptop.up(CLOUDSTACK_CREATES, 7, '--copy-credentials')).toContain('root@10.1.0.1\n')
   expect([server.machines().length, server.volumes.all().length]).toEqual([1, 1])
   await laptop.down(/command=(destroy|delete|revoke)/)
   expect([...server.machines(), ...server.volumes.all()]).toEqual([])
