@@ -8,6 +8,8 @@ const USER_DATA = Buffer.concat([
   Buffer.from('\ufeff[amiconfig]\nplugins=cernvm squid\n'),
   Buffer.from('# caf\xe9\n', 'latin1'),
   Buffer.from('[cernvm]\nusers=ada:physics:,not a name::\nkeybord=us\n[squid]\nbackends=stratum.example.org\n'),
+  // A cache that does not fit is reported with the free space, which changes between the commands.
+  Buffer.from('cache_dir_size=100\n'),
 ])
 
 /** The compared fields of the `--json` output. */
