@@ -42,7 +42,7 @@ const OWN: readonly Row[] = [
   ['ssh_authorized_keys', 'SSH keys for the default account.'],
   [
     'disable_root',
-    'With false, ssh_authorized_keys also lets root log in. With true, root does not get the keys from the cloud.',
+    'With false, root can log in with ssh_authorized_keys and the keys from the cloud. The default is true.',
   ],
   ['bootcmd', 'Commands that run as root before everything else, and again at every boot.'],
   ['runcmd', 'Commands that run as root after everything else, once. They form one shell script.'],

@@ -35,7 +35,7 @@ export interface CloudConfigPlan {
  * @param secrets - substituted values that must not be shown
  */
 export function planCloudConfig(
-  { cloudConfigs, foreignParts }: ContextDocument,
+  { cloudConfigs, foreignParts, publicKeys }: ContextDocument,
   facts: InstanceFacts,
   secrets: readonly Secret[],
 ): CloudConfigPlan {
@@ -87,7 +87,8 @@ export function planCloudConfig(
     ...late.map((resource) => ({ ...resource, stage: 'late' as const })),
   ]
   const disableRoot = childOf(root, 'disable_root')
-  const isRootDisabled = disableRoot?.kind === 'scalar' && disableRoot.value === true
+  // cloud-init's default is true, but keys that come with an OpenNebula context are meant for root.
+  const isRootDisabled = disableRoot?.kind === 'scalar' ? disableRoot.value !== false : publicKeys.length === 0
   return {
     resources,
     diagnostics: problems.all(),

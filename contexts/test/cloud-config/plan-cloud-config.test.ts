@@ -249,9 +249,11 @@ describe('accounts', () => {
     ])
   })
 
-  test('root gets the keys from the cloud unless disable_root is true', () => {
+  test('root gets the keys from the cloud only if the text says so', () => {
     const facts = { metadata: { publicKeys: [KEY] } }
-    expect(plan('timezone: UTC', facts).of('ssh-key')).toMatchObject([{ user: 'root' }])
+    expect(plan('timezone: UTC', facts).of('ssh-key')).toEqual([])
+    for (const yaml of ['disable_root: false', 'timezone: UTC\n[amiconfig]\nplugins=rootsshkeys'])
+      expect(plan(yaml, facts).of('ssh-key')).toMatchObject([{ user: 'root' }])
     expect(plan('users: [default]\ndisable_root: true', facts).of('ssh-key')).toMatchObject([{ user: 'debian' }])
   })
 
