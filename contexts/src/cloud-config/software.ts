@@ -156,11 +156,7 @@ function readAptSource(
   if (line === undefined || !REPOSITORY.test(name)) return undefined
   const { url, suite, components } = line
   const { 'signed-by': signedBy = '', trusted, ...options } = line.options
-  // Only cloud-init writes the key to the file in which another source expects it.
-  const usesKey = ({ node }: ConfigEntry) =>
-    node !== entry && scalarsIn(childOf(node, 'source'))[0]?.scalar.text.includes(`.gpg.d/${name}.gpg`)
-  const sources = childOf(childOf(root, 'apt'), 'sources')
-  if (ownKey !== undefined && sources?.kind === 'map' && [...sources.entries.values()].some(usesKey)) return undefined
+  if (ownKey !== undefined && isKeyShared(name, entry, root)) return undefined
   const signed: SigningKey = ownKey ?? { form: 'installed', ...(signedBy.startsWith('/') && { path: signedBy }) }
   const key: SigningKey = trusted === 'yes' ? { form: 'unsigned' } : signed
   const source = {
@@ -178,6 +174,24 @@ function readAptSource(
     source: Object.keys(options).length === 0 ? source : { ...source, options },
     origin: originOf(entry),
   }
+}
+
+/**
+ * Whether another source relies on this one's key being in `trusted.gpg.d`, where only cloud-init puts it. Such a source
+ * names that file, or is on the same server and gets no `signed-by`.
+ */
+function isKeyShared(name: string, entry: ConfigMap, root: ConfigMap): boolean {
+  const lineOf = (node: ConfigNode) => scalarsIn(childOf(node, 'source'))[0]?.scalar.text ?? ''
+  const serverOf = (node: ConfigNode) => /:\/\/([^\s/]+)/.exec(lineOf(node))?.[1]
+  const sources = childOf(childOf(root, 'apt'), 'sources')
+  if (sources?.kind !== 'map' || lineOf(entry).includes('KEY_FILE')) return false
+  return [...sources.entries.values()].some(({ node }) => {
+    if (node === entry) return false
+    const line = lineOf(node)
+    if (/signed-by=|trusted=yes/.test(line)) return line.includes(`.gpg.d/${name}.gpg`)
+    const hasKey = (childOf(node, 'key') ?? childOf(node, 'keyid')) !== undefined
+    return serverOf(node) === serverOf(entry) && (!hasKey || line.includes('deb-src'))
+  })
 }
 
 function readAptKey(entry: ConfigMap): SigningKey | undefined {

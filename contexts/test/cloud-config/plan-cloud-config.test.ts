@@ -467,3 +467,14 @@ test('the metadata service is blocked at later boots too', () => {
     'path:/etc/cloud/cloud.cfg.d/99_muster_disable_ec2_metadata.cfg',
   )
 })
+
+test.each([
+  ['source: deb https://example.org/a testing main', ['a']],
+  ['source: deb-src https://example.org/a stable main, keyid: 0123ABCD', ['a', 'b']],
+  ['source: deb https://example.org/b stable main, keyid: 4567ABCD', []],
+  ['source: deb https://deb.debian.org/debian stable-backports main', []],
+])('cloud-init installs a key that a second source relies on: %s', (second, passed) => {
+  const first = 'source: deb https://example.org/a stable main, keyid: 0123ABCD'
+  const { steps } = plan(`apt: { sources: { a: { ${first} }, b: { ${second} } } }`)
+  expect(Object.keys(steps['apt_configure']?.apt.sources ?? {})).toEqual(passed)
+})
