@@ -1,7 +1,7 @@
-import type { Secret } from '@muster/protocol/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
-import { childOf, mapNode } from '../userdata/config-node.ts'
+import { childOf, mapNode, scalarsIn } from '../userdata/config-node.ts'
 import { isScriptPart } from '../userdata/context-parts.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { createProblemList } from '../userdata/diagnostics/problem.ts'
@@ -17,6 +17,10 @@ import { planRebootJobs, planScripts } from './scripts.ts'
 import { planSoftware } from './software.ts'
 import { passOtherKeys, planLaterBoots, planStep } from './steps.ts'
 import { planHostname, planMounts, planSshdRestart, planTimezone } from './system.ts'
+
+/** Keys that cloud-init reads after `write_files`, and that act at the first boot instead of configuring later ones. */
+const LATER_STAGE_KEY =
+  /^(?:runcmd|packages|timezone|locale|keyboard|ntp|snap|yum_repos|ssh_import_id)(?=:(?! *false))/m
 
 /** The resources of a context's cloud-configs. Each error corresponds to an entry that was left out. */
 export interface CloudConfigPlan {
@@ -56,6 +60,7 @@ export function planCloudConfig(
     planning,
   )
   const earlyFiles = [...files.first, ...files.afterUsers]
+  for (const file of earlyFiles) checkDropIn(file, planning)
   const isSudo = ({ kind }: Resource) => kind === 'sudo' || kind === 'edit'
   const needs = software.filter(({ kind }) => kind === 'package').map(addressOf)
   const early = [
@@ -97,6 +102,22 @@ export function planCloudConfig(
   }
 }
 
+/** Reports settings in a file for cloud-init itself, which its later stages would have read at a first boot. */
+function checkDropIn(file: Resource, { root, problems }: Planning): void {
+  if (file.kind !== 'file' || 'copyOf' in file.content || !/^\/etc\/cloud\/cloud\.cfg\.d\/.+\.cfg$/.test(file.path))
+    return
+  const text = file.content instanceof Secret ? file.content.reveal() : new TextDecoder().decode(file.content)
+  const [key] = LATER_STAGE_KEY.exec(text) ?? []
+  if (key === undefined) return
+  const message = `"${key}" in this file is not applied, because cloud-init has already run`
+  problems.add(
+    'needs-first-boot',
+    file.origin.span ?? root.span,
+    message,
+    'Move it to the top level of the cloud-config.',
+  )
+}
+
 /** Reports the top-level keys that have no effect. @returns whether there is any other key */
 function checkKeys({ root, problems }: Planning): boolean {
   let isUsed = false
@@ -113,6 +134,14 @@ function checkKeys({ root, problems }: Planning): boolean {
         'needs-first-boot',
         keySpan,
         'The keys from the cloud are already installed, and are not removed',
+        hint,
+      )
+    } else if (key.endsWith('_modules') && scalarsIn(node).some(({ scalar }) => scalar.text === 'always')) {
+      const hint = 'To run a script at every boot, make it a part of type text/x-shellscript-per-boot, or use bootcmd.'
+      problems.add(
+        'needs-first-boot',
+        keySpan,
+        'Modules that are set to "always" do not run again at later boots',
         hint,
       )
     } else if (known.handledBy === 'nobody') {

@@ -478,3 +478,12 @@ test.each([
   const { steps } = plan(`apt: { sources: { a: { ${first} }, b: { ${second} } } }`)
   expect(Object.keys(steps['apt_configure']?.apt.sources ?? {})).toEqual(passed)
 })
+
+test.each([
+  ['cloud_final_modules: [[scripts-user, always]]', ['2:needs-first-boot']],
+  ['cloud_final_modules: [scripts-user]', []],
+  ['write_files: [{ path: /etc/cloud/cloud.cfg.d/9.cfg, content: "timezone: UTC" }]', ['2:needs-first-boot']],
+  ['write_files: [{ path: /etc/cloud/cloud.cfg.d/9.cfg, content: "network: { config: disabled }" }]', []],
+])('settings for cloud-init itself are reported if they come too late: %s', (yaml, problems) => {
+  expect(plan(`${yaml}\nruncmd: [ls]`).problems).toEqual(problems)
+})

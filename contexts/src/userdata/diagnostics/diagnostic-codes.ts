@@ -153,7 +153,7 @@ export const DIAGNOSTIC_CODES = {
   },
   'needs-first-boot': {
     severity: 'warning',
-    meaning: 'The setting prevents something that cloud-init has already done at boot, so the apply is partial.',
+    meaning: 'The setting only works if cloud-init gets it at the first boot, so the apply is partial.',
   },
   'yaml-invalid': {
     severity: 'error',
