@@ -155,6 +155,25 @@ describe.skipIf(isMissing).each(RELEASES)('a running Debian %s', (release) => {
     expect(await stock.must(LOGINS)).toBe('debian:22')
   })
 
+  test('takes the ephemeral disk off /mnt unless it is in use, and puts it back', async () => {
+    // A container has no disks, and tmpfs accepts any name for its source.
+    await stock.must('echo /dev/vdb /mnt tmpfs nofail,comment=cloudconfig 0 0 >> /etc/fstab && mount /mnt')
+    const points = () => stock.must(`awk '$1 == "/dev/vdb" { print $2 }' /etc/fstab /proc/mounts | xargs`)
+    const removal = config({ mounts: [['vdb', null]] })
+    await stock.must('mkdir /mnt/busy && mount -t tmpfs tmpfs /mnt/busy')
+    expect(await apply(stock, removal, false)).toContain('could not be unmounted')
+    expect(await points()).toBe('/mnt /mnt')
+    await stock.must('umount /mnt/busy')
+    await apply(stock, removal)
+    expect(await points()).toBe('')
+    await stock.must('muster-agent rollback')
+    expect(await points()).toBe('/mnt /mnt')
+    await apply(stock, config({ mounts: [['vdb', '/data', 'tmpfs', 'nofail', '0', '0']] }))
+    expect(await points()).toBe('/data /data')
+    await apply(stock, config({ timezone: 'UTC' }))
+    expect(await points()).toBe('/mnt /mnt')
+  })
+
   test('reports a home that a mount hides', async () => {
     expect(await apply(stock, config({ mounts: [['tmpfs', '/home', 'tmpfs']] }), false)).toContain('hides /home/debian')
     await stock.must('muster-agent rollback && test -d /home/debian')

@@ -1,6 +1,6 @@
 import { findLayout } from '../distributions/distributions.ts'
 import { isHostName } from '../plugins/names.ts'
-import { addressOf, type MountResource, type Resource } from '../resources/resource.ts'
+import { addressOf, DEFAULT_MOUNT_POINT, type MountResource, type Resource } from '../resources/resource.ts'
 import { type ConfigNode, childOf, listNode } from '../userdata/config-node.ts'
 import { normalizePath } from './files.ts'
 import type { Planning } from './planning.ts'
@@ -55,7 +55,9 @@ export function planTimezone({ root, problems }: Planning): readonly Resource[] 
 export function planMounts({ root, problems, passed }: Planning): Record<'local' | 'remote', readonly MountResource[]> {
   const defaults = attempt(problems, 'it', () => fieldsOf(childOf(root, 'mount_default_fields'))) ?? []
   const others: ConfigNode[] = []
+  const canceled: MountResource[] = []
   let mounts: MountResource[] = []
+  let usesDefault = false
   readEach(root, 'mounts', problems, (item) => {
     const fields = fieldsOf(item)
     const [name, path, ...rest] = DEFAULT_FIELDS.map((field, at) => fields[at] ?? defaults[at] ?? field)
@@ -65,7 +67,11 @@ export function planMounts({ root, problems, passed }: Planning): Record<'local'
     // An entry without a mount point cancels earlier ones for the device.
     else if (path === undefined) mounts = mounts.filter((one) => one.device !== device)
     else mounts.push(toMount(item, [device, path, ...rest]))
+    if (path?.replace(/\/$/, '') === DEFAULT_MOUNT_POINT) usesDefault = true
+    if (path === undefined && (device === 'ephemeral0' || !METADATA_DEVICE.test(device)))
+      canceled.push({ ...toMount(item, [device, '/', 'none', 'defaults', '0', '0']), path: 'none', isAbsent: true })
   })
+  if (!usesDefault) mounts = [...canceled, ...mounts].map((one) => ({ ...one, cancelsDefault: true }))
   if (others[0] !== undefined) passed.push({ module: 'mounts', key: 'mounts', node: listNode(others, others[0].span) })
   // A disk's name depends on the hypervisor, so texts list several for one mount point.
   mounts = [...Map.groupBy(mounts, addressOf).values()].flatMap((same) => {

@@ -177,9 +177,13 @@ function describeAppend(resource: AppendResource): string {
   return `text at the end of ${path} (${[...attributes, contentOf(resource)].join(', ')})`
 }
 
-function describeMount({ device, path, type, options, alternatives = [] }: MountResource): string {
-  const shown = options.replace(/(?<=(?:^|,)(?:pass|password2?|secret)=)[^,]*/g, MASK)
-  return `mount ${[device, ...alternatives.map((one) => one.device)].join(' or ')}${path.startsWith('/') ? ` on ${path}` : ''} (${type}; ${shown})`
+function describeMount(mount: MountResource): string {
+  if (mount.isAbsent === true) return `no default mount of ${mount.device}`
+  const entries = [mount, ...(mount.alternatives ?? [])]
+  const list = (format: (entry: MountResource) => string) => [...new Set(entries.map(format))].join(' or ')
+  const mask = (options: string) => options.replace(/(?<=(?:^|,)(?:pass|password2?|secret)=)[^,]*/g, MASK)
+  const point = mount.path.startsWith('/') ? ` on ${mount.path}` : ''
+  return `mount ${list(({ device }) => device)}${point} (${list(({ type, options }) => `${type}; ${mask(options)}`)})`
 }
 
 function describeEditResource(resource: EditResource): string {

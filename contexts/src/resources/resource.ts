@@ -287,7 +287,14 @@ export interface MountResource extends Common {
   readonly pass: number
   /** Entries for the same mount point with other devices. The first whose device exists is used. @default none */
   readonly alternatives?: readonly MountResource[]
+  /** Whether the device is removed from `DEFAULT_MOUNT_POINT`, if cloud-init has mounted it there. @default false */
+  readonly cancelsDefault?: boolean
+  /** Whether it only cancels the default, and mounts nothing. The device may then be `ephemeral0`. @default false */
+  readonly isAbsent?: boolean
 }
+
+/** Where cloud-init mounts a cloud's ephemeral disk, unless the user-data has an entry for that disk. */
+export const DEFAULT_MOUNT_POINT = '/mnt'
 
 /**
  * A cluster's volume, or a folder on one, mounted now and at every boot. A new, blank device is formatted, and a
@@ -474,6 +481,7 @@ export function addressOf(resource: Resource): string {
     case 'append':
       return `append:${resource.path}${resource.number === undefined ? '' : `:${resource.number}`}`
     case 'mount':
+      if (resource.isAbsent === true) return `mount:not:${resource.device}`
       return `mount:${resource.path.startsWith('/') ? resource.path : resource.device}`
     case 'volume':
       return `mount:${resource.path}`

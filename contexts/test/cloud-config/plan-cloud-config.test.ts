@@ -370,6 +370,7 @@ test('mounts get default fields, and devices that only the cloud knows go to clo
     'device_aliases: { data: /dev/vdb }\nmounts: [[data.1, /a], [vdc, /b], [vdc], [ephemeral0, /c]]',
   )
   expect(of('mount')).toMatchObject([
+    { device: 'vdc', isAbsent: true },
     { device: 'vdb.1', path: '/a', type: 'auto', options: 'defaults,nofail,_netdev', dump: 0, pass: 2 },
   ])
   expect(steps).toEqual({ mounts: { mounts: [['ephemeral0', '/c']], device_aliases: { data: '/dev/vdb' } } })

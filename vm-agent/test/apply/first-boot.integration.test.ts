@@ -12,6 +12,27 @@ test.each(['sdb', 'vdb'])('of two names for a disk, the machine mounts its own: 
   expect(readTree(root, 'etc/fstab')).toMatch(new RegExp(`^/dev/${disk}\t/scratch\t.*\n$`))
 })
 
+test.each([
+  ['[/dev/vdb, null]', []],
+  ['[vdb, /data]', ['/data']],
+  ['[vdb, /data], [vdb, /mnt]', ['/mnt', '/data']],
+  ['[vdc, /data], [vdd]', ['/mnt', '/data']],
+  ['[ephemeral0, null]', []],
+])(
+  "an entry for the ephemeral disk replaces cloud-init's default, until the next context: %s",
+  async (mounts, points) => {
+    const fstab = '/dev/vdb\t/mnt\tauto\tdefaults,nofail,comment=cloudconfig\t0\t2\n'
+    const root = makeTree({ ...MINIMAL, 'etc/fstab': fstab, 'dev/vdb': '', 'dev/vdc': '' })
+    const deps = depsFor(root)
+    for (let round = 0; round < 2; round++) {
+      await applyText(deps, `#cloud-config\nmounts: [${mounts}]\n`)
+      expect(readTree(root, 'etc/fstab').match(/(?<=\t)\/\w+/g) ?? []).toEqual(points)
+    }
+    await applyText(deps, config({ groups: ['lab'] }))
+    expect(readTree(root, 'etc/fstab')).toBe(fstab)
+  },
+)
+
 test('an existing account gets only the settings that are written, until the next context', async () => {
   const passwd = `${MINIMAL['etc/passwd']}ada:x:1000:100:Ada:/home/ada:/bin/zsh\n`
   const root = makeTree({ ...SYSTEM, 'etc/passwd': passwd, 'etc/shadow': 'ada:!:19000::::::\n' })

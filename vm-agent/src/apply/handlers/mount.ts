@@ -1,11 +1,19 @@
 import { hideSecrets } from '@muster/contexts/resources/hide-secrets.ts'
+import { DEFAULT_MOUNT_POINT } from '@muster/contexts/resources/resource.ts'
 import { ApplyError } from '../apply-error.ts'
 import { bytesOf, textOf } from '../inventory/record-change.ts'
 import { givenOwner, missingParents, resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { firstLineOf } from '../programs/program-output.ts'
 import { MAX_EDITED_BYTES } from './edit.ts'
 import { readPresent } from './file.ts'
-import { type NotDoneNote, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
+import {
+  type Finding,
+  type NotDoneNote,
+  type Performed,
+  type ResourceHandler,
+  type ResourceOf,
+  UP_TO_DATE,
+} from './handler.ts'
 import { swapPaths } from './swap.ts'
 
 type Mount = ResourceOf<'mount'>
@@ -18,6 +26,7 @@ const DISK = /^(?:\/dev\/)?(x?[shv]d[a-z]+\d*|sr\d+|nvme\d+n\d+)(?:\.(\d+))?$/
 /** File systems whose failure does not stop the boot, even without `nofail`. */
 const NETWORK_TYPE = /^(?:nfs4?|cifs|smb3|ceph|glusterfs|lustre)$/
 const UNMOUNT = ['sh', '-c', '! mountpoint -q "$1" || umount "$1"', 'unmount'] as const
+const MOUNT_AGAIN = ['sh', '-c', 'mountpoint -q "$1" || mount -t "$3" -o "$4" "$2" "$1"', 'mount'] as const
 
 /**
  * Manages an entry of fstab and, on a live system, mounts it. The entry replaces any other for the same mount point.
@@ -27,37 +36,88 @@ export const mountHandler: ResourceHandler<'mount'> = {
   kind: 'mount',
   async inspect(declared, machine) {
     const desired = await chooseEntry(declared, machine)
-    const point = await mountPointOf(desired, machine)
-    const path = await resolveOn(machine, FSTAB)
-    const found = await readPresent(machine, path, MAX_EDITED_BYTES)
-    const before = textOf(found?.content ?? new Uint8Array())
-    const { text, replaced } = withEntry(before, fieldsOf(desired))
-    const isStored = text === before
-    const isMissing = point !== undefined && (await machine.tree.entry(point)) === undefined
-    const canMount = machine.setting.isLive && !hasOption(desired, 'noauto')
-    const steps = canMount ? await activation(machine, desired, { point, isStored, replaced }) : []
-    if (isStored && !isMissing && steps.length === 0) return UP_TO_DATE
-    const store = async (target: TargetMachine, content: string) => {
-      const owner = givenOwner(target, found?.entry ?? { uid: 0, gid: 0 })
-      const write = { do: 'write', path, content: bytesOf(content), mode: found?.entry.mode ?? 0o644, owner } as const
-      await target.change([...(await missingParents(target, path)), write])
-      await reloadSystemd(target)
-    }
+    const own = desired.isAbsent === true ? UP_TO_DATE : await inspectEntry(desired, machine)
+    const line = desired.cancelsDefault === true ? await findDefaultEntry(desired.device, machine) : undefined
+    if (line === undefined) return own
     return {
-      action: isStored || replaced !== undefined ? 'update' : 'create',
-      undo: steps.length === 0 ? 'exact' : 'best-effort',
-      notes: replaced === undefined ? (isStored ? ['is not mounted'] : []) : [`replaces the entry for ${replaced[0]}`],
-      async perform(target) {
-        if (isMissing) await createMountPoint(target, point)
-        if (!isStored) await store(target, text)
-        const problem = steps.length === 0 ? undefined : await activate(target, desired, point, steps)
-        if (problem === undefined) return undefined
-        const isWithdrawn = !isStored && wouldStopBoot(desired)
-        if (isWithdrawn) await store(target, before)
-        return { notDone: [failure(desired, problem, isWithdrawn)] }
-      },
+      action: 'update',
+      undo: machine.setting.isLive ? 'best-effort' : 'exact',
+      notes: [...(own.notes ?? []), `removes the disk from ${DEFAULT_MOUNT_POINT}; its files are kept`],
+      // If the new mount fails, the files stay reachable where they were.
+      perform: async (target) => (await own.perform?.(target)) ?? removeDefaultEntry(line, target),
     }
   },
+}
+
+/** Its `perform` returns a result only if the mount fails. */
+async function inspectEntry(desired: Mount, machine: TargetMachine): Promise<Finding> {
+  const point = await mountPointOf(desired, machine)
+  const { text: before, store } = await readFstab(machine)
+  const { text, replaced } = withEntry(before, fieldsOf(desired))
+  const isStored = text === before
+  const isMissing = point !== undefined && (await machine.tree.entry(point)) === undefined
+  const canMount = machine.setting.isLive && !hasOption(desired, 'noauto')
+  const steps = canMount ? await activation(machine, desired, { point, isStored, replaced }) : []
+  if (isStored && !isMissing && steps.length === 0) return UP_TO_DATE
+  return {
+    action: isStored || replaced !== undefined ? 'update' : 'create',
+    undo: steps.length === 0 ? 'exact' : 'best-effort',
+    notes: replaced === undefined ? (isStored ? ['is not mounted'] : []) : [`replaces the entry for ${replaced[0]}`],
+    async perform(target) {
+      if (isMissing) await createMountPoint(target, point)
+      if (!isStored) await store(target, text)
+      const problem = steps.length === 0 ? undefined : await activate(target, desired, point, steps)
+      if (problem === undefined) return undefined
+      const isWithdrawn = !isStored && wouldStopBoot(desired)
+      if (isWithdrawn) await store(target, before)
+      return { notDone: [failure(desired, problem, isWithdrawn)] }
+    },
+  }
+}
+
+async function readFstab(machine: TargetMachine) {
+  const path = await resolveOn(machine, FSTAB)
+  const found = await readPresent(machine, path, MAX_EDITED_BYTES)
+  const store = async (target: TargetMachine, content: string) => {
+    const owner = givenOwner(target, found?.entry ?? { uid: 0, gid: 0 })
+    const write = { do: 'write', path, content: bytesOf(content), mode: found?.entry.mode ?? 0o644, owner } as const
+    await target.change([...(await missingParents(target, path)), write])
+    await reloadSystemd(target)
+  }
+  return { text: textOf(found?.content ?? new Uint8Array()), store }
+}
+
+/** Returns the line of fstab with which cloud-init has mounted a device on its default mount point. */
+async function findDefaultEntry(device: string, machine: TargetMachine): Promise<string | undefined> {
+  const resolve = (name: string) => resolveOn(machine, pathOfDevice(name))
+  for (const line of (await readFstab(machine)).text.split('\n')) {
+    const [source = '', point, , options = ''] = line.split(/\s+/)
+    if (point !== DEFAULT_MOUNT_POINT || !source.startsWith('/dev/') || !options.includes('comment=cloudconfig'))
+      continue
+    if (device === 'ephemeral0') return line
+    if (pathOfDevice(device).startsWith('/dev/') && (await resolve(source)) === (await resolve(device))) return line
+  }
+  return undefined
+}
+
+async function removeDefaultEntry(line: string, machine: TargetMachine): Promise<Performed | undefined> {
+  const [device = '', point = '', type = '', options = ''] = line.split(/\s+/)
+  const effect = { what: `unmount ${point}`, undo: [[...MOUNT_AGAIN, point, device, type, options]] }
+  const unmount = () => machine.effect(effect, () => machine.runTool({ argv: [...UNMOUNT, point], isWaiting: true }))
+  const result = machine.setting.isLive ? await unmount() : undefined
+  if (result !== undefined && result.exitCode !== 0) {
+    const reason = `${device} could not be unmounted: ${firstLineOf(result)}`
+    return { notDone: [{ reason, needsRoot: false, hint: `Stop the programs that use ${point}, and apply again.` }] }
+  }
+  const { text, store } = await readFstab(machine)
+  await store(
+    machine,
+    text
+      .split('\n')
+      .filter((one) => one !== line)
+      .join('\n'),
+  )
+  return undefined
 }
 
 /** Returns the first of the entries for a mount point whose device exists or is no disk, or else the first of all. */
