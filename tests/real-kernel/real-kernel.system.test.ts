@@ -23,6 +23,8 @@ for number in range(${LINES}):
     os.fsync(log)
 while not os.path.exists('/scratch/end'): time.sleep(1)`
 const TRY_LOCK = `python3 -S -c "import fcntl; fcntl.lockf(open('/home/ada/log', 'a'), fcntl.LOCK_EX | fcntl.LOCK_NB)"`
+/** Shows why the writer failed, and when the server's grace period began and its client came back. */
+const NFS_LOG = `cat /scratch/errors; journalctl --no-hostname | grep -E 'kernel: (NFS|nfs)|nfs-server|mountd|new address' | tail -n 20`
 /** Another machine on the subnet, made of a network namespace with its own MAC and IP address. */
 const ADD_STRANGER = `set -e; card=$(ip -o route show default | cut -d' ' -f5)
 ip netns add stranger; ip link add link $card name outside netns stranger type macvlan
@@ -155,7 +157,7 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
 
     test('a writing job stalls while its server is replaced, and keeps its lock and every line', async () => {
       await head.must(as('ada', `cat >writer.py <<'PYTHON'\n${WRITER}\nPYTHON`))
-      const command = 'python3 -S writer.py; echo $? >/scratch/code'
+      const command = 'python3 -S writer.py 2>/scratch/errors; echo $? >/scratch/code'
       if (hasSlurm) await head.must(as('ada', `sbatch --wrap '${command}'`))
       else await worker.must(as('ada', `(setsid sh -c '${command}' >/dev/null 2>&1 &)`))
       await succeeds(head, `test "$(wc -l </home/ada/log)" = ${LINES / 2}`)
@@ -173,7 +175,11 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
       head = await world.machine('head-0')
       expect(head.address).not.toBe(lost.address)
 
-      await succeeds(head, `test "$(wc -l </home/ada/log)" = ${LINES}`)
+      const hasEnded = async () => (await worker.run('test -s /scratch/code')).code === 0
+      const hasWritten = async () => (await head.run('wc -l </home/ada/log')).output === `${LINES}`
+      await until('the last line', async () => (await hasWritten()) || (await hasEnded()) || undefined, SLOW)
+      const logs = await Promise.all([worker, head].map(async (guest) => (await guest.run(NFS_LOG)).output))
+      expect(await hasEnded(), logs.join('\n\n')).toBe(false)
       expect((await head.run(TRY_LOCK)).output).toContain('BlockingIOError')
       await worker.must('touch /scratch/end')
       await succeeds(worker, 'test -s /scratch/code')
