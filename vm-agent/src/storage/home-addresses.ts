@@ -45,9 +45,18 @@ const SavedClients = Type.Object({
   clients: Type.Array(Type.Object({ peer: Type.String(), address: Type.String() }), { maxItems: MAX_CLIENTS }),
 })
 
-/** Points the kernel's connections to one server at another, which a mount survives. Arguments: both addresses. */
-const REDIRECT = `for file in /sys/kernel/sunrpc/xprt-switches/*/xprt-*/dstaddr; do
-  if [ -e "$file" ] && [ "$(cat "$file")" = "$1" ]; then echo "$2" >"$file" || exit; fi
+/**
+ * Points the kernel's connections to one server at another, which a mount survives. Arguments: both addresses.
+ *
+ * The write needs the transport's lock (net/sunrpc/sysfs.c). Stalled requests pass that lock among themselves while they
+ * wait for the old server, which can outlast the new one's grace period. A temporary route makes their connection attempts
+ * fail at once, so they release it. Only a fatal signal interrupts the write, so it runs in a subshell without the traps.
+ */
+const REDIRECT = `trap 'ip route delete unreachable "$1"' EXIT
+trap 'exit 1' TERM
+ip route add unreachable "$1"
+for file in /sys/kernel/sunrpc/xprt-switches/*/xprt-*/dstaddr; do
+  if [ -e "$file" ] && [ "$(cat "$file")" = "$1" ]; then (echo "$2" >"$file") || exit; fi
 done`
 
 /**
