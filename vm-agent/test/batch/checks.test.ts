@@ -60,6 +60,15 @@ test('a Slurm node that was drained because a restored head sent it a job twice 
   expect(deps.commands).toContain('scontrol update NodeName=w1 State=RESUME')
 })
 
+test('a Slurm node is resumed after a prolog error, but only once an hour', async () => {
+  const deps = depsOf({ ...SLURM, node: 'drained 0/0/2/2 Prolog error' })
+  const check = createSlurmCheck(deps)
+  const states = [(await check(signal))?.state, (await check(signal))?.state]
+  await deps.clock.advance(3_600_000)
+  expect([...states, (await check(signal))?.state]).toEqual(['pending', 'unusable', 'pending'])
+  expect(deps.commands.filter((command) => command.endsWith('State=RESUME'))).toHaveLength(2)
+})
+
 test('without demand, a Slurm worker is usable only after the head has had time to probe it', async () => {
   const deps = depsOf(SLURM, false)
   const check = createSlurmCheck(deps)

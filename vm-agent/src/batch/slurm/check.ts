@@ -30,6 +30,10 @@ const REGISTER_INTERVAL_MS = 600_000
 const UNREGISTERED_TIMEOUT_MS = 15_000
 /** Slurm drains a node for this reason when a head that was restored from a backup starts a job there again. */
 const DUPLICATE_JOB = 'Duplicate jobid'
+/** Slurm also drains a node for this reason when one job's launch fails although the prolog itself works. */
+const PROLOG_ERROR = 'Prolog error'
+/** Minimum interval between resumptions after a prolog error, so that a node whose prolog keeps failing stays drained. */
+const RESUME_INTERVAL_MS = 3_600_000
 /** Minimum interval between registrations of a node that the head lists as not responding. */
 const RELOAD_INTERVAL_MS = 120_000
 const NOT_RESPONDING = /^unknown|\*$/
@@ -99,6 +103,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     await run(['sh', '-c', `kill -HUP ${pid}`], signal)
   }
 
+  let resumedAt = Number.NEGATIVE_INFINITY
+
   const checkMissing = async (daemon: string, signal: AbortSignal): Promise<WorkerCheck> => {
     const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
     return {
@@ -131,8 +137,10 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
       previous?.pid === slurmd.pid ? previous : { pid: slurmd.pid, since: clock.monotonic(), registeredAt: undefined }
     await reconcileResponse(slurmd.pid, node, signal)
     await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
-    if (node.reason.startsWith(DUPLICATE_JOB)) {
-      log.info({}, 'resuming the Slurm node after the head sent it a job twice')
+    const isRetried = node.reason.startsWith(PROLOG_ERROR) && clock.monotonic() - resumedAt >= RESUME_INTERVAL_MS
+    if (isRetried) resumedAt = clock.monotonic()
+    if (isRetried || node.reason.startsWith(DUPLICATE_JOB)) {
+      log.info({ reason: node.reason }, 'resuming the Slurm node after a failed launch')
       await run(['scontrol', 'update', `NodeName=${settings.name}`, 'State=RESUME'], signal)
       return { state: 'pending', message: 'the Slurm node is being resumed' }
     }
