@@ -105,6 +105,16 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
 
   let resumedAt = Number.NEGATIVE_INFINITY
 
+  /** Resumes a node that Slurm has drained because one launch failed. @returns whether it did */
+  const resumeAfterLaunch = async (name: string, { reason }: SlurmNode, signal: AbortSignal) => {
+    const now = clock.monotonic()
+    if (reason.startsWith(PROLOG_ERROR) && now - resumedAt >= RESUME_INTERVAL_MS) resumedAt = now
+    else if (!reason.startsWith(DUPLICATE_JOB)) return false
+    log.info({ reason }, 'resuming the Slurm node after a failed launch')
+    await run(['scontrol', 'update', `NodeName=${name}`, 'State=RESUME'], signal)
+    return true
+  }
+
   const checkMissing = async (daemon: string, signal: AbortSignal): Promise<WorkerCheck> => {
     const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
     return {
@@ -137,13 +147,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
       previous?.pid === slurmd.pid ? previous : { pid: slurmd.pid, since: clock.monotonic(), registeredAt: undefined }
     await reconcileResponse(slurmd.pid, node, signal)
     await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
-    const isRetried = node.reason.startsWith(PROLOG_ERROR) && clock.monotonic() - resumedAt >= RESUME_INTERVAL_MS
-    if (isRetried) resumedAt = clock.monotonic()
-    if (isRetried || node.reason.startsWith(DUPLICATE_JOB)) {
-      log.info({ reason: node.reason }, 'resuming the Slurm node after a failed launch')
-      await run(['scontrol', 'update', `NodeName=${settings.name}`, 'State=RESUME'], signal)
+    if (await resumeAfterLaunch(settings.name, node, signal))
       return { state: 'pending', message: 'the Slurm node is being resumed' }
-    }
     return checkNode(node, settings, deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS)
   }
 }
