@@ -177,20 +177,21 @@ function readAptSource(
 }
 
 /**
- * Whether another source relies on this one's key being in `trusted.gpg.d`, where only cloud-init puts it. Such a source
+ * Whether another source relies on this one's key being in the file where only cloud-init puts it. Such a source
  * names that file, or is on the same server and gets no `signed-by`.
  */
 function isKeyShared(name: string, entry: ConfigMap, root: ConfigMap): boolean {
   const lineOf = (node: ConfigNode) => scalarsIn(childOf(node, 'source'))[0]?.scalar.text ?? ''
   const serverOf = (node: ConfigNode) => /:\/\/([^\s/]+)/.exec(lineOf(node))?.[1]
   const sources = childOf(childOf(root, 'apt'), 'sources')
-  if (sources?.kind !== 'map' || lineOf(entry).includes('KEY_FILE')) return false
+  if (sources?.kind !== 'map') return false
+  const isTrustedByAll = !lineOf(entry).includes('KEY_FILE')
   return [...sources.entries.values()].some(({ node }) => {
     if (node === entry) return false
     const line = lineOf(node)
     if (/signed-by=|trusted=yes/.test(line)) return line.includes(`.gpg.d/${name}.gpg`)
     const hasKey = (childOf(node, 'key') ?? childOf(node, 'keyid')) !== undefined
-    return serverOf(node) === serverOf(entry) && (!hasKey || line.includes('deb-src'))
+    return isTrustedByAll && serverOf(node) === serverOf(entry) && (!hasKey || line.includes('deb-src'))
   })
 }
 

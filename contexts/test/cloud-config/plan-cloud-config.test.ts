@@ -488,3 +488,10 @@ test.each([
 ])('settings for cloud-init itself are reported if they come too late: %s', (yaml, problems) => {
   expect(plan(`${yaml}\nruncmd: [ls]`).problems).toEqual(problems)
 })
+
+test('cloud-init writes a $KEY_FILE that a second source names by its path', () => {
+  const source = (key: string) => `source: "deb [signed-by=${key}] https://example.org/ stable main"`
+  const [first, second] = ['$KEY_FILE', '/etc/apt/cloud-init.gpg.d/a.gpg'].map(source)
+  const { steps } = plan(`apt: { sources: { a: { ${first}, keyid: 0123ABCD }, b: { ${second} } } }`)
+  expect(Object.keys(steps['apt_configure'].apt.sources)).toEqual(['a'])
+})
