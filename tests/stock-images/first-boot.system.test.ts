@@ -168,10 +168,21 @@ describe.skipIf(isMissing).each(RELEASES)('a running Debian %s', (release) => {
     expect(await points()).toBe('')
     await stock.must('muster-agent rollback')
     expect(await points()).toBe('/mnt /mnt')
-    await apply(stock, config({ mounts: [['vdb', '/data', 'tmpfs', 'nofail', '0', '0']] }))
-    expect(await points()).toBe('/data /data')
-    await apply(stock, config({ timezone: 'UTC' }))
-    expect(await points()).toBe('/mnt /mnt')
+    const entry = (device: string, point: string) => [device, point, 'tmpfs', 'nofail', '0', '0']
+    const moves = {
+      '/data': [entry('vdb', '/data')],
+      '/mnt/data': [entry('vdb', '/mnt/data')],
+      '/mnt/second': [entry('vdc', '/mnt/first'), entry('vdb', '/mnt/second')],
+    }
+    for (const [point, mounts] of Object.entries(moves)) {
+      for (const undo of [() => stock.must('muster-agent rollback'), () => apply(stock, config({ timezone: 'UTC' }))]) {
+        await apply(stock, config({ mounts }))
+        expect(await points()).toBe(`${point} ${point}`)
+        await undo()
+        expect(await points(), point).toBe('/mnt /mnt')
+        expect(await stock.must('grep " /mnt/" /proc/mounts || true')).toBe('')
+      }
+    }
   })
 
   test('reports a home that a mount hides', async () => {

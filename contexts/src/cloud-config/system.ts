@@ -71,7 +71,7 @@ export function planMounts({ root, problems, passed }: Planning): Record<'local'
     if (path === undefined && (device === 'ephemeral0' || !METADATA_DEVICE.test(device)))
       canceled.push({ ...toMount(item, [device, '/', 'none', 'defaults', '0', '0']), path: 'none', isAbsent: true })
   })
-  if (!usesDefault) mounts = [...canceled, ...mounts].map((one) => ({ ...one, cancelsDefault: true }))
+  if (!usesDefault) mounts = cancelDefaultMounts([...canceled, ...mounts])
   if (others[0] !== undefined) passed.push({ module: 'mounts', key: 'mounts', node: listNode(others, others[0].span) })
   // A disk's name depends on the hypervisor, so texts list several for one mount point.
   mounts = [...Map.groupBy(mounts, addressOf).values()].flatMap((same) => {
@@ -83,6 +83,15 @@ export function planMounts({ root, problems, passed }: Planning): Record<'local'
   // Later mounts may lie inside a remote one, or bind a part of it.
   const first = mounts.findIndex(({ type, device }) => !LOCAL_TYPE.test(type) || /^\/\/|^[^/=]+:\//.test(device))
   return first === -1 ? { local: mounts, remote: [] } : { local: mounts.slice(0, first), remote: mounts.slice(first) }
+}
+
+/** An entry below the default mount point needs it free, even if it is a later entry that moves the disk. */
+function cancelDefaultMounts(mounts: readonly MountResource[]): MountResource[] {
+  const devices = mounts.map(({ device }) => device)
+  return mounts.map((one) => ({
+    ...one,
+    cancelsDefaultOf: one.path.startsWith(`${DEFAULT_MOUNT_POINT}/`) ? devices : [one.device],
+  }))
 }
 
 function toMount(item: ConfigNode, fields: readonly (string | undefined)[]): MountResource {

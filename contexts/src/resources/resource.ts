@@ -287,8 +287,8 @@ export interface MountResource extends Common {
   readonly pass: number
   /** Entries for the same mount point with other devices. The first whose device exists is used. @default none */
   readonly alternatives?: readonly MountResource[]
-  /** Whether the device is removed from `DEFAULT_MOUNT_POINT`, if cloud-init has mounted it there. @default false */
-  readonly cancelsDefault?: boolean
+  /** The devices to remove from `DEFAULT_MOUNT_POINT`, if cloud-init has mounted one there. @default none */
+  readonly cancelsDefaultOf?: readonly string[]
   /** Whether it only cancels the default, and mounts nothing. The device may then be `ephemeral0`. @default false */
   readonly isAbsent?: boolean
 }

@@ -17,6 +17,9 @@ test.each([
   ['[vdb, /data]', ['/data']],
   ['[vdb, /data], [vdb, /mnt]', ['/mnt', '/data']],
   ['[vdc, /data], [vdd]', ['/mnt', '/data']],
+  ['[vdb, /mnt/data]', ['/mnt/data']],
+  ['[vdc, /mnt/c], [vdb, /mnt/b]', ['/mnt/c', '/mnt/b']],
+  ['[vdc, /mnt/c]', ['/mnt', '/mnt/c']],
   ['[ephemeral0, null]', []],
 ])(
   "an entry for the ephemeral disk replaces cloud-init's default, until the next context: %s",
@@ -26,7 +29,7 @@ test.each([
     const deps = depsFor(root)
     for (let round = 0; round < 2; round++) {
       await applyText(deps, `#cloud-config\nmounts: [${mounts}]\n`)
-      expect(readTree(root, 'etc/fstab').match(/(?<=\t)\/\w+/g) ?? []).toEqual(points)
+      expect(readTree(root, 'etc/fstab').match(/(?<=\t)\/\S+/g) ?? []).toEqual(points)
     }
     await applyText(deps, config({ groups: ['lab'] }))
     expect(readTree(root, 'etc/fstab')).toBe(fstab)

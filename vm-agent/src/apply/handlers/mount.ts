@@ -37,14 +37,19 @@ export const mountHandler: ResourceHandler<'mount'> = {
   async inspect(declared, machine) {
     const desired = await chooseEntry(declared, machine)
     const own = desired.isAbsent === true ? UP_TO_DATE : await inspectEntry(desired, machine)
-    const line = desired.cancelsDefault === true ? await findDefaultEntry(desired.device, machine) : undefined
+    const line = await findDefaultEntry(desired.cancelsDefaultOf ?? [], machine)
     if (line === undefined) return own
     return {
       action: 'update',
       undo: machine.setting.isLive ? 'best-effort' : 'exact',
       notes: [...(own.notes ?? []), `removes the disk from ${DEFAULT_MOUNT_POINT}; its files are kept`],
-      // If the new mount fails, the files stay reachable where they were.
-      perform: async (target) => (await own.perform?.(target)) ?? removeDefaultEntry(line, target),
+      async perform(target) {
+        // A mount below the default would keep it busy, and its mount point would be created on the wrong disk.
+        if (desired.path.startsWith(`${DEFAULT_MOUNT_POINT}/`))
+          return (await removeDefaultEntry(line, target)) ?? (await inspectEntry(desired, target)).perform?.(target)
+        // If the new mount fails, the files stay reachable where they were.
+        return (await own.perform?.(target)) ?? removeDefaultEntry(line, target)
+      },
     }
   },
 }
@@ -87,15 +92,18 @@ async function readFstab(machine: TargetMachine) {
   return { text: textOf(found?.content ?? new Uint8Array()), store }
 }
 
-/** Returns the line of fstab with which cloud-init has mounted a device on its default mount point. */
-async function findDefaultEntry(device: string, machine: TargetMachine): Promise<string | undefined> {
+/** Returns the line of fstab with which cloud-init has mounted one of the devices on its default mount point. */
+async function findDefaultEntry(devices: readonly string[], machine: TargetMachine): Promise<string | undefined> {
   const resolve = (name: string) => resolveOn(machine, pathOfDevice(name))
   for (const line of (await readFstab(machine)).text.split('\n')) {
     const [source = '', point, , options = ''] = line.split(/\s+/)
     if (point !== DEFAULT_MOUNT_POINT || !source.startsWith('/dev/') || !options.includes('comment=cloudconfig'))
       continue
-    if (device === 'ephemeral0') return line
-    if (pathOfDevice(device).startsWith('/dev/') && (await resolve(source)) === (await resolve(device))) return line
+    if (devices.includes('ephemeral0')) return line
+    for (const name of devices) {
+      const device = await findDevice(machine, name)
+      if (pathOfDevice(device).startsWith('/dev/') && (await resolve(source)) === (await resolve(device))) return line
+    }
   }
   return undefined
 }
