@@ -262,7 +262,12 @@ describe("the gateway's credential", () => {
   test('is a copy of a restricted application credential, but only with consent', async () => {
     const site = await openSite()
     const user = { variables: await site.login('restricted') }
-    expect(await plan(user)).toMatchObject({ problems: [], credential: { isCopy: true } })
+    // Other users' requests make a threaded Keystone overlook the restriction.
+    const traffic = async () => {
+      for (let count = 0; count < 200; count++) await site.admin('identity', 'GET', '/roles')
+    }
+    const [planned] = await Promise.all([plan(user), traffic(), traffic()])
+    expect(planned).toMatchObject({ problems: [], credential: { isCopy: true } })
     await expect(issue(user, false)).rejects.toMatchObject({ code: 'denied' })
     const agent = await openAgent(await issue(user, true))
     await down(user)

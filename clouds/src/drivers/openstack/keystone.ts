@@ -34,6 +34,7 @@ const Token = Type.Object({
     user: Type.Optional(Type.Object({ id: Type.String(), name: Type.Optional(Type.String()) })),
     project: Type.Optional(Type.Object({ id: Type.String(), name: Type.String() })),
     roles: Type.Optional(Type.Array(Type.Object({ name: Type.String() }))),
+    application_credential: Type.Optional(Type.Object({ restricted: Type.Optional(Type.Boolean()) })),
     catalog: Type.Optional(
       Type.Array(
         Type.Object({
@@ -63,6 +64,8 @@ export interface Session {
   readonly project: { readonly id: string; readonly name: string }
   /** The user's roles in the project. Empty if Keystone does not report them. */
   readonly roles: readonly string[]
+  /** Whether the login is an application credential that may not create or delete others. */
+  readonly isRestricted: boolean
   readonly region: string
   /** The versioned base URL of each service. Not every cloud has volumes. */
   readonly services: Readonly<Record<RequiredService, string> & { volume?: string }>
@@ -173,7 +176,9 @@ async function signIn(
   const roles = (token.roles ?? []).map(({ name }) => name)
   const endpoints = chooseServices(token.catalog ?? [], filter, token.project.id)
   const user = { id: '', name: '', ...token.user }
-  return { token: tokenIn(response), authUrl: credentials.authUrl, user, project: token.project, roles, ...endpoints }
+  const isRestricted = token.application_credential?.restricted === true
+  const { authUrl } = credentials
+  return { token: tokenIn(response), authUrl, user, project: token.project, roles, isRestricted, ...endpoints }
 }
 
 function tokenIn({ headers }: CloudResponse): Secret {

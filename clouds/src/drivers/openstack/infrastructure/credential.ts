@@ -44,6 +44,8 @@ const LASTING: Readonly<Partial<Record<Login['type'], string>>> = {
 
 /** Keystone has no dry run, but it checks the permission before it rejects an expiry in the past. */
 async function mayIssue(client: OpenstackClient, signal: AbortSignal): Promise<boolean> {
+  // A busy Keystone with several threads may check this restriction against the token of another request.
+  if ((await client.session(signal)).isRestricted) return false
   const body = { application_credential: { name: 'muster-permission-check', expires_at: '2000-01-01T00:00:00' } }
   try {
     return (
