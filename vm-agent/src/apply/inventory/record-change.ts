@@ -138,9 +138,11 @@ function watched(resource: Resource, machine: TargetMachine, traces: Trace[]): T
       noteEffect({ ...effect, done: running }, traces)
       return result
     },
-    runTool(call) {
-      running.push([...call.argv])
-      return machine.runTool(call)
+    async runTool(call) {
+      const result = await machine.runTool(call)
+      // A failed mount or unmount has changed nothing, so a rollback to this context must not repeat it.
+      running.push(resource.kind === 'mount' && result.exitCode !== 0 ? ['true'] : [...call.argv])
+      return result
     },
   }
 }
