@@ -47,7 +47,7 @@ export async function transfer(
     if (/\(xfe?r#/.test(line)) [fileCount, finished] = [fileCount + 1, bytes]
     if (bytes > maxBytes) tooLarge.abort(new CliError('job-failed', 'they are larger than the cluster has announced'))
     const whole = Math.max(bytes, expectedBytes)
-    progress.update(`${label}: ${formatBytes(bytes)} of ${formatBytes(whole)}`, bytes / whole)
+    progress.update(`${label}: ${formatBytes(bytes)} of ${formatBytes(whole)}`, bytes, whole)
   }
 
   await reconnecting(deps, connection.host, () => {

@@ -101,13 +101,16 @@ export async function followJob(
     const ended = tasks.done + tasks.failed
     const line = `Job ${run.job}: ${formatTasks(tasks)}`
     if (until === 'once') terminal.note(`${line}.`)
-    else if (ended + tasks.running > 0) progress.update(line, ended / tasks.total)
+    else if (ended + tasks.running > 0) progress.update(line, ended, tasks.total, tasks.running)
   }
 
   function show(stream: Stream, bytes: Buffer): void {
     seen[stream] += bytes.length
-    if (stream === 'setup') terminal.relay('stderr', status?.tasks === undefined ? bytes : dropRepeats(bytes))
-    else onOutput(stream, bytes)
+    if (stream === 'setup') {
+      const unseen = status?.tasks === undefined ? bytes : dropRepeats(bytes)
+      if (unseen.length > 0) progress.excludeSetup()
+      terminal.relay('stderr', unseen)
+    } else onOutput(stream, bytes)
   }
 
   function onReport([tag, text = '']: Report): void {
