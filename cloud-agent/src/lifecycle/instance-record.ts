@@ -85,8 +85,10 @@ export interface PowerOperation {
   readonly retryAt: number
   /** Set for the start of a machine that slept. It is not replaced, however long the cloud takes. */
   readonly isWaking?: boolean
-  /** The cloud's message from the last failed call. */
+  /** The cloud's message from the last failed call. It stays while the next call is in flight. */
   readonly error?: string
+  /** The value of `tries` at that call. */
+  readonly failedTry?: number
 }
 
 /**

@@ -48,9 +48,10 @@ export function shouldDeallocate(record: InstanceRecord): boolean {
 
 /** Why a start keeps failing. Nova accepts an unshelve for which it has no host, and then reports nothing. */
 export function whyStartFails({ power, stoppedSince }: InstanceRecord): string | undefined {
-  if (power?.action !== 'start' || power.tries < START_TRIES || stoppedSince === undefined) return undefined
-  const isIgnored = power.tries > START_TRIES
-  return power.error ?? (isIgnored ? 'the machine stays off, probably because the cloud has no capacity' : undefined)
+  if (power?.action !== 'start' || stoppedSince === undefined) return undefined
+  const failedTries = power.failedTry === power.tries ? power.tries : power.tries - 1
+  if (failedTries < START_TRIES) return undefined
+  return power.error ?? 'the machine stays off, probably because the cloud has no capacity'
 }
 
 /** Keeps a machine powered off. The cluster's owner cannot override a stop by the cloud's owner or her limits. */
@@ -100,7 +101,7 @@ export function afterPowerCall(
 ): InstanceRecord {
   if (record.power?.action !== action) return record
   const { error: _earlier, ...power } = record.power
-  if (error !== undefined) return { ...record, power: { ...power, error } }
+  if (error !== undefined) return { ...record, power: { ...power, error, failedTry: power.tries } }
   if (action === 'stop') return { ...record, power }
   const restarted = { ...record, power, restartedAt: now }
   return action === 'reboot' ? withoutOperation(restarted) : restarted

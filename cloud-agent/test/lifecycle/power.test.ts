@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest'
+import { afterPowerCall, reconcilePower, whyStartFails } from '../../src/lifecycle/power.ts'
+import { sampleRecord } from './sample-record.ts'
+
+test('a start counts as failing only when its second attempt has failed, not while that is in flight', () => {
+  const off = sampleRecord({ phase: 'joined', isSingleton: true, stoppedSince: 0 })
+  const failedOnce = afterPowerCall(reconcilePower(off, 'stopped', 0).record, 'start', 'busy', 0)
+  const { record: retrying, effects } = reconcilePower(failedOnce, 'stopped', 60_000)
+  expect(effects).toEqual(['start'])
+  expect([failedOnce, retrying].map(whyStartFails)).toEqual([undefined, undefined])
+  expect(whyStartFails(afterPowerCall(retrying, 'start', undefined, 61_000))).toBeUndefined()
+
+  const failedTwice = afterPowerCall(retrying, 'start', 'no quota', 61_000)
+  const retryingAgain = reconcilePower(failedTwice, 'stopped', 600_000).record
+  expect([failedTwice, retryingAgain].map(whyStartFails)).toEqual(['no quota', 'no quota'])
+})
