@@ -11,6 +11,8 @@ import { type JobReport, outcomeOf, type TraceOutcome } from './trace-outcome.ts
 const JOBS_LIMIT_MS = 300_000
 /** Workers without jobs are gone by then, or something is broken. */
 const EMPTY_LIMIT_MS = 180_000
+/** Prints the name that LXD's events use. Muster gives its workers other host names. */
+const INSTANCE_NAME = 'curl -s --unix-socket /dev/lxd/sock lxd/1.0/meta-data | sed -n "s/^local-hostname: //p"'
 
 /** Submits the jobs on schedule and resolves when no worker is left. */
 export async function playTrace(bed: Bed, { head, onHead }: QueueCluster, jobs: readonly Job[]): Promise<TraceOutcome> {
@@ -37,7 +39,7 @@ export async function playTrace(bed: Bed, { head, onHead }: QueueCluster, jobs: 
 function submission(jobs: readonly Job[], url: string): string {
   const lines = jobs.map(({ submittedAt, runMs }, job) => {
     const sendReport = (kind: JobReport['kind']) =>
-      `curl --silent --fail --retry 20 --retry-delay 1 --retry-all-errors --output /dev/null ${url}/${kind}/${job}/$(hostname)`
+      `curl --silent --fail --retry 20 --retry-delay 1 --retry-all-errors --output /dev/null ${url}/${kind}/${job}/$(${INSTANCE_NAME})`
     const script = `${sendReport('begun')} && sleep ${runMs / 1000} && ${sendReport('done')}`
     return `(sleep ${submittedAt / 1000}; sbatch --output=/dev/null --wrap='${script}') &`
   })
