@@ -119,7 +119,7 @@ export function conditionOf(
 ): RecordCondition | undefined {
   const { phase, failure, stop, power, stoppedSince, restartedAt } = record
   if (phase !== 'joined') return undefined
-  const message = power?.error ?? whyStartFails(record)
+  const message = power?.action === 'start' ? whyStartFails(record) : power?.error
   const error = message === undefined ? {} : { message }
   if (failure !== undefined && power?.action !== 'reboot') {
     return { type: 'error', since: failure.since, ...(failure.message === '' ? {} : { message: failure.message }) }

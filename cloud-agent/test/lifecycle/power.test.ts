@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { afterPowerCall, reconcilePower, whyStartFails } from '../../src/lifecycle/power.ts'
+import { afterPowerCall, conditionOf, reconcilePower, whyStartFails } from '../../src/lifecycle/power.ts'
 import { sampleRecord } from './sample-record.ts'
 
 test('a start counts as failing only when its second attempt has failed, not while that is in flight', () => {
@@ -13,4 +13,5 @@ test('a start counts as failing only when its second attempt has failed, not whi
   const failedTwice = afterPowerCall(retrying, 'start', 'no quota', 61_000)
   const retryingAgain = reconcilePower(failedTwice, 'stopped', 600_000).record
   expect([failedTwice, retryingAgain].map(whyStartFails)).toEqual(['no quota', 'no quota'])
+  expect([failedOnce, failedTwice].map((one) => conditionOf(one, 0, 61_000)?.message)).toEqual([undefined, 'no quota'])
 })
