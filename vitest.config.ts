@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { defineTags } from './tests/needs/tags.ts'
 import { OWN_RUNNER_FILES } from './tests/run/system-tests.ts'
 
 /**
@@ -22,11 +23,12 @@ const notUnit = named('{integration,store,postgres,system}')
 const withPostgres = {
   exclude,
   globalSetup: 'tests/postgres/global-setup.ts',
-  setupFiles: ['tests/postgres/skip-without-server.ts'],
+  setupFiles: ['tests/postgres/tag-tests.ts'],
 }
 
 export default defineConfig({
   test: {
+    tags: defineTags(),
     // Only catches tests that hang: a busy machine can be many times slower than an idle one.
     testTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },

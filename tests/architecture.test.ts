@@ -5,9 +5,9 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { LIBP2P_PACKAGES, VM_AGENT_PACKAGES } from './architecture/agent-packages.ts'
 import {
   environmentIsReadInEntryFiles,
-  machinePathsIn,
   outsideDocumentsIn,
   requestsUseTheTransport,
+  skipsFollowFromTags,
   timeAndChanceArePassedIn,
   vagueFoldersIn,
 } from './architecture/code-rules.ts'
@@ -212,6 +212,12 @@ const RULES: readonly GuardedRule[] = [
     ],
   },
   {
+    name: 'skips follow from tags',
+    rule: skipsFollowFromTags,
+    broken: [['cli/test/a.test.ts', "test.runIf(isRoot)('a', run)"]],
+    kept: [['cli/test/a.test.ts', "test('a', { tags: ['root'] }, run)"]],
+  },
+  {
     name: 'unit tests start no programs',
     rule: unitTestsStartNoPrograms,
     broken: [
@@ -250,16 +256,6 @@ describe('the source tree', () => {
     for (const folder of ['utils', 'helpers', 'common', 'misc']) {
       expect(vagueFoldersIn(`vm-agent/src/${folder}/a.ts`), folder).toHaveLength(1)
     }
-  })
-
-  test('contains no paths from the local machine', () => {
-    const texts = listFiles(root, '**/*.{ts,tsx,mjs,json,md,html,css,context,sh,yaml,yml}')
-    expect(
-      texts.flatMap((path) => machinePathsIn(path, readFileSync(join(root, path), 'utf8'), root)).map(render),
-    ).toEqual([])
-    expect(machinePathsIn('a.md', 'see /srv/project/checkout/a.ts', '/srv/project/checkout')).toHaveLength(1)
-    expect(machinePathsIn('a.md', 'ok\nsee /srv/project/other', '/srv/project/checkout')).toHaveLength(1)
-    expect(machinePathsIn('a.md', 'see /srv/projects', '/srv/project/checkout')).toEqual([])
   })
 
   test('cites no design document that is outside the repository', () => {

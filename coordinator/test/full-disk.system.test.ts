@@ -6,7 +6,6 @@ import { makeSmallDisk, type SmallDisk } from './small-disk.ts'
 import { drawAgent, machinesOf, REPORT, workers } from './test-cloud.ts'
 import { deploy, endDeployment, type Signatory } from './test-signing.ts'
 
-const isRoot = process.geteuid?.() === 0
 const CREDENTIALS = { login: 'alice', password: 'correct horse battery' }
 
 interface Reply {
@@ -111,7 +110,7 @@ async function deployWorker(server: ServingChild, cookie: string) {
   return { alice, cluster: id, cloudId: String(agent.body['cloudId']), sendReport, machines }
 }
 
-describe.runIf(isRoot)('a full disk', () => {
+describe('a full disk', { tags: ['root'] }, () => {
   test('does not block responses to agents, and machine status stays available', async () => {
     const folder = await testFolder()
     const disk = await makeSmallDisk(folder, 32)

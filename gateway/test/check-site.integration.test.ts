@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -61,7 +61,7 @@ async function createGateway(lease: string) {
   }
 }
 
-describe.runIf(existsSync('/usr/lib/apt/apt-helper'))('a new gateway', () => {
+describe('a new gateway', { tags: ['apt'] }, () => {
   test('names the part of its network that fails', async () => {
     const check = await createGateway('good')
     expect(await check({})).toBe('')

@@ -14,23 +14,20 @@ function labelOf(tree: SmallTree, path: string): string {
   return spawnSync('python3', ['-c', script, join(tree.root, path)], { encoding: 'utf8' }).stdout.trim()
 }
 
-const hasSetfiles = process.geteuid?.() === 0 && spawnSync('/usr/sbin/setfiles', ['-h']).error === undefined
-
 describe('in a tree with SELinux', () => {
-  test.skipIf(!hasSetfiles)(
-    'setfiles on the build machine labels the installed files using the policy of the tree',
-    async () => {
-      using tree = makeSmallTree('el')
-      const { labelling } = await install({ read: readShipped, run: runProgram }, requestFor(tree))
-      expect(labelling).toBe('done')
-      expect(labelOf(tree, PATHS.agent)).toBe('system_u:object_r:bin_t:s0')
-      for (const path of [PATHS.unit, PATHS.home, PATHS.manifest, '/etc/issue.d', PATHS.config])
-        expect(labelOf(tree, path), path).toBe('system_u:object_r:default_t:s0')
-      expect(existsSync(join(tree.root, '.autorelabel'))).toBe(false)
-      const again = await install({ read: readShipped, run: runProgram }, requestFor(tree))
-      expect(again.labelling).toBe('not-needed')
-    },
-  )
+  test('setfiles on the build machine labels the installed files using the policy of the tree', {
+    tags: ['root', 'setfiles'],
+  }, async () => {
+    using tree = makeSmallTree('el')
+    const { labelling } = await install({ read: readShipped, run: runProgram }, requestFor(tree))
+    expect(labelling).toBe('done')
+    expect(labelOf(tree, PATHS.agent)).toBe('system_u:object_r:bin_t:s0')
+    for (const path of [PATHS.unit, PATHS.home, PATHS.manifest, '/etc/issue.d', PATHS.config])
+      expect(labelOf(tree, path), path).toBe('system_u:object_r:default_t:s0')
+    expect(existsSync(join(tree.root, '.autorelabel'))).toBe(false)
+    const again = await install({ read: readShipped, run: runProgram }, requestFor(tree))
+    expect(again.labelling).toBe('not-needed')
+  })
 
   test('disabled, nothing is labeled', async () => {
     using tree = makeSmallTree('el')

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { hashFile } from '@muster/packaging/checksums.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { bootableDisk } from '../image/bootable-disk.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
@@ -17,7 +16,7 @@ import { SERVER_ADDRESS, startVm } from './vm.ts'
 
 const TIMEOUT_MS = 900_000
 
-describe.runIf(canBuildTrees() && hasProgram('guestfish'))('muster-agent bake', { timeout: TIMEOUT_MS }, () => {
+describe('muster-agent bake', { tags: ['appliance'], timeout: TIMEOUT_MS }, () => {
   let folder: string
   let env: Readonly<Record<string, string>>
 

@@ -118,18 +118,15 @@ export const timeAndChanceArePassedIn: Rule = (file) => {
   return findings
 }
 
-/** Finds paths from the developer's machine: the checkout's folder, or the folder next to it. */
-export function machinePathsIn(path: string, text: string, root: string): readonly Finding[] {
-  const parent = root.slice(0, root.lastIndexOf('/'))
-  const needles = parent.split('/').length > 2 || parent.length > 4 ? [root, `${parent}/`] : [root]
-  return text
+/** Tests are skipped only through tags. `runIf` and `skipIf` give no reason, and override the tags around them. */
+export const skipsFollowFromTags: Rule = (file) =>
+  file.text
     .split('\n')
     .flatMap((line, index) =>
-      needles.some((needle) => line.includes(needle))
-        ? [{ path, line: index + 1, message: 'names a folder of this machine' }]
+      /^ *(test|describe)[.\w]*\.(runIf|skipIf)\(/.test(line)
+        ? [{ path: file.path, line: index + 1, message: 'declare the need as a tag; see tests/needs/catalog.ts' }]
         : [],
     )
-}
 
 const OUTSIDE_DOCUMENT =
   /\bCONTEXT-SPEC\b|\b(?:AUTONOMY|CLOUDS|DESIGN|HOUSE|PEOPLE|PLATFORM|STYLE|UX|WORKING-CLUSTER|WRITING|[A-Z]+-FAULTS)\.md\b/

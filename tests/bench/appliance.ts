@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { testAppliance } from '../appliance/build.ts'
 import { SERVER_ADDRESS, startVm, type VmOptions } from '../appliance/vm.ts'
 import { runTool } from '../image/run-tool.ts'
-import { imageMissing } from '../image/test-image.ts'
+import { installNeeds } from '../needs/install.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf, startProgram } from '../program.ts'
-import { APPLIANCE_PROGRAMS, installMissingPrograms } from '../run/programs.ts'
 import { startCoordinator } from '../running/coordinator.ts'
 import { freePort } from '../running/free-port.ts'
 import type { Benchmark } from './report.ts'
@@ -16,9 +16,9 @@ import { median } from './statistics.ts'
 export const applianceBoot: Benchmark = {
   name: 'appliance',
   title: 'The appliance, from power-on to its PIN',
-  missing: imageMissing,
+  missing: () => explainMissing('images'),
   async run({ runs, report }) {
-    await installMissingPrograms(process.env['PATH'] ?? '', report, APPLIANCE_PROGRAMS)
+    await installNeeds(['appliance', 'system-tools'], report)
     const { qcow2, ova } = await testAppliance()
     await using resources = new AsyncDisposableStack()
     const { path } = resources.use(mkdtempDisposableSync(join(tmpdir(), 'muster-bench-')))

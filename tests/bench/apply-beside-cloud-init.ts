@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { libraryPath } from '../library.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
@@ -25,7 +25,7 @@ export const applyBesideCloudInit: Benchmark = {
   name: 'apply',
   title:
     'Applying atlas-desktop.context to a Debian tree, compared with cloud-init on the same users, groups, files and environment',
-  missing: () => (canBuildTrees() && hasProgram('unshare') ? undefined : 'needs root, mmdebstrap and unshare'),
+  missing: () => explainMissing('trees'),
   async run({ runs, report }) {
     using agent = await shippedCopy('muster-agent')
     const made = await readDesiredState()

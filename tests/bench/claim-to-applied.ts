@@ -1,5 +1,5 @@
-import { canBuildTrees } from '../capabilities.ts'
 import { readFilledIn } from '../library.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { signUp } from '../running/account.ts'
 import { startMachine } from '../running/agent.ts'
 import { proposalOf } from '../running/claim.ts'
@@ -16,7 +16,7 @@ const TARGET_MS = 2000
 export const claimToApplied: Benchmark = {
   name: 'claim',
   title: 'Time from PIN claim to atlas-desktop.context applied in a Debian tree',
-  missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
+  missing: () => explainMissing('trees'),
   async run({ runs, report }) {
     const coordinator = await startCoordinator()
     const person = await signUp(coordinator.url)

@@ -1,5 +1,6 @@
-import { batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
+import { startBatchClouds } from '../cluster/batch-clouds.ts'
 import type { NetworkFigures, Pair } from '../cluster/measure-network.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf } from '../program.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
@@ -11,7 +12,7 @@ const MAX_AGENT_MB = 90
 export const clusterNetwork: Benchmark = {
   name: 'network',
   title: "A cluster's network, compared with WireGuard configured by hand and with the cloud's own network",
-  missing: batchCloudsMissing,
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, report }) {
     const packages = ['iperf3', 'openmpi-bin', 'python3-mpi4py']
     const clouds = await startBatchClouds('stock', { isLikeSite: true, packages })

@@ -1,6 +1,7 @@
 import { loadavg } from 'node:os'
-import { batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
+import { startBatchClouds } from '../cluster/batch-clouds.ts'
 import type { IdleMachine } from '../cluster/watch-idle.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf } from '../program.ts'
 import type { Benchmark, BenchResult, BenchRow } from './report.ts'
 import { median } from './statistics.ts'
@@ -14,7 +15,7 @@ const LIMITS = { receivedBytesPerSecond: 300, cpuPercent: 1 } as const
 export const idleWorkers: Benchmark = {
   name: 'idle-workers',
   title: 'An idle Slurm cluster on two real clouds, including its head and cloud agents',
-  missing: batchCloudsMissing,
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, minutes = runs < FULL_RUNS ? MINUTES.quick : MINUTES.full, report }) {
     const clouds = await startBatchClouds('baked')
     try {

@@ -1,7 +1,8 @@
 import { join } from 'node:path'
-import { type BatchClouds, batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
+import { type BatchClouds, startBatchClouds } from '../cluster/batch-clouds.ts'
 import { lxcVariables } from '../cluster/machines.ts'
 import { testImage } from '../image/test-image.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
@@ -17,7 +18,7 @@ const BY_HAND = join(PROJECT_ROOT, 'tests/cluster/by-hand.sh')
 export const realCluster: Benchmark = {
   name: 'cluster',
   title: 'A Slurm cluster with caches on two real clouds, compared with starting the same machines by hand',
-  missing: batchCloudsMissing,
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, report }) {
     const clouds = await startBatchClouds('baked')
     const seconds = { byHand: [] as number[], muster: [] as number[] }

@@ -3,10 +3,10 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } fro
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
-import { cachedPackages, packagesMissing } from '../real-work/servers.ts'
+import { cachedPackages } from '../real-work/servers.ts'
 import { type Laptop, startLaptop } from '../slurm/laptop.ts'
-import { slurmMissing } from '../slurm/slurm-machine.ts'
 import { until } from '../until.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
@@ -34,7 +34,7 @@ interface Rig {
 export const run: Benchmark = {
   name: 'run',
   title: 'muster run, compared with rsync, ssh, Slurm and micromamba by hand',
-  missing: () => slurmMissing() ?? packagesMissing(),
+  missing: () => explainMissing('slurm', 'conda-channel'),
   async run({ runs, report }) {
     await using laptop = await startLaptop()
     const rig = await prepare(laptop)

@@ -1,6 +1,7 @@
-import { batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
+import { startBatchClouds } from '../cluster/batch-clouds.ts'
 import type { TraceOutcome } from '../cluster/traces/trace-outcome.ts'
 import { testImage } from '../image/test-image.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf, type RunningProgram } from '../program.ts'
 import type { Benchmark, BenchRow } from './report.ts'
 
@@ -17,7 +18,7 @@ interface Played {
 export const scaling: Benchmark = {
   name: 'scaling',
   title: "Autoscaling: Muster compared with Slurm's power saving",
-  missing: batchCloudsMissing,
+  missing: () => explainMissing('lxd-clouds'),
   async run({ report }) {
     const clouds = await startBatchClouds('baked')
     try {

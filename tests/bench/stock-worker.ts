@@ -1,4 +1,5 @@
-import { batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
+import { startBatchClouds } from '../cluster/batch-clouds.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { outputOf } from '../program.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
@@ -11,7 +12,7 @@ const MAX_RATIO = 1.2
 export const stockWorker: Benchmark = {
   name: 'stock-worker',
   title: 'A Slurm worker from a stock image, compared with the same container set up by cloud-init',
-  missing: batchCloudsMissing,
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, report }) {
     const clouds = await startBatchClouds('stock')
     const script = clouds.startScript('time-first-job.ts', String(Math.min(runs, MAX_RUNS)))

@@ -4,9 +4,8 @@ import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { listGatewayRecords } from '@muster/gateway/access/gateway-records.ts'
 import { gatewaySshArguments } from '@muster/gateway/access/gateway-ssh.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { HEAD_ADDRESS, plainSlurmUserData } from '../cluster/plain-slurm.ts'
-import { imageMissing } from '../image/test-image.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { createLaptop, type Laptop } from '../up/laptop.ts'
 import { type Site, STOCK_IMAGE, startSite } from '../up/site.ts'
 import type { Benchmark, BenchRow } from './report.ts'
@@ -47,7 +46,7 @@ lxc exec plain-head -- timeout 120 sh -c 'until sinfo --noheader | grep -q idle;
 export const up: Benchmark = {
   name: 'up',
   title: 'From credentials to the first result, compared with a shell script',
-  missing: () => lxdMissing() ?? imageMissing(),
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, report }) {
     await using site = await startSite()
     using laptop = await createLaptop(site)

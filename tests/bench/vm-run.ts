@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import { machineArguments } from '@muster/clouds/hypervisors/qemu/arguments.ts'
 import { createSeedImage } from '@muster/runtime/files/seed-image.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { type Computer, computerMissing, createComputer } from '../own-computer/computer.ts'
+import { explainMissing } from '../needs/missing.ts'
+import { type Computer, createComputer } from '../own-computer/computer.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
 
@@ -30,7 +31,7 @@ kill "$(cat pid)"`
 export const vmRun: Benchmark = {
   name: 'vm-run',
   title: 'muster vm run, compared with the same image and packages under bare QEMU and cloud-init',
-  missing: computerMissing,
+  missing: () => explainMissing('own-computer'),
   async run({ runs, report }) {
     await using computer = await createComputer()
     await prepare(computer)

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { hasProgram } from '../capabilities.ts'
+import { hasProgram } from '../needs/probes.ts'
 import { createHome, untilExited } from '../own-computer/registered-computer.ts'
 import { openTestClient } from '../owner.ts'
 import { signUp } from '../running/account.ts'

@@ -5,7 +5,6 @@ import { DROP_IN_FILE, UNIT_FILE } from '@muster/contexts/bootstrap/layout.ts'
 import { compressUserData, renderUserData, type UserDataInput } from '@muster/contexts/bootstrap/user-data.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { canBuildTrees } from '../capabilities.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
 
@@ -32,7 +31,7 @@ parts = [p for p in message.walk() if not p.is_multipart()]
 print(json.dumps([[p.get_content_type(), util.fully_decoded_payload(p)] for p in parts]))
 `
 
-describe.runIf(canBuildTrees())("Debian's cloud-init", () => {
+describe("Debian's cloud-init", { tags: ['trees'] }, () => {
   let tree: TreeCopy
   beforeAll(async () => {
     tree = await copyTree(WITH_CLOUD_INIT)

@@ -1,5 +1,5 @@
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'
-import { CHROMIUM } from '../capabilities.ts'
+import { CHROMIUM } from '../needs/catalog.ts'
 
 const QUIET = [
   '--no-sandbox',

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { completionScript, type Shell } from '@muster/cli/completion-script.ts'
 import { createProgram } from '@muster/cli/program.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
 
 /** Stub for `muster names`. One of the names would run a command if a shell expanded it. */
@@ -48,7 +47,7 @@ function probe(shell: Shell, script: string, args: readonly string[]): readonly 
 }
 
 describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
-  test.runIf(hasProgram(shell)).each([
+  test.each([
     [['con'], ['context']],
     [
       ['context', 's'],
@@ -66,16 +65,15 @@ describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
     [['status', ''], ['demo']],
     [['token', 'revoke', ''], ['nightly']],
     [['token', 'create', 'x', '--scope', 'events'], ['events:read']],
-  ])('%j completes to %j', (args, expected) => {
+  ])('%j completes to %j', { tags: [shell] }, (args, expected) => {
     expect(complete(shell, ['muster', ...args])).toEqual(expected)
   })
 
-  test.runIf(hasProgram(shell))(
-    'names come from the coordinator given on the command line, and no shell expands them',
-    () => {
-      expect(complete(shell, ['muster', '--server', 'there', 'machine', 'show', 'at']).join()).toMatch(/at\\? there/)
-      expect(complete(shell, ['muster', 'context', 'show', '']).join()).toContain('touch')
-      expect(existsSync(join(cli.folder, 'expanded'))).toBe(false)
-    },
-  )
+  test('names come from the coordinator given on the command line, and no shell expands them', {
+    tags: [shell],
+  }, () => {
+    expect(complete(shell, ['muster', '--server', 'there', 'machine', 'show', 'at']).join()).toMatch(/at\\? there/)
+    expect(complete(shell, ['muster', 'context', 'show', '']).join()).toContain('touch')
+    expect(existsSync(join(cli.folder, 'expanded'))).toBe(false)
+  })
 })

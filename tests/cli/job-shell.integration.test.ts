@@ -3,9 +3,8 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { protectValues } from '@muster/cli/jobs/submit/sweep.ts'
 import { expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 
-test.skipIf(!hasProgram('shellcheck'))('the code that runs on the cluster passes ShellCheck', () => {
+test('the code that runs on the cluster passes ShellCheck', { tags: ['shellcheck'] }, () => {
   const cwd = join(import.meta.dirname, '../../cli/shell')
   const { status, stdout } = spawnSync('shellcheck', globSync('*.sh', { cwd }), { cwd, encoding: 'utf8' })
   expect(status, stdout).toBe(0)

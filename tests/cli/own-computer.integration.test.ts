@@ -3,7 +3,6 @@ import { mkdirSync, readdirSync, renameSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
 import type { HereOptions } from './harness/in-process-cli.ts'
 
@@ -64,7 +63,7 @@ test('a VM never takes over a name that ssh knows', async () => {
   expect(await refusalOf(['muster/jupyter', '--name', '../x'])).toContain('not a valid VM name')
 })
 
-describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('with QEMU', () => {
+describe('with QEMU', { tags: ['x64', 'qemu-system-x86_64'] }, () => {
   test("a folder with the user's keys is not shared, also through a link", async () => {
     symlinkSync(cli.folder, at('state/link'))
     mkdirSync(at('.aws'))
@@ -93,7 +92,7 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
     )
   }, 120_000)
 
-  test.skipIf(!hasRoot())('a full disk is named as the cause', async () => {
+  test('a full disk is named as the cause', { tags: ['root'] }, async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', at('state')])
     using _ = { [Symbol.dispose]: () => void execFileSync('umount', ['-l', at('state')]) }
     expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')])).toMatch(
@@ -102,26 +101,25 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
   })
 })
 
-test.runIf(hasProgram('qemu-img'))(
-  '--unused-images keeps the images of VMs, also of a moved one, and of the local cloud',
-  async () => {
-    const state = at('state/muster')
-    const [unused = '', ...used] = ['a', 'b', 'c'].map((digit) => `${digit.repeat(32)}-debian.qcow2`)
-    const folders = [at('elsewhere'), `${state}/local/machines/head`]
-    for (const folder of [`${state}/images`, `${state}/vms`, ...folders]) mkdirSync(folder, { recursive: true })
-    symlinkSync(at('elsewhere'), `${state}/vms/moved`)
-    const create = (...args: string[]) => execFileSync('qemu-img', ['create', '-f', 'qcow2', ...args, '1M'])
-    for (const name of [unused, ...used]) create(`${state}/images/${name}`)
-    for (const [index, name] of used.entries())
-      create('-F', 'qcow2', '-b', `${state}/images/${name}`, `${folders[index]}/disk.qcow2`)
-    const prune = (...args: string[]) =>
-      cli.run(['vm', 'delete', '--unused-images', ...args], { env: { XDG_STATE_HOME: at('state') } })
+test('--unused-images keeps the images of VMs, also of a moved one, and of the local cloud', {
+  tags: ['qemu-img'],
+}, async () => {
+  const state = at('state/muster')
+  const [unused = '', ...used] = ['a', 'b', 'c'].map((digit) => `${digit.repeat(32)}-debian.qcow2`)
+  const folders = [at('elsewhere'), `${state}/local/machines/head`]
+  for (const folder of [`${state}/images`, `${state}/vms`, ...folders]) mkdirSync(folder, { recursive: true })
+  symlinkSync(at('elsewhere'), `${state}/vms/moved`)
+  const create = (...args: string[]) => execFileSync('qemu-img', ['create', '-f', 'qcow2', ...args, '1M'])
+  for (const name of [unused, ...used]) create(`${state}/images/${name}`)
+  for (const [index, name] of used.entries())
+    create('-F', 'qcow2', '-b', `${state}/images/${name}`, `${folders[index]}/disk.qcow2`)
+  const prune = (...args: string[]) =>
+    cli.run(['vm', 'delete', '--unused-images', ...args], { env: { XDG_STATE_HOME: at('state') } })
 
-    expect((await prune()).code).not.toBe(0)
-    expect(readdirSync(`${state}/images`)).toContain(unused)
-    expect((await prune('--yes')).stdout).toContain('Freed')
-    renameSync(at('elsewhere'), at('unplugged'))
-    expect((await prune('--yes')).code).not.toBe(0)
-    expect(readdirSync(`${state}/images`)).toEqual(used)
-  },
-)
+  expect((await prune()).code).not.toBe(0)
+  expect(readdirSync(`${state}/images`)).toContain(unused)
+  expect((await prune('--yes')).stdout).toContain('Freed')
+  renameSync(at('elsewhere'), at('unplugged'))
+  expect((await prune('--yes')).code).not.toBe(0)
+  expect(readdirSync(`${state}/images`)).toEqual(used)
+})

@@ -6,7 +6,7 @@ import { PROJECT_ROOT } from '../program.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
 import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
-import { hasPseudoTerminal, type Reply, runInTerminal, screenAfter } from './harness/pseudo-terminal.ts'
+import { type Reply, runInTerminal, screenAfter } from './harness/pseudo-terminal.ts'
 import { finished, issueMachine, OBEDIENT, type Script, TICKET } from './harness/scripted-machine.ts'
 
 const TEXT = '[cernvm]\norganisations=ALICE\n'
@@ -63,7 +63,7 @@ const UNFILLED: Script = (request) => {
   return [{ type: 'refused', code: 'parameters-missing', message: 'Fill it in', diagnostics: [], parameters }]
 }
 
-describe.runIf(hasPseudoTerminal())('at a terminal', () => {
+describe('at a terminal', { tags: ['python3'] }, () => {
   test('pair prompts for missing parameters, repeats the prompt for invalid values and hides secrets', async () => {
     await alice.api.contexts.create({ name: 'pool', description: '', note: '', format: 'plain', body: POOL })
     const machine = await issueMachine(coordinator.url)

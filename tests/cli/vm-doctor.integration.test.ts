@@ -27,8 +27,6 @@ async function doctor(programs: Readonly<Record<string, string>>, variables = {}
   }
 }
 
-const onX64 = test.skipIf(process.arch !== 'x64')
-
 test.each(['apt', 'dnf', 'zypper', 'pacman'])('gives the %s command that installs a hypervisor', async (manager) => {
   expect(await doctor({ [manager]: '' })).toMatchObject({
     code: 1,
@@ -37,7 +35,7 @@ test.each(['apt', 'dnf', 'zypper', 'pacman'])('gives the %s command that install
   })
 })
 
-onX64('accepts a future QEMU, warns about emulation, and lists complete images', async () => {
+test('accepts a future QEMU, warns about emulation, and lists complete images', { tags: ['x64'] }, async () => {
   expect(await doctor({ ...QEMU, ...SSH })).toMatchObject({
     code: 0,
     hypervisor: { status: 'ok', message: 'QEMU 99.1.0' },
@@ -46,12 +44,12 @@ onX64('accepts a future QEMU, warns about emulation, and lists complete images',
   })
 })
 
-onX64.each([
+test.each([
   ['a future VirtualBox over emulation', VIRTUALBOX, '', 'VirtualBox 12.0.4'],
   ['emulation over a VirtualBox that cannot start VMs', WITHOUT_MODULE, '', 'QEMU'],
   ['what MUSTER_HYPERVISOR names', VIRTUALBOX, 'qemu', 'QEMU'],
   ['nothing if MUSTER_HYPERVISOR is wrong', VIRTUALBOX, 'xen', 'unknown hypervisor'],
-])('chooses %s', async (_, programs, MUSTER_HYPERVISOR, expected) => {
+])('chooses %s', { tags: ['x64'] }, async (_, programs, MUSTER_HYPERVISOR, expected) => {
   expect(await doctor({ ...QEMU, ...programs }, { MUSTER_HYPERVISOR })).toHaveProperty(
     'hypervisor.message',
     expect.stringContaining(expected),

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { PROJECT_ROOT } from '../program.ts'
 import { createLab, type LabHost } from '../rig/lab.ts'
-import { labMissing } from '../rig/namespaces.ts'
 import { openWindow } from '../rig/window.ts'
 import { until } from '../until.ts'
 import { createPersonAtTerminal } from './person-at-terminal.ts'
@@ -49,7 +48,7 @@ function killMachines(folder: string): void {
   }
 }
 
-describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
+describe('a cloud agent behind NAT', { tags: ['lab'] }, () => {
   test('admits machines that cannot connect to it, and gives them their context, through the coordinator', async () => {
     await using stack = new AsyncDisposableStack()
     const folder = mkdtempSync(join(tmpdir(), 'muster-nat-'))

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
-import { type LxdClouds, lxdMissing, startLxdClouds } from '../clouds/lxd/lxd-clouds.ts'
+import { type LxdClouds, startLxdClouds } from '../clouds/lxd/lxd-clouds.ts'
 import { addPrivateNetworks } from '../clouds/lxd/private-networks.ts'
 import { startMirror } from '../image/mirror.ts'
 import { BATCH_PACKAGES, type Release, type Variant } from '../image/recipe.ts'
-import { imageMissing, testImage } from '../image/test-image.ts'
+import { testImage } from '../image/test-image.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import { bedVariables, gatewayOf } from './bed.ts'
 import { shareHomeFolder } from './shared-folder.ts'
@@ -27,11 +27,6 @@ export interface BatchCloudOptions {
 
 /** Name of the image. */
 const IMAGE = 'batch'
-
-/** Returns why these clouds are unavailable on this host, or undefined if they are available. */
-export function batchCloudsMissing(): string | undefined {
-  return lxdMissing() ?? imageMissing()
-}
 
 /**
  * Starts the clouds, building the image on first use. Everything exits with this process.

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
-import { installMissingPrograms } from '../run/programs.ts'
+import { installNeeds } from '../needs/install.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { installS3Server, S3_FOLDER_VARIABLE } from '../trees/s3-server.ts'
-import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
+import { startBatchClouds } from './batch-clouds.ts'
 
 const HELP = `npm run test:system -- cluster [--open]
 npm run test:system -- pages
@@ -48,8 +49,8 @@ async function main(): Promise<number> {
   if (values.help) return print(HELP)
   const unknown = positionals.find((name) => !TESTS.includes(name))
   if (unknown !== undefined) return print(`unknown test "${unknown}"; available: ${TESTS.join(', ')}\n`, EXIT.usage)
-  await installMissingPrograms(process.env['PATH'] ?? '', report)
-  const missing = batchCloudsMissing()
+  await installNeeds(['lxd-clouds', 'system-tools'], report)
+  const missing = explainMissing('lxd-clouds')
   if (missing !== undefined) return print(`0 passed, 0 failed, all skipped: ${missing}\n`, 1)
   const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
   using stack = new DisposableStack()

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { openText, sealText } from '@muster/contexts/context/seal.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { readLibrary } from '../library.ts'
 import { startProgram } from '../program.ts'
 import { until } from '../until.ts'
@@ -17,7 +16,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.runIf(hasProgram('age') && hasProgram('script'))('the age program', () => {
+describe('the age program', { tags: ['age', 'script'] }, () => {
   test('opens what we seal', async () => {
     const text = readLibrary('atlas-desktop')
     const sealed = join(folder, 'sealed')

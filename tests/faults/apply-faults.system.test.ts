@@ -13,7 +13,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasRoot } from '../capabilities.ts'
 import { runMuster, startMuster } from '../program.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { compareManifests, readManifest } from '../trees/manifest.ts'
@@ -100,7 +99,7 @@ describe('a context that would write outside the root', () => {
   })
 })
 
-describe.runIf(hasRoot())('a full disk', () => {
+describe('a full disk', { tags: ['root'] }, () => {
   test('fails the apply with a clear message and leaves the machine unchanged', async () => {
     const disk = join(folder, 'disk')
     mkdirSync(disk)
@@ -121,7 +120,7 @@ describe.runIf(hasRoot())('a full disk', () => {
   })
 })
 
-describe.runIf(canBuildTrees())('two concurrent applies', () => {
+describe('two concurrent applies', { tags: ['trees'] }, () => {
   test('the second reports who holds the lock or waits, and the first is unaffected', async () => {
     using tree = await copyTree()
     const lock = join(tree.root, 'var/lib/muster/apply.lock')

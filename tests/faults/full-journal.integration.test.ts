@@ -6,7 +6,6 @@ import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
 import { type AgentState, EMPTY_STATE } from '@muster/cloud-agent/lifecycle/agent-state.ts'
 import { newRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
 import { expect, test } from 'vitest'
-import { hasRoot } from '../capabilities.ts'
 
 function stateOf(count: number): AgentState {
   const size = { flavor: 'small', cpus: 1, memoryMiB: 512 }
@@ -19,29 +18,28 @@ function stateOf(count: number): AgentState {
   return { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
 }
 
-test.skipIf(!hasRoot())(
-  "a cloud agent's journal reports a full disk, loses nothing and resumes when space is available",
-  () => {
-    const disk = mkdtempSync(join(tmpdir(), 'muster-full-'))
-    const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk], { encoding: 'utf8' })
-    expect(mounted.status, mounted.stderr).toBe(0)
-    try {
-      const path = join(disk, 'journal.db')
-      const journal = openJournal(path)
-      journal.save(EMPTY_STATE, stateOf(3))
-      const ballast = join(disk, 'ballast')
-      expect(() => writeFileSync(ballast, Buffer.alloc(2 ** 20))).toThrow('ENOSPC')
-      expect(() => journal.save(stateOf(3), stateOf(500))).toThrow(/full|disk/)
-      expect(journal.load()).toEqual(stateOf(3))
-      rmSync(ballast)
-      journal.save(stateOf(3), stateOf(20))
-      journal.close()
-      const again = openJournal(path)
-      expect(again.load()).toEqual(stateOf(20))
-      again.close()
-    } finally {
-      spawnSync('umount', [disk])
-      rmdirSync(disk)
-    }
-  },
-)
+test("a cloud agent's journal reports a full disk, loses nothing and resumes when space is available", {
+  tags: ['root'],
+}, () => {
+  const disk = mkdtempSync(join(tmpdir(), 'muster-full-'))
+  const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk], { encoding: 'utf8' })
+  expect(mounted.status, mounted.stderr).toBe(0)
+  try {
+    const path = join(disk, 'journal.db')
+    const journal = openJournal(path)
+    journal.save(EMPTY_STATE, stateOf(3))
+    const ballast = join(disk, 'ballast')
+    expect(() => writeFileSync(ballast, Buffer.alloc(2 ** 20))).toThrow('ENOSPC')
+    expect(() => journal.save(stateOf(3), stateOf(500))).toThrow(/full|disk/)
+    expect(journal.load()).toEqual(stateOf(3))
+    rmSync(ballast)
+    journal.save(stateOf(3), stateOf(20))
+    journal.close()
+    const again = openJournal(path)
+    expect(again.load()).toEqual(stateOf(20))
+    again.close()
+  } finally {
+    spawnSync('umount', [disk])
+    rmdirSync(disk)
+  }
+})

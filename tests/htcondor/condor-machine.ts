@@ -1,10 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { canBuildTrees } from '../capabilities.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import { giveTo, type LaidContext, layContext } from '../rig/lay-context.ts'
-import { labMissing } from '../rig/namespaces.ts'
 import type { RigHost } from '../rig/rig-host.ts'
 
 /** An unprivileged user with the same UID in every Debian release. */
@@ -48,11 +46,6 @@ SCHEDD_MIN_INTERVAL = 1
 PERIODIC_EXPR_INTERVAL = 2
 RunBenchmarks = False
 `
-
-/** Why a pool cannot be started here; undefined when it can. */
-export function condorMissing(): string | undefined {
-  return canBuildTrees() ? labMissing() : 'HTCondor is taken from a Debian tree, which needs root and mmdebstrap'
-}
 
 /** Inputs for planning a ready context. */
 export interface CondorMachineParts {

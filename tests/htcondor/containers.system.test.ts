@@ -2,13 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { canUseConda } from '../capabilities.ts'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { layContainerImage } from '../trees/container-image.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { WITH_APPTAINER } from '../trees/recipe.ts'
 import { until } from '../until.ts'
-import { type CondorMachine, condorMissing, startCondorMachine } from './condor-machine.ts'
+import { type CondorMachine, startCondorMachine } from './condor-machine.ts'
 
 const HEAD = '10.77.1.10'
 const VALUES = {
@@ -30,7 +29,7 @@ request_disk = 1
 queue 1`
 
 /** The real HTCondor with the real Apptainer. */
-describe.skipIf(condorMissing() !== undefined || !canUseConda())('an HTCondor pool for LHC jobs', () => {
+describe('an HTCondor pool for LHC jobs', { tags: ['conda', 'htcondor'] }, () => {
   let lab: Lab
   let tree: TreeCopy
   let folder: string

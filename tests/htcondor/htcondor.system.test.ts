@@ -26,13 +26,7 @@ import { createLab, type Lab } from '../rig/lab.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { WITH_HTCONDOR } from '../trees/recipe.ts'
 import { until } from '../until.ts'
-import {
-  type CondorMachine,
-  type CondorMachineParts,
-  condorMissing,
-  QUEUE_FOLDER,
-  startCondorMachine,
-} from './condor-machine.ts'
+import { type CondorMachine, type CondorMachineParts, QUEUE_FOLDER, startCondorMachine } from './condor-machine.ts'
 
 const SECRET = '0f'.repeat(32)
 const EVERY = { everyMs: 500 }
@@ -53,7 +47,7 @@ const jobUntil = (name: string) =>
   `executable = /bin/sh\narguments = "-c 'while [ ! -e /srv/${name} ]; do sleep 0.1; done'"\n${SMALL}`
 
 /** The real HTCondor, with what the ready contexts write for it. */
-describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the ready contexts, in two clouds', () => {
+describe('an HTCondor pool built from the ready contexts, in two clouds', { tags: ['htcondor'] }, () => {
   let lab: Lab
   let tree: TreeCopy
   let folder: string

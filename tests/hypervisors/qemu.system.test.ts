@@ -9,11 +9,9 @@ import { probeAccelerator } from '@muster/clouds/hypervisors/qemu/acceleration.t
 import { findInstallation } from '@muster/clouds/hypervisors/qemu/installation.ts'
 import { createQemu } from '@muster/clouds/hypervisors/qemu/qemu.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { testConformance } from './conformance.ts'
 import { prepareVm, signal, testHost, writeTinyImage } from './tiny-guest.ts'
 
-const hasQemu = hasProgram('qemu-system-x86_64')
 let root: string
 let hypervisor: Hypervisor
 
@@ -30,7 +28,7 @@ async function bootedVm() {
   return vm
 }
 
-describe.skipIf(!hasQemu)('QEMU', () => {
+describe('QEMU', { tags: ['qemu-system-x86_64', 'qemu-img'] }, () => {
   beforeAll(async () => {
     hypervisor = await createQemu(testHost('/usr/bin'), signal)
   })
@@ -66,7 +64,7 @@ describe.skipIf(!hasQemu)('QEMU', () => {
     await expect(vm.start()).rejects.toThrow(image)
   })
 
-  test.skipIf(!hasRoot())('pauses on a full disk, and continues once there is space', async () => {
+  test('pauses on a full disk, and continues once there is space', { tags: ['root'] }, async () => {
     const small = mkdtempSync(join(root, 'small-'))
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'small', small])
     onTestFinished(() => void execFileSync('umount', ['--lazy', small]))
@@ -107,7 +105,7 @@ describe.skipIf(!hasQemu)('QEMU', () => {
   })
 })
 
-describe.skipIf(!hasQemu)('QEMU, controlled as on Windows', () => {
+describe('QEMU, controlled as on Windows', { tags: ['qemu-system-x86_64', 'qemu-img'] }, () => {
   beforeAll(async () => {
     hypervisor = await createQemu(testHost(windowsPrograms(), { platform: 'windows' }), signal)
   })
@@ -125,7 +123,9 @@ describe.skipIf(!hasQemu)('QEMU, controlled as on Windows', () => {
   })
 })
 
-describe.skipIf(!hasQemu || !hasProgram('qemu-system-aarch64'))('firmware', () => {
+describe('firmware', {
+  tags: ['arm64-firmware', 'ovmf', 'qemu-system-aarch64', 'qemu-system-x86_64', 'qemu-img'],
+}, () => {
   test.each(['x64', 'arm64'] as const)(
     'passes the probe on %s with an accelerator that works',
     async (architecture) => {

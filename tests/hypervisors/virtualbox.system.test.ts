@@ -5,13 +5,12 @@ import { type Host, type Hypervisor, SEED_FILE } from '@muster/clouds/hypervisor
 import { machineOf } from '@muster/clouds/hypervisors/virtualbox/machine.ts'
 import { createVirtualBox } from '@muster/clouds/hypervisors/virtualbox/virtualbox.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { testConformance } from './conformance.ts'
 import { settingsOf, startRealVirtualBox, type VBox } from './real-virtualbox.ts'
 import { prepareVm, signal, testHost } from './tiny-guest.ts'
 import { CONTROLS, installVBoxManage, withQemuEngine } from './virtualbox-stand-in.ts'
 
-describe.skipIf(!canBuildTrees() || !hasProgram('qemu-system-x86_64'))('VirtualBox', () => {
+describe('VirtualBox', { tags: ['qemu-machines'] }, () => {
   const resources = new AsyncDisposableStack()
   let root: string
   let real: VBox

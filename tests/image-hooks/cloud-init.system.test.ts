@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { runMuster } from '../program.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
@@ -50,53 +49,49 @@ function mixed(parts: readonly (readonly [headers: string, body: string])[]): st
   return `Content-Type: multipart/mixed; boundary="part"\nMIME-Version: 1.0\n\n${written}--part--\n`
 }
 
-describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
-  "the part handler in Debian's cloud-init",
-  { timeout: SLOW_MS },
-  () => {
-    test('stores the user-data contexts byte for byte, in order, readable only by root', async () => {
-      using tree = await treeWithAgent()
-      const userData = mixed([
-        ['Content-Type: text/cloud-config', '#cloud-config\nfinal_message: hello\n'],
-        ['Content-Type: text/x-amiconfig', CONTEXT],
-        ['Content-Type: text/amiconfig-user-data\nContent-Transfer-Encoding: base64', STRANGE.toString('base64')],
-      ])
-      const parts = await boot(tree.root, userData)
-      expect(readdirSync(parts).sort()).toEqual(['complete', 'part-001', 'part-002'])
-      expect(readFileSync(join(parts, 'part-001'), 'utf8').trimEnd()).toBe(CONTEXT.trimEnd())
-      expect(readFileSync(join(parts, 'part-002'))).toEqual(STRANGE)
-      expect(lstatSync(parts).mode & 0o777).toBe(0o700)
-      for (const name of readdirSync(parts)) expect(lstatSync(join(parts, name)).mode & 0o777, name).toBe(0o600)
-      expect(readFileSync(join(tree.root, 'var/lib/cloud/instances/i-1/cloud-config.txt'), 'utf8')).toContain('hello')
+describe("the part handler in Debian's cloud-init", { tags: ['trees'], timeout: SLOW_MS }, () => {
+  test('stores the user-data contexts byte for byte, in order, readable only by root', async () => {
+    using tree = await treeWithAgent()
+    const userData = mixed([
+      ['Content-Type: text/cloud-config', '#cloud-config\nfinal_message: hello\n'],
+      ['Content-Type: text/x-amiconfig', CONTEXT],
+      ['Content-Type: text/amiconfig-user-data\nContent-Transfer-Encoding: base64', STRANGE.toString('base64')],
+    ])
+    const parts = await boot(tree.root, userData)
+    expect(readdirSync(parts).sort()).toEqual(['complete', 'part-001', 'part-002'])
+    expect(readFileSync(join(parts, 'part-001'), 'utf8').trimEnd()).toBe(CONTEXT.trimEnd())
+    expect(readFileSync(join(parts, 'part-002'))).toEqual(STRANGE)
+    expect(lstatSync(parts).mode & 0o777).toBe(0o700)
+    for (const name of readdirSync(parts)) expect(lstatSync(join(parts, name)).mode & 0o777, name).toBe(0o600)
+    expect(readFileSync(join(tree.root, 'var/lib/cloud/instances/i-1/cloud-config.txt'), 'utf8')).toContain('hello')
 
-      // The second start of the same instance: /run was empty, and the parts are there again.
-      expect(readdirSync(await boot(tree.root, userData)).sort()).toEqual(['complete', 'part-001', 'part-002'])
-    })
+    // The second start of the same instance: /run was empty, and the parts are there again.
+    expect(readdirSync(await boot(tree.root, userData)).sort()).toEqual(['complete', 'part-001', 'part-002'])
+  })
 
-    test('does nothing without such a part, and uses vendor data only when the user-data has none', async () => {
-      using tree = await treeWithAgent()
-      expect(existsSync(await boot(tree.root, '#cloud-config\n{}\n'))).toBe(false)
-      // cloud-init keeps the user-data of an instance that it knows.
-      for (const name of ['data', 'instance', 'instances', 'sem']) {
-        rmSync(join(tree.root, 'var/lib/cloud', name), { recursive: true, force: true })
-      }
-      const vendor = mixed([['Content-Type: text/x-amiconfig', 'vendor']])
-      const parts = await boot(tree.root, mixed([['Content-Type: text/x-amiconfig', CONTEXT]]), vendor)
-      expect(readFileSync(join(parts, 'part-001'), 'utf8').trimEnd()).toBe(CONTEXT.trimEnd())
-      expect(readdirSync(parts).sort()).toEqual(['complete', 'part-001'])
-    })
+  test('does nothing without such a part, and uses vendor data only when the user-data has none', async () => {
+    using tree = await treeWithAgent()
+    expect(existsSync(await boot(tree.root, '#cloud-config\n{}\n'))).toBe(false)
+    // cloud-init keeps the user-data of an instance that it knows.
+    for (const name of ['data', 'instance', 'instances', 'sem']) {
+      rmSync(join(tree.root, 'var/lib/cloud', name), { recursive: true, force: true })
+    }
+    const vendor = mixed([['Content-Type: text/x-amiconfig', 'vendor']])
+    const parts = await boot(tree.root, mixed([['Content-Type: text/x-amiconfig', CONTEXT]]), vendor)
+    expect(readFileSync(join(parts, 'part-001'), 'utf8').trimEnd()).toBe(CONTEXT.trimEnd())
+    expect(readdirSync(parts).sort()).toEqual(['complete', 'part-001'])
+  })
 
-    test('is restored on the next boot after cloud-init clean removes it', async () => {
-      using tree = await treeWithAgent()
-      rmSync(join(tree.root, 'var/lib/cloud/handlers'), { recursive: true })
-      const { status, stderr } = spawnSync('systemd-tmpfiles', ['--create', `--root=${tree.root}`], {
-        encoding: 'utf8',
-      })
-      expect(stderr).not.toContain('muster')
-      expect([0, 65, 73]).toContain(status)
-      expect(readFileSync(join(tree.root, 'var/lib/cloud/handlers/muster_part_handler.py'), 'utf8')).toContain(
-        'amiconfig',
-      )
+  test('is restored on the next boot after cloud-init clean removes it', async () => {
+    using tree = await treeWithAgent()
+    rmSync(join(tree.root, 'var/lib/cloud/handlers'), { recursive: true })
+    const { status, stderr } = spawnSync('systemd-tmpfiles', ['--create', `--root=${tree.root}`], {
+      encoding: 'utf8',
     })
-  },
-)
+    expect(stderr).not.toContain('muster')
+    expect([0, 65, 73]).toContain(status)
+    expect(readFileSync(join(tree.root, 'var/lib/cloud/handlers/muster_part_handler.py'), 'utf8')).toContain(
+      'amiconfig',
+    )
+  })
+})

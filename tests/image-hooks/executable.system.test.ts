@@ -15,7 +15,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runMuster, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 
@@ -25,7 +24,7 @@ const SLOW_MS = 300_000
 /** Any user who is not root. */
 const NOBODY = 65_534
 
-describe.skipIf(!hasProgram('flock'))('the single executable', { timeout: SLOW_MS }, () => {
+describe('the single executable', { timeout: SLOW_MS }, () => {
   let folder = ''
   let agent = ''
   const root = () => join(folder, 'tree')
@@ -66,7 +65,7 @@ describe.skipIf(!hasProgram('flock'))('the single executable', { timeout: SLOW_M
     expect(await run('verify')).toMatchObject({ code: 0 })
   })
 
-  test.skipIf(!hasRoot())('works for an unprivileged user on their own tree, and reports who owns the files', () => {
+  test('works for an unprivileged user on their own tree, and reports who owns the files', { tags: ['root'] }, () => {
     for (const path of ['', 'usr', 'usr/lib', 'usr/lib/os-release']) chownSync(join(root(), path), NOBODY, NOBODY)
     const options = { uid: NOBODY, gid: NOBODY, encoding: 'utf8', cwd: folder } as const
     const own = spawnSync(agent, ['install', '--root', root()], options)

@@ -3,7 +3,6 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writ
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { PROJECT_ROOT } from '../program.ts'
 
 const RECIPES = join(PROJECT_ROOT, 'image-hooks/recipes')
@@ -39,7 +38,7 @@ describe('the recipes for image builders', () => {
   })
   afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-  test.skipIf(!hasProgram('shellcheck'))('pass shellcheck and are executable', () => {
+  test('pass shellcheck and are executable', { tags: ['shellcheck'] }, () => {
     const { status, stdout } = spawnSync('shellcheck', SCRIPTS, { cwd: RECIPES, encoding: 'utf8' })
     expect(status, stdout).toBe(0)
     for (const script of SCRIPTS) expect(statSync(join(RECIPES, script)).mode & 0o111, script).toBe(0o111)

@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { cacheFolder } from '../machine-cache.ts'
 import type { TestImage } from './build-image.ts'
 import type { Release, Variant } from './recipe.ts'
@@ -62,12 +61,4 @@ async function runBuilder(variant: Variant, options: TestImageOptions): Promise<
   const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve))
   if (code !== 0) throw new Error(`the image "${variant}" could not be built`)
   return JSON.parse(output) as TestImage
-}
-
-/** Returns the reason why images cannot be built here, or undefined if they can. */
-export function imageMissing(): string | undefined {
-  if (!hasRoot()) return 'building an image needs root'
-  const programs = ['mmdebstrap', 'apt-get', 'flock', 'unshare', 'systemctl', 'gpg', 'dpkg-scanpackages']
-  const missing = programs.filter((program) => !hasProgram(program))
-  return missing.length === 0 ? undefined : `building an image needs ${missing.join(', ')}`
 }

@@ -6,7 +6,7 @@ import { CLOUDS } from '../clouds/lxd/networks.ts'
 import { shareHomeFolder } from '../cluster/shared-folder.ts'
 import type { RunningProgram } from '../program.ts'
 import { until } from '../until.ts'
-import { EOS, IMAGE, type Instance, KINIT, lhcMissing, TIMEOUT_MS, useLhcSite } from './lhc-site.ts'
+import { EOS, IMAGE, type Instance, KINIT, TIMEOUT_MS, useLhcSite } from './lhc-site.ts'
 
 /* Unprivileged containers cannot mount NFS, so /home is a folder that both clouds have already mounted. */
 
@@ -20,7 +20,7 @@ apptainer exec ${IMAGE} sh /cvmfs/sft.cern.ch/lcg/views/setupViews.sh LCG >>"$MU
 touch ~/started/"$(hostname)"
 until [ -e ~/go ]; do sleep 1; done`
 
-describe.skipIf(lhcMissing())('htcondor-lhc on two clouds', { timeout: TIMEOUT_MS }, () => {
+describe('htcondor-lhc on two clouds', { tags: ['lxd-clouds', 'conda-channel'], timeout: TIMEOUT_MS }, () => {
   const { site, laptop, ssh, instances } = useLhcSite('htcondor-lhc')
   const isGateway = ({ hostname }: Instance) => !/^(head|cache|worker)-/.test(hostname)
   const namesIn = async (cloud: string) =>

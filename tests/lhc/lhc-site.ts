@@ -2,13 +2,11 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, beforeEach } from 'vitest'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CLOUDS } from '../clouds/lxd/networks.ts'
 import { MIRROR_ADDRESS } from '../image/recipe.ts'
 import { runTool } from '../image/run-tool.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { startProgram } from '../program.ts'
-import { cachedPackages, MIRRORS, packagesMissing } from '../real-work/servers.ts'
+import { cachedPackages, MIRRORS } from '../real-work/servers.ts'
 import { CVMFS_SERVER, publishCvmfsStandIn } from '../stock-images/market/cvmfs-stand-in.ts'
 import { layContainerImage } from '../trees/container-image.ts'
 import { copyTree } from '../trees/debian-tree.ts'
@@ -31,11 +29,6 @@ export const EOS = `root://${EOS_HOST}//eos/data`
 export const KINIT = `echo ${PASSWORD} | kinit lovelace@CERN.CH >/dev/null`
 export const IMAGE = '/cvmfs/unpacked.cern.ch/busybox'
 export const TIMEOUT_MS = 20 * 60_000
-
-/** Returns why the site cannot be started on this host, or undefined if it can. */
-export function lhcMissing(): string | undefined {
-  return lxdMissing() ?? imageMissing() ?? packagesMissing()
-}
 
 /** An instance of a cloud. */
 export interface Instance {

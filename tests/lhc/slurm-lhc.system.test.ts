@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { EOS, IMAGE, KINIT, lhcMissing, TIMEOUT_MS, useLhcSite } from './lhc-site.ts'
+import { EOS, IMAGE, KINIT, TIMEOUT_MS, useLhcSite } from './lhc-site.ts'
 
-describe.skipIf(lhcMissing())('slurm-lhc on one cloud', { timeout: TIMEOUT_MS }, () => {
+describe('slurm-lhc on one cloud', { tags: ['lxd-clouds', 'conda-channel'], timeout: TIMEOUT_MS }, () => {
   const { laptop, ssh, instances } = useLhcSite('slurm-lhc')
 
   test('the head has /cvmfs, also in containers', async () => {

@@ -50,8 +50,6 @@ export interface Machine {
 export interface MachineMaker<M extends Machine = Machine> {
   /** For messages: `nspawn`, `QEMU`. */
   readonly kind: string
-  /** Returns the reason why such machines cannot be created here, or undefined if they can. */
-  missing(): string | undefined
   /** Creates a machine, powered off. */
   make(location: MachineLocation, parts: MachineParts): Promise<M>
 }

@@ -1,7 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
 import { type Ended, startProgram } from '../program.ts'
@@ -33,10 +32,6 @@ const SHUT_DOWN_LIMIT_MS = 180_000
 /** Runs machines as containers with their own init. They share the host's kernel, but boot in seconds. */
 export const nspawnMaker: MachineMaker<Container> = {
   kind: 'nspawn',
-  missing() {
-    if (!hasRoot()) return 'systemd-nspawn needs root'
-    return hasProgram('systemd-nspawn') ? undefined : 'needs systemd-nspawn (Debian package systemd-container)'
-  },
   make: makeContainer,
 }
 

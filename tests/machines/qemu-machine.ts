@@ -1,7 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Qmp } from '@muster/clouds/hypervisors/qmp.ts'
-import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
@@ -29,12 +28,6 @@ const SHUT_DOWN_LIMIT_MS = 300_000
 export function createQemuMaker(options: QemuOptions = {}): MachineMaker {
   return {
     kind: 'QEMU',
-    missing() {
-      if (!hasRoot()) return 'the image and the network need root'
-      const packages = { 'qemu-system-x86_64': 'qemu-system-x86', xorriso: 'xorriso', debugfs: 'e2fsprogs' }
-      const lacking = Object.entries(packages).filter(([program]) => !hasProgram(program))
-      return lacking.length === 0 ? undefined : `needs ${lacking.map(([, name]) => name).join(', ')}`
-    },
     async make(location, parts) {
       const { disk = '', kernel } = await testImage(parts.variant, { hasDisk: true })
       await copyDisk(disk, location.folder)

@@ -3,7 +3,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTestFleet } from '@muster/coordinator/test/test-fleet.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import { startCoordinator } from '../running/coordinator.ts'
@@ -30,7 +29,7 @@ test('the alerts, the dashboard and the guide name only metrics that have values
   }
 })
 
-describe.runIf(hasProgram('promtool'))('promtool', () => {
+describe('promtool', { tags: ['promtool'] }, () => {
   test('accepts the alert rules, which fire when they should', () => {
     expectPromtoolToPass(['check', 'rules', ALERTS])
     expectPromtoolToPass(['test', 'rules', 'tests/monitoring/alert-cases.yml'])

@@ -3,9 +3,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import { requestAgent } from '@muster/vm-agent/control/control-client.ts'
 import type { NetworkStatus } from '@muster/vm-agent/network/network-status.ts'
 import { expect } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { createMeshRig, type MeshRig } from '../rig/mesh-rig.ts'
-import { labMissing } from '../rig/namespaces.ts'
 import type { RigMachine } from '../rig/rig-machine.ts'
 import { until } from '../until.ts'
 import { createNatLab, type NatHost, type NatLab } from './nat-lab.ts'
@@ -24,14 +22,6 @@ export const PATIENCE = { timeoutMs: 150_000, everyMs: 500 } as const
 /** The time in which the network promises to heal. Its timers take about half of it. */
 const HEALING_MS = 60_000
 const ECHO_PORT = 5001
-
-/** Why the world cannot be built here; undefined if it can. */
-export function networkMissing(): string | undefined {
-  const program = ['wg', 'wireguard-go', 'ping', 'socat', 'conntrack', 'faketime', 'dig'].find(
-    (one) => !hasProgram(one),
-  )
-  return labMissing() ?? (program && `the overlay network's tests need the program ${program}`)
-}
 
 /** A member of the cluster on its host. */
 export interface NetworkMachine {

@@ -1,17 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { imageMissing, testImage } from '../image/test-image.ts'
+import { testImage } from '../image/test-image.ts'
 import { CASES } from '../machines/cases/all.ts'
 import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { createSite, type Site } from '../machines/site.ts'
-import { labMissing } from '../rig/namespaces.ts'
 
-const missing = imageMissing() ?? nspawnMaker.missing() ?? labMissing()
 /** The first run on a host builds a Debian tree and the agent's executable. */
 const IMAGE_LIMIT_MS = 900_000
 /** Several boots each, on machines that may be busy. */
 const CASE_LIMIT_MS = 600_000
 
-describe.skipIf(missing !== undefined)('machines in systemd-nspawn', () => {
+describe('machines in systemd-nspawn', { tags: ['nspawn-machines', 'lab'] }, () => {
   let site: Site
 
   beforeAll(async () => {

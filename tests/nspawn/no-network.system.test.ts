@@ -1,11 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { imageMissing, testImage } from '../image/test-image.ts'
+import { testImage } from '../image/test-image.ts'
 import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { createSite, type Site } from '../machines/site.ts'
 import { startProgram } from '../program.ts'
-import { labMissing } from '../rig/namespaces.ts'
 
-const missing = imageMissing() ?? nspawnMaker.missing() ?? labMissing()
 /** The first run on a host builds a Debian tree and the agent's executable. */
 const IMAGE_LIMIT_MS = 900_000
 const CASE_LIMIT_MS = 600_000
@@ -16,7 +14,7 @@ async function ip(namespace: string, ...args: readonly string[]): Promise<void> 
   if (code !== 0) throw new Error(`ip ${args.join(' ')}: ${stderr}`)
 }
 
-describe.skipIf(missing !== undefined)('a machine that boots before its network is up', () => {
+describe('a machine that boots before its network is up', { tags: ['nspawn-machines', 'lab'] }, () => {
   let site: Site
   let namespace = ''
   let gateway = ''

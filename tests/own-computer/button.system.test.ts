@@ -9,13 +9,12 @@ import { launchChromium, openPageOf } from '../browser/chromium.ts'
 import { chooseContext } from '../browser/page-actions.ts'
 import { saveScreenshot } from '../browser/screenshots.ts'
 import { readStored } from '../browser/stack.ts'
-import { hasChromium } from '../capabilities.ts'
 import { createReleases } from '../machines/releases.ts'
 import { outputOf } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import type { Coordinator } from '../running/coordinator.ts'
 import { freePort } from '../running/free-port.ts'
-import { type Computer, computerMissing, createComputer } from './computer.ts'
+import { type Computer, createComputer } from './computer.ts'
 import { pinOf } from './registered-computer.ts'
 
 const BOOT_MS = 1_500_000
@@ -53,7 +52,7 @@ open.help = Then open, and enter the token
 const EXAM = '[cernvm]\nusers=candidate:candidate:\n\n[usage]\nlogin = ssh candidate@{{self.address}}\n'
 const FAILING = '#cloud-config\nruncmd: [exit 1]\n'
 
-describe.runIf(computerMissing() === undefined && hasChromium())('Run on my computer', { timeout: BOOT_MS }, () => {
+describe('Run on my computer', { tags: ['chromium', 'own-computer'], timeout: BOOT_MS }, () => {
   const stack = new AsyncDisposableStack()
   let laptop: Computer
   let coordinator: Coordinator

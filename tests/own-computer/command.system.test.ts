@@ -5,14 +5,14 @@ import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
-import { type Computer, computerMissing, createComputer } from './computer.ts'
+import { type Computer, createComputer } from './computer.ts'
 
 const SLOW_MS = 20 * 60_000
 const CONTEXT = readFileSync(new URL('page.context', import.meta.url), 'utf8')
 const RUN = 'muster vm run bob/page --yes --cpus 1 --set message=hello --folder "my work" --port 9000:8000'
 const LISTEN = `exec node -e 'net.createServer().listen(process.argv[1], "127.0.0.1", () => console.log("ready"))'`
 
-describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLOW_MS }, () => {
+describe('muster vm run', { tags: ['own-computer'], timeout: SLOW_MS }, () => {
   let computer: Computer
   let api: ApiClient
   const start = (command: string) => computer.start(`. ./account; exec ${command}`)

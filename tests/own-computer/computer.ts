@@ -5,11 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
-import { hasProgram } from '../capabilities.ts'
 import { type Mirror, startMirror } from '../image/mirror.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { PROJECT_ROOT, type ProgramOptions, type RunningProgram, startProgram } from '../program.ts'
-import { ip, labMissing, sweepNamespaces } from '../rig/namespaces.ts'
+import { ip, sweepNamespaces } from '../rig/namespaces.ts'
 import { openWindow } from '../rig/window.ts'
 import { type Coordinator, type CoordinatorOptions, startCoordinator } from '../running/coordinator.ts'
 import { freePort } from '../running/free-port.ts'
@@ -64,13 +62,6 @@ ip netns delete "$0"
 rm -rf "$1"`
 
 let computerCount = 0
-
-/** Returns the reason why no computer can be created here, or undefined if one can. */
-export function computerMissing(): string | undefined {
-  if (process.arch !== 'x64') return 'the bootable test image is for x86-64'
-  const missing = ['qemu-system-x86_64', 'qemu-img', 'grub-mkimage', 'ssh'].filter((program) => !hasProgram(program))
-  return missing.length > 0 ? `local VMs need ${missing.join(', ')}` : (imageMissing() ?? labMissing())
-}
 
 /** Creates the computer. Its Linux programs come from MUSTER_PROGRAMS, or else are built. */
 export async function createComputer(options: ComputerOptions = {}): Promise<Computer> {

@@ -5,11 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MIRROR_ADDRESS } from '../image/recipe.ts'
 import { readLibrary } from '../library.ts'
 import { PROJECT_ROOT } from '../program.ts'
-import { installMissingPrograms, WINDOW_PROGRAMS } from '../run/programs.ts'
 import { CVMFS_SERVER, publishCvmfsStandIn } from '../stock-images/market/cvmfs-stand-in.ts'
 import { KEYS, openVncViewer } from '../stock-images/market/vnc-viewer.ts'
 import { until } from '../until.ts'
-import { type Computer, computerMissing, createComputer, SHARING_PACKAGES } from './computer.ts'
+import { type Computer, createComputer, SHARING_PACKAGES } from './computer.ts'
 
 const SLOW_MS = 60 * 60_000
 const PATIENTLY = { timeoutMs: 15 * 60_000, everyMs: 10_000 }
@@ -22,12 +21,11 @@ const X_SERVER =
 /** Points the VM to the CernVM-FS stand-in, and saves time under emulation. */
 const PREPARE = `echo ${MIRROR_ADDRESS} ${CVMFS_SERVER} >>/etc/hosts; sysctl kernel.randomize_va_space=0`
 
-describe.skipIf(computerMissing() !== undefined)('a desktop in a local VM', { timeout: SLOW_MS }, () => {
+describe('a desktop in a local VM', { tags: ['own-computer', 'Xtigervnc', 'qemu-gui'], timeout: SLOW_MS }, () => {
   let computer: Computer
   const inVm = (command: string) => computer.run(`muster vm ssh desktop --root '${command}'`)
 
   beforeAll(async () => {
-    expect(await installMissingPrograms(process.env['PATH'] ?? '', () => undefined, WINDOW_PROGRAMS)).toEqual([])
     const { desktop } = DISTRIBUTIONS['debian-12'].software
     const packages = [...SHARING_PACKAGES, ...('packages' in desktop ? desktop.packages : [])]
     computer = await createComputer({ packages, hasGraphics: true })

@@ -12,7 +12,6 @@ import { execute, isListening } from '@muster/clouds/hypervisors/qemu/monitor.ts
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { type CloudBed, describeCloud } from '../clouds/drivers/conformance.ts'
 import { newOrder, reaches, running } from '../clouds/drivers/instance-steps.ts'
 import { volumeSteps } from '../clouds/drivers/volume-conformance.ts'
@@ -87,7 +86,7 @@ async function bedWithMachine(keepsDisk = true) {
   return { ...bed, id: await bed.cloud.create({ ...newOrder(bed), keepsDisk }, signal) }
 }
 
-describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('the local driver', () => {
+describe('the local driver', { tags: ['x64', 'qemu-system-x86_64', 'qemu-img'] }, () => {
   describeCloud('this computer', openBed)
 
   test('starts a crashed machine with its volume, and with another ssh port if its own was taken', async () => {

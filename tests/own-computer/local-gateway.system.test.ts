@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { launchChromium, openPage } from '../browser/chromium.ts'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
-import { type Computer, computerMissing, createComputer } from './computer.ts'
+import { type Computer, createComputer } from './computer.ts'
 import { processesOf, reboot } from './processes.ts'
 
 const TIMEOUT_MS = 900_000
@@ -15,7 +15,7 @@ clouds: [{ agent: local }]
 `
 const UP = 'muster up idle/idle.yaml --yes'
 
-describe.skipIf(computerMissing())('the background processes of the local cloud', { timeout: TIMEOUT_MS }, () => {
+describe('the background processes of the local cloud', { tags: ['own-computer'], timeout: TIMEOUT_MS }, () => {
   let computer: Computer
   beforeAll(async () => {
     computer = await createComputer()

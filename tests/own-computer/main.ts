@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
-import { installMissingPrograms, NEEDED_PROGRAMS, VM_PROGRAMS } from '../run/programs.ts'
+import { installNeeds } from '../needs/install.ts'
 import { signUp } from '../running/account.ts'
 import { createComputer, SHARING_PACKAGES } from './computer.ts'
 
@@ -11,7 +11,7 @@ import { createComputer, SHARING_PACKAGES } from './computer.ts'
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({ options: { coordinator: { type: 'boolean' } }, allowPositionals: true })
   const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
-  await installMissingPrograms(process.env['PATH'] ?? '', report, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
+  await installNeeds(['own-computer', 'system-tools'], report)
   await using computer = await createComputer({ packages: [...SHARING_PACKAGES, ...positionals], isFromSources: true })
   if (values.coordinator === true) {
     const { url } = await computer.startCoordinator()

@@ -30,7 +30,6 @@ import { UNKNOWN_CLIENT_RESPONSE } from '@muster/protocol/wire/machines/orders.t
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, afterEach, assert, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { openTestClient } from '../owner.ts'
 import { outputOf } from '../program.ts'
@@ -41,7 +40,6 @@ import { createHome, enterPin, pinOf, untilExited } from './registered-computer.
 const TEXT = '[cernvm]\norganisations=ALICE\n'
 const PROPOSAL = { context: { name: 'desk', digest: digestText(TEXT) }, text: TEXT, isStrict: false }
 const WAITING = { clock: systemClock, signal: new AbortController().signal }
-const HAS_PROGRAMS = ['qemu-system-x86_64', 'qemu-img', 'ssh'].every((name) => hasProgram(name))
 
 function newVm(name: string, size: Partial<VmSize> = {}, folders: string[] = []): NewVm {
   return {
@@ -61,7 +59,7 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
+describe('a registered computer', { tags: ['qemu-system-x86_64', 'qemu-img', 'ssh'] }, () => {
   let home: Awaited<ReturnType<typeof createHome>>
   let owner: OwnerClient
   let keys: MachineKeys
@@ -240,7 +238,7 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
   })
 })
 
-describe.runIf(HAS_PROGRAMS)('muster vm register', () => {
+describe('muster vm register', { tags: ['qemu-system-x86_64', 'qemu-img', 'ssh'] }, () => {
   test('ends after three wrong PINs', async () => {
     const guesser = await openTestClient((await signUp(coordinator.url, 'mallory')).api)
     await using home = await createHome(coordinator.url)

@@ -7,7 +7,6 @@ import { checkProgram } from '@muster/packaging/check-program.ts'
 import { DATABASE_ADDON, shippedProgram } from '@muster/packaging/shipped-program.ts'
 import { compareVersions, neededGlibc } from '@muster/packaging/symbol-versions.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { NEWER_VERSION } from './newer-version.ts'
@@ -16,7 +15,7 @@ const ADDON = join(import.meta.dirname, '../..', `${DATABASE_ADDON}${process.arc
 const WITHOUT_DATABASE = ['muster-agent', 'muster-cloud-agent', 'muster'] as const
 const PROGRAMS = [...WITHOUT_DATABASE, 'muster-coordinator'] as const
 
-describe.skipIf(!hasProgram('readelf'))('the executable built from the current sources', { timeout: 300_000 }, () => {
+describe('the executable built from the current sources', { tags: ['readelf'], timeout: 300_000 }, () => {
   test('is built once for concurrent callers, and runs', async () => {
     const [one, other] = await Promise.all([cachedBuild(), cachedBuild()])
     expect(other).toEqual(one)
@@ -58,7 +57,7 @@ describe.skipIf(!hasProgram('readelf'))('the executable built from the current s
     expect(unpacked()).toEqual([])
   })
 
-  test.runIf(process.geteuid?.() === 0)('a coordinator runs where only its data folder is not noexec', async () => {
+  test('a coordinator runs where only its data folder is not noexec', { tags: ['root'] }, async () => {
     const { file } = await cachedBuild({ name: 'muster-coordinator' })
     const folder = mkdtempSync(join(tmpdir(), 'muster-noexec-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

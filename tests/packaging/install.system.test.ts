@@ -1,16 +1,15 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { architectureOf, HOST, tripletOf } from '@muster/packaging/architecture.ts'
+import { architectureOf, tripletOf } from '@muster/packaging/architecture.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { launchChromium, openPage } from '../browser/chromium.ts'
 import { pairInPage } from '../browser/page-actions.ts'
-import { CHROMIUM, canUseConda, hasChromium, hasProgram } from '../capabilities.ts'
-import { imageMissing } from '../image/test-image.ts'
+import { CHROMIUM } from '../needs/catalog.ts'
 import { CLIENT_SCOPES, exerciseGeneratedClient } from '../openapi/generated-client.ts'
-import { findPostgresPrograms, startPostgres } from '../postgres/postgres-server.ts'
+import { startPostgres } from '../postgres/postgres-server.ts'
+import { findPostgresPrograms } from '../postgres/program-folders.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
-import { labMissing } from '../rig/namespaces.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { installFromConda } from '../trees/conda.ts'
 import { until } from '../until.ts'
@@ -22,18 +21,25 @@ const release = process.env['MUSTER_RELEASE'] ?? join(folder, 'release')
 const DOMAIN = 'muster.local'
 const PASSWORD = 'a long and unusual passphrase'
 const TIMEOUT_MS = 1_800_000
-const canRun =
-  (imageMissing() ?? labMissing()) === undefined &&
-  hasChromium() &&
-  hasProgram('buildah') &&
-  hasProgram('qemu-aarch64') &&
-  HOST === 'x64'
 
 const run = async (program: string, ...args: readonly string[]) => (await outputOf(startProgram(program, args))).trim()
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.skipIf(!canRun)('a release', { timeout: TIMEOUT_MS }, () => {
+describe('a release', {
+  tags: [
+    'chromium',
+    'appliance',
+    'lab',
+    'rpmbuild',
+    'systemd-nspawn',
+    'arm64-libraries',
+    'buildah',
+    'qemu-aarch64',
+    'x64',
+  ],
+  timeout: TIMEOUT_MS,
+}, () => {
   beforeAll(async () => {
     if (existsSync(release)) return
     const [main, key] = [join(PROJECT_ROOT, 'packaging/src/release/main.ts'), join(folder, 'key')]
@@ -97,7 +103,7 @@ describe.skipIf(!canRun)('a release', { timeout: TIMEOUT_MS }, () => {
     expect(await machine.must('muster-cloud-agent --version')).toBe(await server.must('muster-coordinator --version'))
   })
 
-  describe.skipIf(!canUseConda())('with the tools of other projects', () => {
+  describe('with the tools of other projects', { tags: ['conda'] }, () => {
     const tool = (name: string) => join(folder, 'tools/bin', name)
     beforeAll(() => {
       const packages = ['actionlint', 'caddy', 'docker-compose']

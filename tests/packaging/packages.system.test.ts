@@ -9,18 +9,16 @@ import { makeDebianPackage } from '@muster/packaging/packages.ts'
 import { makeRpmPackage } from '@muster/packaging/rpm-package.ts'
 import { shippedProgram } from '@muster/packaging/shipped-program.ts'
 import { afterAll, describe, expect, test } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { NEWER_VERSION } from './newer-version.ts'
 
-const canBuild = canBuildTrees() && hasProgram('dpkg-deb') && hasProgram('rpmbuild')
 const folder = mkdtempSync(join(tmpdir(), 'muster-packages-'))
 const CONF = 'etc/muster/agent.conf'
 const ENABLED = 'etc/systemd/system/multi-user.target.wants/muster-agent.service'
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => {
+describe('packages of the agent', { tags: ['trees', 'dpkg-deb', 'rpmbuild'], timeout: 600_000 }, () => {
   test("the Debian package installs, upgrades, removes and purges, and preserves an administrator's changes", async () => {
     const usual = await agent()
     const [first, second] = [debian(usual), debian(await agent(NEWER_VERSION))]

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { architectureOf, canRun, HOST, runExecutable } from '@muster/packaging/architecture.ts'
+import { architectureOf, HOST, runExecutable } from '@muster/packaging/architecture.ts'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { writeDelta } from '@muster/packaging/executable.ts'
 import { decodeDelta } from '@muster/runtime/files/executable-delta.ts'
@@ -30,7 +30,9 @@ function expectWorkingAgent(agent: string): void {
   expect(readFileSync(join(root, 'etc/hostname'), 'utf8')).toBe('applied\n')
 }
 
-test.runIf(canRun('arm64'))('the arm64 agent, restored from its delta, applies a context', async () => {
+test('the arm64 agent, restored from its delta, applies a context', {
+  tags: ['qemu-aarch64', 'arm64-libraries'],
+}, async () => {
   const delta = await writeDelta((await cachedBuild({ architecture: 'arm64' })).file, folder)
   const agent = join(folder, 'arm64/muster-agent')
   await restoreExecutable(decodeDelta(readFileSync(delta)), agent, {})

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { type Machine, startMachine } from '../running/agent.ts'
 import { proposalOf } from '../running/claim.ts'
@@ -71,7 +70,7 @@ async function applyUntilScriptRuns(
   return { finished }
 }
 
-describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
+describe('SIGTERM during an apply', { tags: ['trees'] }, () => {
   test('stops the script, rolls back, reports the result and exits 0', async () => {
     const scene = await pairedScene()
     const { machine, person, hostname } = scene

@@ -5,7 +5,7 @@ import { createCommandLine } from '../cli/harness/command-line.ts'
 import { issueMachine, OBEDIENT } from '../cli/harness/scripted-machine.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
-import { findPostgresPrograms } from './postgres-server.ts'
+import { findPostgresPrograms } from './program-folders.ts'
 
 const DATABASE = 'coordinators'
 const TEXT = '[cernvm]\nusers=alice:alice:a-secret-of-the-context\n'

@@ -1,6 +1,7 @@
 import './provided.ts'
 import type { TestProject } from 'vitest/node'
-import { findPostgresPrograms, startPostgres } from './postgres-server.ts'
+import { startPostgres } from './postgres-server.ts'
+import { findPostgresPrograms } from './program-folders.ts'
 
 /** Starts one server for all test files of a project; it ends with them. */
 export default async function setUp(project: TestProject): Promise<(() => Promise<void>) | undefined> {

@@ -3,9 +3,7 @@ import { once } from 'node:events'
 import { chownSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { hasProgram } from '../run/programs.ts'
 import { until } from '../until.ts'
-import { postgresProgramFolders } from './program-folders.ts'
 
 /** A PostgreSQL server of the tests' own, reached by a socket in its folder, with nothing in it yet. */
 export interface PostgresServer {
@@ -25,11 +23,6 @@ const SETTINGS = [
   'max_connections=300',
   'shared_buffers=32MB',
 ]
-
-/** The folder of the server's programs, newest version first; undefined when it is not installed. */
-export function findPostgresPrograms(): string | undefined {
-  return postgresProgramFolders().find((folder) => hasProgram('initdb', folder) && hasProgram('postgres', folder))
-}
 
 /**
  * Starts a server in a temporary folder and waits until it responds. PostgreSQL refuses to run as root, so root runs it

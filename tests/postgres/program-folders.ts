@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { hasProgram } from '../needs/probes.ts'
 
 /** Where Debian's packages put each version of PostgreSQL. */
 const DEBIAN_FOLDER = '/usr/lib/postgresql'
@@ -13,4 +14,9 @@ export function postgresProgramFolders(debianFolder = DEBIAN_FOLDER): readonly s
   } catch {
     return []
   }
+}
+
+/** The folder of the server's programs, newest version first; undefined when it is not installed. */
+export function findPostgresPrograms(): string | undefined {
+  return postgresProgramFolders().find((folder) => hasProgram('initdb', folder) && hasProgram('postgres', folder))
 }

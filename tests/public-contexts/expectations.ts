@@ -1,5 +1,6 @@
+import { isAvailable } from '../needs/missing.ts'
 import { desktop, type Expectation, type ExpectedFile } from './expectation.ts'
-import { hasPublicContexts, type PublicContext, readPublicContext } from './public-context.ts'
+import { type PublicContext, readPublicContext } from './public-context.ts'
 
 /**
  * The first user created on a machine can become root and use containers: `wheel` as on CernVM, and `sudo` as Debian
@@ -23,7 +24,7 @@ function icon(user: string, name: string, content: RegExp): readonly ExpectedFil
 
 /** The value of `desktop_icons`, which is kept as it was given; the icons themselves are compared decoded. */
 function iconsIn(context: PublicContext): string {
-  if (!hasPublicContexts()) return ''
+  if (!isAvailable('outside-data')) return ''
   return /^desktop_icons=(.+)$/m.exec(readPublicContext(context))?.[1] ?? ''
 }
 

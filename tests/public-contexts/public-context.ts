@@ -1,6 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { PROJECT_ROOT } from '../program.ts'
+import { OUTSIDE_DATA } from '../needs/catalog.ts'
 
 /**
  * Contexts that the CernVM project published: the real input that Muster must understand. They are others' work and so
@@ -20,12 +20,7 @@ export const PUBLIC_CONTEXTS = [
 /** Name of one of them. */
 export type PublicContext = (typeof PUBLIC_CONTEXTS)[number]
 
-const FOLDER = join(PROJECT_ROOT, '../shared/data/public-contexts')
-
-/** Whether the folder with them is there. */
-export function hasPublicContexts(): boolean {
-  return existsSync(FOLDER)
-}
+const FOLDER = join(OUTSIDE_DATA, 'public-contexts')
 
 /** File of one of them. */
 export function publicContextPath(name: PublicContext): string {

@@ -7,14 +7,14 @@ import { printDocument } from '@muster/contexts/userdata/document.ts'
 import { findContext } from '@muster/vm-agent/user-data/find-context.ts'
 import { describe, expect, test } from 'vitest'
 import { FACTS } from '../browser/contexts/contexts-entry.ts'
-import { hasPublicContexts, PUBLIC_CONTEXTS, publicContextPath, readPublicContext } from './public-context.ts'
+import { PUBLIC_CONTEXTS, publicContextPath, readPublicContext } from './public-context.ts'
 
-test.runIf(hasPublicContexts())('the public contexts match the known list', () => {
+test('the public contexts match the known list', { tags: ['outside-data'] }, () => {
   const files = readdirSync(dirname(publicContextPath('alice')))
   expect(files.toSorted()).toEqual(PUBLIC_CONTEXTS.map((name) => `${name}.context`))
 })
 
-describe.runIf(hasPublicContexts()).each(PUBLIC_CONTEXTS)('the public context %s', (name) => {
+describe.each(PUBLIC_CONTEXTS)('the public context %s', { tags: ['outside-data'] }, (name) => {
   test('round-trips byte for byte', () => {
     const text = readPublicContext(name)
     expect(printDocument(decodeContext(text))).toBe(text)

@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { canBuildTrees, canUseConda } from '../capabilities.ts'
 import { readLibrary } from '../library.ts'
 import { runMuster, startProgram } from '../program.ts'
 import { layContainerImage } from '../trees/container-image.ts'
@@ -26,7 +25,7 @@ user="$2"
 shift 2
 exec setpriv --reuid "$user" --regid "$user" --init-groups env HOME="/home/$user" "$@"`
 
-describe.runIf(canBuildTrees() && canUseConda())('Apptainer, as contexts configure it', () => {
+describe('Apptainer, as contexts configure it', { tags: ['trees', 'conda'] }, () => {
   let tree: TreeCopy
   /** Each context replaces the previous one. */
   const apply = async (stdin: string) => {

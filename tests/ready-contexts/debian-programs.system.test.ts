@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { readLibrary } from '../library.ts'
 import { runMuster, startProgram } from '../program.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
@@ -19,7 +18,7 @@ unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; mount -t tmpfs tmpfs "$1/de
 "$2" "$3"`
 const PROXY_CLIENT = join(import.meta.dirname, 'proxy-client.ts')
 
-describe.runIf(canBuildTrees())("ready contexts with Debian's own programs", () => {
+describe("ready contexts with Debian's own programs", { tags: ['trees'] }, () => {
   let tree: TreeCopy
   /** Each context replaces the previous one. */
   const apply = async (name: string, values: Readonly<Record<string, string>> = {}) => {

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { readParameters } from '@muster/contexts/parameters/declarations.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
 import { type Ended, runMuster } from '../program.ts'
 import { enabledState, sourceSettings } from '../public-contexts/inspect-tree.ts'
@@ -75,7 +74,7 @@ function inCluster(name: string): string {
   return readLibrary(name).replaceAll(/\{\{.*?\}\}/g, (placeholder) => CLUSTER_VALUES[placeholder] ?? placeholder)
 }
 
-describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (name) => {
+describe.each(LIBRARY)('%s.context in a small Debian', { tags: ['trees'] }, (name) => {
   let tree: TreeCopy
   let applied: Ended
   const apply = () => {

@@ -1,7 +1,6 @@
 import { globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { until } from '../until.ts'
 import { DEFAULT_KEY, type Guest } from './guest.ts'
@@ -73,10 +72,9 @@ async function setUpSsh({ cli }: World, head: Guest): Promise<void> {
   )
 }
 
-const canRun = canBuildTrees() && hasProgram('qemu-system-x86_64')
-
-describe.runIf(canRun).each(['wireguard', 'native'] as const)(
+describe.each(['wireguard', 'native'] as const)(
   'a cluster on real kernels, with network: %s',
+  { tags: ['qemu-machines'] },
   (network) => {
     const stack = new AsyncDisposableStack()
     const hasSlurm = network === 'wireguard'
@@ -130,30 +128,32 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
       await worker.must('! grep " /mnt " /proc/mounts && ip netns delete stranger')
     })
 
-    test.runIf(hasSlurm)('a job is ended at its memory limit', async () => {
-      const job = (mib: number) =>
-        head.run(as('ada', `srun --mem=100M python3 -S -c 'print(len(b"x" * (${mib} << 20)) >> 20)'`))
-      expect(await job(20)).toEqual({ code: 0, output: '20' })
-      expect((await job(400)).output).toMatch(/Out Of Memory|oom.kill/i)
-    })
+    if (hasSlurm)
+      test('a job is ended at its memory limit', async () => {
+        const job = (mib: number) =>
+          head.run(as('ada', `srun --mem=100M python3 -S -c 'print(len(b"x" * (${mib} << 20)) >> 20)'`))
+        expect(await job(20)).toEqual({ code: 0, output: '20' })
+        expect((await job(400)).output).toMatch(/Out Of Memory|oom.kill/i)
+      })
 
-    test.runIf(hasSlurm)('each task of a sweep has its own folder over NFS, and its results come home', async () => {
-      const { cli } = world
-      await setUpSsh(world, head)
-      const cwd = join(cli.folder, 'study')
-      mkdirSync(cwd)
-      for (const name of ['a.in', 'b.in', 'c.in', 'log']) cli.file(`study/${name}`, `${name}\n`)
-      const task = 'tr a-z A-Z <{} >{}.out && cat {} >>log && rm *.in'
-      const args = ['run', '--cluster', 'head', '--each', '*.in', '--', 'sh', '-c', task]
-      const { code, stderr } = await cli.start(args, { cwd, env: { HOME: cli.folder } }).ended
-      expect(code, stderr).toBe(0)
-      const read = (pattern: string) =>
-        globSync(join(cwd, pattern))
-          .toSorted()
-          .map((path) => readFileSync(path, 'utf8'))
-      expect(read('*.out')).toEqual(['A.IN\n', 'B.IN\n', 'C.IN\n'])
-      expect(read('job-*/*/log')).toEqual(['log\na.in\n', 'log\nb.in\n', 'log\nc.in\n'])
-    })
+    if (hasSlurm)
+      test('each task of a sweep has its own folder over NFS, and its results come home', async () => {
+        const { cli } = world
+        await setUpSsh(world, head)
+        const cwd = join(cli.folder, 'study')
+        mkdirSync(cwd)
+        for (const name of ['a.in', 'b.in', 'c.in', 'log']) cli.file(`study/${name}`, `${name}\n`)
+        const task = 'tr a-z A-Z <{} >{}.out && cat {} >>log && rm *.in'
+        const args = ['run', '--cluster', 'head', '--each', '*.in', '--', 'sh', '-c', task]
+        const { code, stderr } = await cli.start(args, { cwd, env: { HOME: cli.folder } }).ended
+        expect(code, stderr).toBe(0)
+        const read = (pattern: string) =>
+          globSync(join(cwd, pattern))
+            .toSorted()
+            .map((path) => readFileSync(path, 'utf8'))
+        expect(read('*.out')).toEqual(['A.IN\n', 'B.IN\n', 'C.IN\n'])
+        expect(read('job-*/*/log')).toEqual(['log\na.in\n', 'log\nb.in\n', 'log\nc.in\n'])
+      })
 
     test('a writing job stalls while its server is replaced, and keeps its lock and every line', async () => {
       await head.must(as('ada', `cat >writer.py <<'PYTHON'\n${WRITER}\nPYTHON`))
@@ -190,35 +190,39 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
       expect(await world.machine(WORKER)).toBe(worker)
     })
 
-    test.runIf(!hasSlurm)('a full home is reported until its volume has grown', async () => {
-      await head.must(
-        as('ada', 'for size in 64M 1M 4k; do while fallocate -l $size fill-$((n += 1)); do :; done; done; true'),
-      )
-      for (const name of ['head-0', WORKER]) await world.machine(name, ({ reason }) => / is full: /.test(reason))
-      await head.must('setpriv --reuid=slurm --regid=slurm --init-groups head -c 4M /dev/zero >/srv/home/state/reserve')
-      await world.deploy(definitionOf(network, 2))
-      await world.machine('head-0')
-      expect(await world.machine(WORKER)).toBe(worker)
-      await worker.must(as('ada', 'fallocate -l 500M more'))
-    })
+    if (!hasSlurm)
+      test('a full home is reported until its volume has grown', async () => {
+        await head.must(
+          as('ada', 'for size in 64M 1M 4k; do while fallocate -l $size fill-$((n += 1)); do :; done; done; true'),
+        )
+        for (const name of ['head-0', WORKER]) await world.machine(name, ({ reason }) => / is full: /.test(reason))
+        await head.must(
+          'setpriv --reuid=slurm --regid=slurm --init-groups head -c 4M /dev/zero >/srv/home/state/reserve',
+        )
+        await world.deploy(definitionOf(network, 2))
+        await world.machine('head-0')
+        expect(await world.machine(WORKER)).toBe(worker)
+        await worker.must(as('ada', 'fallocate -l 500M more'))
+      })
 
-    test.runIf(hasSlurm)('after a reboot, a worker takes no job until the home is back', async () => {
-      // A masked unit has no stop command, so the kernel's threads would keep serving.
-      await head.must('systemctl mask --runtime --now nfs-server && rpc.nfsd 0')
-      await worker.must('sync --file-system /etc && touch /run/before')
-      await worker.control('system_reset', {})
-      await succeeds(worker, '! test -e /run/before && grep -E "refused|not respond" /run/muster-home/problem')
-      await worker.must('! pidof slurmd')
-      await world.machine('head-0', ({ reason }) => reason.includes('the NFS server is not running'))
-      // The head's agent starts it again by itself.
-      await head.must('systemctl unmask --runtime nfs-server')
-      await succeeds(worker, 'pidof slurmd && grep " /home nfs4 " /proc/mounts')
-      expect(await world.machine(WORKER)).toBe(worker)
-    })
+    if (hasSlurm)
+      test('after a reboot, a worker takes no job until the home is back', async () => {
+        // A masked unit has no stop command, so the kernel's threads would keep serving.
+        await head.must('systemctl mask --runtime --now nfs-server && rpc.nfsd 0')
+        await worker.must('sync --file-system /etc && touch /run/before')
+        await worker.control('system_reset', {})
+        await succeeds(worker, '! test -e /run/before && grep -E "refused|not respond" /run/muster-home/problem')
+        await worker.must('! pidof slurmd')
+        await world.machine('head-0', ({ reason }) => reason.includes('the NFS server is not running'))
+        // The head's agent starts it again by itself.
+        await head.must('systemctl unmask --runtime nfs-server')
+        await succeeds(worker, 'pidof slurmd && grep " /home nfs4 " /proc/mounts')
+        expect(await world.machine(WORKER)).toBe(worker)
+      })
   },
 )
 
-test.runIf(canRun)("a site's share becomes the home as soon as it is exported", async () => {
+test("a site's share becomes the home as soon as it is exported", { tags: ['qemu-machines'] }, async () => {
   await using stack = new AsyncDisposableStack()
   const world = await startWorld(stack)
   const site = await world.cloud.addOutsider('files')

@@ -1,11 +1,9 @@
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { createLaptop } from '../up/laptop.ts'
 import { startSite } from '../up/site.ts'
 import { equip, HOOK_TIMEOUT_MS, keepIfRequested, runIn, type Target, testRealWork } from './cases.ts'
-import { MIRRORS, serversMissing, startServers } from './servers.ts'
+import { MIRRORS, startServers } from './servers.ts'
 
 /** Uses each development tool, and prints `built` and `pip`. */
 const BUILD = `cd "$(mktemp -d)"
@@ -16,9 +14,10 @@ make --silent hello
 python3 -m venv venv
 venv/bin/pip --version | cut -c 1-3`
 
-const missing = lxdMissing() ?? imageMissing() ?? serversMissing()
-
-describe.skipIf(missing)('real work on the default cluster', { timeout: 300_000 }, () => {
+describe('real work on the default cluster', {
+  tags: ['lxd-clouds', 'conda-channel', 'registry'],
+  timeout: 300_000,
+}, () => {
   const stack = new AsyncDisposableStack()
   let target: Target
   beforeAll(async () => {

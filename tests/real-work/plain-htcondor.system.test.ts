@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { condorMissing } from '../htcondor/condor-machine.ts'
 import { type Campus, startCampus } from './campus.ts'
 import { equip, HOOK_TIMEOUT_MS, keepIfRequested, printedCommand, runIn, testRealWork } from './cases.ts'
-import { serversMissing } from './servers.ts'
 
-describe.skipIf(condorMissing() ?? serversMissing())('real work on a pool without Muster', { timeout: 300_000 }, () => {
+describe('real work on a pool without Muster', {
+  tags: ['htcondor', 'conda-channel', 'registry'],
+  timeout: 300_000,
+}, () => {
   const stack = new AsyncDisposableStack()
   let campus: Campus
   const target = () => ({ ...campus, host: 'campus', options: '--cluster campus' })

@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { slurmMissing } from '../slurm/slurm-machine.ts'
 import { type Campus, startCampus } from './campus.ts'
 import { equip, HOOK_TIMEOUT_MS, keepIfRequested, printedCommand, runIn, testRealWork } from './cases.ts'
-import { serversMissing } from './servers.ts'
 
 const OPTIONS = '--cluster campus --account physics --partition short'
 
-describe.skipIf(slurmMissing() ?? serversMissing())('real work on a Slurm without Muster', { timeout: 300_000 }, () => {
+describe('real work on a Slurm without Muster', {
+  tags: ['slurm', 'conda-channel', 'registry'],
+  timeout: 300_000,
+}, () => {
   const stack = new AsyncDisposableStack()
   let campus: Campus
   const target = (options = `${OPTIONS} --install-on login`) => ({ ...campus, host: 'campus', options })

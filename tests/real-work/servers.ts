@@ -1,6 +1,5 @@
 import { cpSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { canUseConda, hasProgram } from '../capabilities.ts'
 import type { Mirror } from '../image/mirror.ts'
 import { MIRROR_ADDRESS } from '../image/recipe.ts'
 import { cacheFolder } from '../machine-cache.ts'
@@ -25,18 +24,6 @@ export const S3_VARIABLES = {
   AWS_ENDPOINT_URL: `http://${S3}`,
   AWS_ACCESS_KEY_ID: 'ada',
   AWS_SECRET_ACCESS_KEY: 'only-for-the-survey',
-}
-
-/** Returns why the packages cannot be had on this host, or undefined if they can. */
-export function packagesMissing(): string | undefined {
-  if (process.arch !== 'x64') return 'the local conda channel is for x86-64'
-  return canUseConda() ? undefined : 'the local conda channel needs micromamba'
-}
-
-/** Returns why the servers cannot be started on this host, or undefined if they can. */
-export function serversMissing(): string | undefined {
-  const missing = ['docker-registry', 'buildah', 'busybox'].filter((program) => !hasProgram(program))
-  return missing.length === 0 ? packagesMissing() : `the local registry needs ${missing.join(', ')}`
 }
 
 /** Returns the folder of `build-packages.ts`. The first call on a machine downloads about 600 MB. */

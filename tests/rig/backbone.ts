@@ -1,7 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { hasProgram } from '../capabilities.ts'
 import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { cardAddress } from './gateway-address.ts'
@@ -131,11 +129,4 @@ function probeNetem(): boolean {
   } finally {
     ip([`netns del ${probe}`])
   }
-}
-
-/** Returns why slow links are unavailable on a host that supports labs, or undefined if they are available. */
-export function slowLinkMissing(): string | undefined {
-  if (hasNetem()) return undefined
-  if (!existsSync('/dev/net/tun')) return 'slow links need netem of the kernel, or its TAP devices'
-  return hasProgram('socat') ? undefined : 'slow links need the program socat of Debian package socat'
 }

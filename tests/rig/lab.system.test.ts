@@ -3,12 +3,10 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { PROJECT_ROOT } from '../program.ts'
 import { until } from '../until.ts'
-import { slowLinkMissing, wanAddress } from './backbone.ts'
+import { wanAddress } from './backbone.ts'
 import { createLab, type Lab, type LabHost } from './lab.ts'
 import type { LinkRule } from './link-rule.ts'
-import { labMissing } from './namespaces.ts'
 
-const missing = labMissing()
 let lab: Lab | undefined
 
 afterEach(async () => {
@@ -83,7 +81,7 @@ function networkOutside(): { readonly links: string; readonly namespaces: string
   return { links: print('-brief', 'link'), namespaces: own.join('\n') }
 }
 
-describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
+describe('a lab of network namespaces', { tags: ['lab'] }, () => {
   test('routes between its clouds, cuts links in one or both directions, and heals', async () => {
     lab = createLab([{ name: 'a' }, { name: 'b' }])
     const one = lab.addHost('a', 'one')
@@ -134,60 +132,55 @@ const NO_FAULT: LinkRule = { delayMs: 0, jitterMs: 0, lossShare: 0, duplicateSha
 /** Number of arrivals needed to confirm a delay. */
 const MANY = 100
 
-describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
-  'the link between the clouds of a lab',
-  () => {
-    const longest = (all: readonly Arrival[]) => Math.max(...all.map(({ tookMs }) => tookMs))
-    const shortest = (all: readonly Arrival[]) => Math.min(...all.map(({ tookMs }) => tookMs))
+describe('the link between the clouds of a lab', { tags: ['slow-links'] }, () => {
+  const longest = (all: readonly Arrival[]) => Math.max(...all.map(({ tookMs }) => tookMs))
+  const shortest = (all: readonly Arrival[]) => Math.min(...all.map(({ tookMs }) => tookMs))
 
-    test('delays traffic in both directions until the rule is removed, but never within a cloud', async () => {
-      lab = createLab([{ name: 'a' }, { name: 'b' }])
-      const [one, near, two, far] = [
-        lab.addHost('a', 'one'),
-        lab.addHost('a', 'near'),
-        lab.addHost('b', 'two'),
-        lab.addHost('b', 'far'),
-      ]
-      await lab.setLink({ ...NO_FAULT, delayMs: 300, jitterMs: 100 })
-      const [there, back, inside] = [await stream(one, two), await stream(far, near), await stream(two, far)]
-      for (const arrivals of [there, back]) {
-        await until('datagrams', () => (arrivals().length >= MANY ? true : undefined))
-        expect(shortest(arrivals())).toBeGreaterThanOrEqual(200)
-        expect(longest(arrivals())).toBeGreaterThan(300)
-      }
-      await arrives(inside, 'a fast datagram', ({ tookMs }) => tookMs < 200)
-      lab.heal()
-      const seen = there().length
-      await until('more datagrams', () => (there().length > seen + MANY ? true : undefined))
-      expect(shortest(there())).toBeGreaterThanOrEqual(200)
-      await lab.setLink(undefined)
-      await arrives(there, 'a fast datagram between clouds', ({ tookMs }) => tookMs < 200)
-    })
+  test('delays traffic in both directions until the rule is removed, but never within a cloud', async () => {
+    lab = createLab([{ name: 'a' }, { name: 'b' }])
+    const [one, near, two, far] = [
+      lab.addHost('a', 'one'),
+      lab.addHost('a', 'near'),
+      lab.addHost('b', 'two'),
+      lab.addHost('b', 'far'),
+    ]
+    await lab.setLink({ ...NO_FAULT, delayMs: 300, jitterMs: 100 })
+    const [there, back, inside] = [await stream(one, two), await stream(far, near), await stream(two, far)]
+    for (const arrivals of [there, back]) {
+      await until('datagrams', () => (arrivals().length >= MANY ? true : undefined))
+      expect(shortest(arrivals())).toBeGreaterThanOrEqual(200)
+      expect(longest(arrivals())).toBeGreaterThan(300)
+    }
+    await arrives(inside, 'a fast datagram', ({ tookMs }) => tookMs < 200)
+    lab.heal()
+    const seen = there().length
+    await until('more datagrams', () => (there().length > seen + MANY ? true : undefined))
+    expect(shortest(there())).toBeGreaterThanOrEqual(200)
+    await lab.setLink(undefined)
+    await arrives(there, 'a fast datagram between clouds', ({ tookMs }) => tookMs < 200)
+  })
 
-    test('drops, duplicates and reorders some frames', async () => {
-      lab = createLab([{ name: 'a' }, { name: 'b' }])
-      const [one, two] = [lab.addHost('a', 'one'), lab.addHost('b', 'two')]
-      await lab.setLink({ ...NO_FAULT, delayMs: 20, duplicateShare: 0.1, lossShare: 0.1 })
-      const arrivals = await stream(one, two)
-      await arrives(arrivals, 'a datagram twice', ({ number }, before) =>
-        before.some((other) => other.number === number),
-      )
-      await arrives(
-        arrivals,
-        'a gap',
-        ({ number }, before) => number > Math.max(-1, ...before.map((one) => one.number)) + 1,
-      )
-      await lab.setLink({ ...NO_FAULT, delayMs: 200, reorderShare: 0.1 })
-      const isOvertaken = ({ number }: Arrival, before: readonly Arrival[]) => before.some((one) => one.number > number)
-      await arrives(arrivals, 'a datagram that others overtook', isOvertaken, arrivals().length)
-      await lab.setLink({ ...NO_FAULT, lossShare: 1 })
-      const isSilent = async () => {
-        const count = arrivals().length
-        // This waits one second for a response.
-        const response = await request(two, one.address)
-        return response === 'nothing' && arrivals().length === count ? true : undefined
-      }
-      await until('silence', isSilent)
-    })
-  },
-)
+  test('drops, duplicates and reorders some frames', async () => {
+    lab = createLab([{ name: 'a' }, { name: 'b' }])
+    const [one, two] = [lab.addHost('a', 'one'), lab.addHost('b', 'two')]
+    await lab.setLink({ ...NO_FAULT, delayMs: 20, duplicateShare: 0.1, lossShare: 0.1 })
+    const arrivals = await stream(one, two)
+    await arrives(arrivals, 'a datagram twice', ({ number }, before) => before.some((other) => other.number === number))
+    await arrives(
+      arrivals,
+      'a gap',
+      ({ number }, before) => number > Math.max(-1, ...before.map((one) => one.number)) + 1,
+    )
+    await lab.setLink({ ...NO_FAULT, delayMs: 200, reorderShare: 0.1 })
+    const isOvertaken = ({ number }: Arrival, before: readonly Arrival[]) => before.some((one) => one.number > number)
+    await arrives(arrivals, 'a datagram that others overtook', isOvertaken, arrivals().length)
+    await lab.setLink({ ...NO_FAULT, lossShare: 1 })
+    const isSilent = async () => {
+      const count = arrivals().length
+      // This waits one second for a response.
+      const response = await request(two, one.address)
+      return response === 'nothing' && arrivals().length === count ? true : undefined
+    }
+    await until('silence', isSilent)
+  })
+})

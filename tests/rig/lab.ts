@@ -34,7 +34,7 @@ export interface Lab {
   splitClouds(): void
   /**
    * Sets the rule for frames between clouds, in both directions. Undefined, the default, means no rule. Other faults
-   * apply in addition. See `slowLinkMissing`.
+   * apply in addition. Needs `slow-links`.
    */
   setLink(rule: LinkRule | undefined): Promise<void>
   /** Ends all faults; the link stays as it is. */
@@ -47,7 +47,7 @@ let labs = 0
 
 /**
  * Makes a lab: each cloud is a bridge in a namespace that routes to those of the other clouds, over a link that can be
- * slow; each host is a namespace of its own. Nothing of it is visible outside. Needs root; see `labMissing`.
+ * slow; each host is a namespace of its own. Nothing of it is visible outside. Tag its tests with `lab`.
  */
 export function createLab(clouds: readonly LabCloud[]): Lab {
   sweepNamespaces()

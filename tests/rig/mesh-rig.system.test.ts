@@ -4,10 +4,8 @@ import { until } from '../until.ts'
 import { createLoopbackHosts } from './loopback-hosts.ts'
 import { createMeshRig, PATIENCE, resolvedBy, slotKey, viewOf } from './mesh-rig.ts'
 import { allSee, createMeshWorld, DEFINITION, type MeshWorld, mournedSince, resolves, sees } from './mesh-world.ts'
-import { labMissing } from './namespaces.ts'
 import { DNS_ADDRESS, type RigMachine } from './rig-machine.ts'
 
-const missing = labMissing()
 /** One test may wait for several things, each with `PATIENCE`. */
 const TEST_LIMIT_MS = 1_800_000
 /** Duration of a fault that must go unnoticed. */
@@ -36,7 +34,7 @@ async function dnsOf({ host }: RigMachine, name: string): Promise<string> {
   return (await host.start(process.execPath, ['-e', script]).ended).stdout.trim()
 }
 
-describe.skipIf(missing !== undefined)('a cluster of real agents in separate clouds', () => {
+describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () => {
   beforeAll(async () => {
     world = await createMeshWorld([
       { name: 'a' },
@@ -234,7 +232,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in separate clo
   )
 })
 
-describe.skipIf(missing !== undefined)('real agents behind two NATs', () => {
+describe('real agents behind two NATs', { tags: ['lab'] }, () => {
   test(
     "reach each other through the coordinator, find each other's services and detect a failure",
     async () => {

@@ -57,21 +57,3 @@ function isRunning(pid: number): boolean {
     return false
   }
 }
-
-/** Why labs of namespaces cannot be made here; undefined when they can. */
-export function labMissing(): string | undefined {
-  if (process.getuid?.() !== 0) return 'network namespaces need root'
-  const probe = `muster-${process.pid}-0-probe`
-  const made = spawnSync('ip', ['netns', 'add', probe])
-  if (made.status !== 0)
-    return 'network namespaces need the program ip of Debian package iproute2, and a kernel with them'
-  try {
-    const rules = 'table inet t { chain c { type filter hook input priority 0; numgen random mod 100 < 5 drop; }; }'
-    inNamespace(probe, 'nft -f -', rules)
-    return undefined
-  } catch {
-    return 'faults of the network need the program nft of Debian package nftables'
-  } finally {
-    spawnSync('ip', ['netns', 'del', probe])
-  }
-}

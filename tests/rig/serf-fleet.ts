@@ -1,13 +1,7 @@
-import { hasProgram } from '../capabilities.ts'
 import type { RunningProgram } from '../program.ts'
 import { until } from '../until.ts'
 import type { Fleet, FleetNotice } from './fleet.ts'
 import type { LabHost } from './lab.ts'
-
-/** Why serf cannot be measured here; undefined when it can. */
-export function serfMissing(): string | undefined {
-  return hasProgram('serf') ? undefined : 'the program serf of Debian package serf'
-}
 
 const MEMBER = /EventMember(Join|Failed): (\S+)/
 const USER_EVENT = /agent: Received event: user-event: (\S+)/

@@ -1,13 +1,10 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { slowLinkMissing } from './backbone.ts'
 import type { LinkRule } from './link-rule.ts'
 import { resolvedBy } from './mesh-rig.ts'
 import { allSee, createMeshWorld, type MeshWorld, mournedSince, resolves, sees } from './mesh-world.ts'
-import { labMissing } from './namespaces.ts'
 import type { RigMachine } from './rig-machine.ts'
 
-const missing = labMissing() ?? slowLinkMissing()
 /** One test may wait for several things, each with the rig's timeout. */
 const TEST_LIMIT_MS = 600_000
 /** Longer than the slowest ping takes to fail. */
@@ -30,7 +27,7 @@ let world: MeshWorld
 const machinesOf = (names: readonly string[]) => names.map((name) => world.machine(name))
 const startsWith = (machine: RigMachine) => (found: readonly string[]) => found[0] === machine.host.address
 
-describe.skipIf(missing !== undefined)('twelve real agents in two clouds connected by a slow, lossy link', () => {
+describe('twelve real agents in two clouds connected by a slow, lossy link', { tags: ['slow-links'] }, () => {
   beforeAll(async () => {
     world = await createMeshWorld([{ name: 'a' }, { name: 'b' }])
     // The coordinator is in the first cloud: half of the agents join over the line.

@@ -1,5 +1,9 @@
 import type { Reporter, TestCase, TestModule, TestSpecification, TestSuite } from 'vitest/node'
+import type { Need } from '../needs/catalog.ts'
+import { expandNeeds } from '../needs/missing.ts'
+import type { Skip } from '../needs/skips.ts'
 import { appendResult, formatCounts, formatTime, type Result } from './results.ts'
+import { WITHOUT_SLOW } from './run-plan.ts'
 
 /** How often a log gets a line. A terminal's is redrawn after each file. */
 const LOG_INTERVAL_MS = 30_000
@@ -58,11 +62,21 @@ function summarize(file: TestModule): Result {
   const failed = [...named('failed'), ...named('pending')]
   if (failed.length === 0 && !file.ok()) failed.push(file.errors()[0]?.message ?? 'its setup or teardown')
   const { duration, collectDuration } = file.diagnostic()
+  const skips = Array.from(file.children.allTests('skipped'), explainSkip).filter((skip) => skip !== undefined)
   return {
     name: file.relativeModuleId,
     ms: Math.round(duration + collectDuration),
     passed: named('passed').length,
-    skipped: named('skipped').length,
+    skipped: named('skipped').length - skips.filter(({ isSlow }) => isSlow).length,
+    skips,
     failed,
   }
+}
+
+/** @returns undefined if the test's tags are not the reason */
+function explainSkip({ tags, project: { config } }: TestCase): Skip | undefined {
+  const needs = expandNeeds(tags.filter((tag) => tag !== 'slow') as Need[])
+  const missing = needs.filter((need) => config.tags.some(({ name, skip }) => name === need && skip))
+  const isSlow = tags.includes('slow') && config.tagsFilter?.includes(WITHOUT_SLOW) === true
+  return isSlow || missing.length > 0 ? { missing, isSlow } : undefined
 }

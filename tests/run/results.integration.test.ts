@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { hasProgram } from '../needs/probes.ts'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
 import { startProgram } from '../program.ts'
-import { hasProgram } from './programs.ts'
 import { appendResult, readResults } from './results.ts'
 
 function createFolder(): string {

@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import type { Skip } from '../needs/skips.ts'
 
 /** The result of a test file, or of a suite with its own runner, which counts as one test. */
 export interface Result {
@@ -8,6 +9,8 @@ export interface Result {
   readonly ms: number
   readonly passed: number
   readonly skipped: number
+  /** The tests that did not run because of their tags. */
+  readonly skips?: readonly Skip[]
   /** The names of the failed tests. A file that cannot be loaded or set up has one entry. */
   readonly failed: readonly string[]
 }

@@ -30,7 +30,8 @@ async function main(args: readonly string[]): Promise<number> {
     return 0
   }
   const [, shard = 1, shards = 1] = args.map((arg) => SHARD.exec(arg)).find(Boolean) ?? []
-  const rest = args.filter((arg) => !['--resume', '--results'].includes(arg) && !SHARD.test(arg))
+  if (args.includes('--install')) process.env['MUSTER_INSTALL'] = '1'
+  const rest = args.filter((arg) => !['--install', '--resume', '--results'].includes(arg) && !SHARD.test(arg))
   if (Number(shard) > Number(shards) || rest.some((arg) => arg.startsWith('--shard'))) {
     console.error('Expected a form such as --shard=2/6.')
     return EXIT.usage
@@ -101,6 +102,7 @@ function usage(): string {
 Runs system tests: all of them, or those that you name. Most need root.
 Results are recorded in MUSTER_SYSTEM_RESULTS, or else in .cache, until the next full run starts.
 
+  --install    Install the Debian packages that the tests need, as CI=true does
   --resume     Run only what has not passed since then
   --results    Print the table, and run nothing
   --shard=I/N  Run the Ith of N parts

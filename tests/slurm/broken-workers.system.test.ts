@@ -11,13 +11,13 @@ import { headOfWorker } from '@muster/vm-agent/batch/slurm/slurm.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab, type LabHost } from '../rig/lab.ts'
 import { until } from '../until.ts'
-import { type SlurmMachine, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
+import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
 
 const SECRET = '0f'.repeat(32)
 const EVERY = { timeoutMs: 120_000, everyMs: 1000 }
 const { signal } = new AbortController()
 
-describe.skipIf(slurmMissing() !== undefined)('Slurm workers that cannot work', () => {
+describe('Slurm workers that cannot work', { tags: ['slurm'] }, () => {
   let lab: Lab
   let folder: string
   let headHost: LabHost

@@ -3,9 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { canUseConda } from '../capabilities.ts'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
+import { isAvailable } from '../needs/missing.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { SLURM_CLIENTS } from '../trees/recipe.ts'
@@ -18,9 +16,9 @@ const PYTHON = '/opt/clients/bin/python'
 const SET_UP_LIMIT_MS = 1_800_000
 const TEST_LIMIT_MS = 600_000
 
-describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined).each(['bookworm', 'trixie'] as const)(
+describe.each(['bookworm', 'trixie'] as const)(
   'unmodified clients of Slurm on stock %s, as an ordinary user',
-  { timeout: TEST_LIMIT_MS },
+  { tags: ['nspawn-machines'], timeout: TEST_LIMIT_MS },
   (release) => {
     let home: string
     let head: StockMachine
@@ -30,7 +28,7 @@ describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined).each(['
     beforeAll(async () => {
       home = mkdtempSync(join(tmpdir(), 'muster-home-'))
       cpSync(fileURLToPath(new URL('clients', import.meta.url)), home, { recursive: true })
-      const conda = canUseConda() ? { '/opt/clients': join(await debianTree(SLURM_CLIENTS), 'opt/clients') } : {}
+      const conda = isAvailable('conda') ? { '/opt/clients': join(await debianTree(SLURM_CLIENTS), 'opt/clients') } : {}
       const binds = { '/srv/ada': home, ...conda }
       head = await startStockMachine({ release, packages: slurmPackages(release), installed: CLIENTS, binds })
       const workers = await Promise.all([head.addMachine('first'), head.addMachine('second')])
@@ -62,11 +60,11 @@ describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined).each(['
       expect(await asUser('cat mpi.out')).toBe('2 2 True')
     })
 
-    test.runIf(canUseConda())('submitit runs an array and gets its results', async () => {
+    test('submitit runs an array and gets its results', { tags: ['conda'] }, async () => {
       expect(await asUser(`${PYTHON} with-submitit.py`)).toBe('[8, 9]')
     })
 
-    test.runIf(canUseConda())('dask-jobqueue starts a worker and runs a task on it', async () => {
+    test('dask-jobqueue starts a worker and runs a task on it', { tags: ['conda'] }, async () => {
       expect(await asUser(`${PYTHON} with-dask.py`)).toMatch(/^worker-north-\d$/)
     })
 

@@ -6,8 +6,6 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { decodeSlurmQueue, SLURM_JOBS, SLURM_NODES } from '@muster/vm-agent/batch/slurm/parse-queue.ts'
 import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { until } from '../until.ts'
 import { slurmPackages } from './packages.ts'
@@ -31,9 +29,9 @@ const DEFINITION: ClusterDefinition = {
 }
 const LIMIT_MS = 900_000
 
-describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined).each(['bookworm', 'trixie'] as const)(
+describe.each(['bookworm', 'trixie'] as const)(
   'Slurm with fake GPUs on stock %s',
-  { timeout: LIMIT_MS },
+  { tags: ['nspawn-machines'], timeout: LIMIT_MS },
   (release) => {
     let head: StockMachine
     let worker: StockMachine

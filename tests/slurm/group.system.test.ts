@@ -2,8 +2,6 @@ import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readSlurmUsage } from '@muster/vm-agent/batch/slurm/usage.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { untilTrue } from '../stock-images/test-packages.ts'
 import { slurmPackages } from './packages.ts'
@@ -12,9 +10,8 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=off\n'
 const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north', createsHomes: true }
-const isMissing = (imageMissing() ?? nspawnMaker.missing()) !== undefined
 
-describe.skipIf(isMissing).concurrent.each(['bookworm', 'trixie'] as const)('a group on %s', (release) => {
+describe.concurrent.each(['bookworm', 'trixie'] as const)('a group on %s', { tags: ['nspawn-machines'] }, (release) => {
   let head: StockMachine
   const as = (user: string, script: string) => head.must(`runuser -l ${user} -c '${script}'`)
   const apply = async (...names: readonly string[]) => {

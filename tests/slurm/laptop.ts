@@ -16,14 +16,14 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { includeClusters, sshFilesOf, updateFile } from '@muster/runtime/workstation/ssh-config.ts'
 import type { BatchQueue } from '@muster/vm-agent/batch/batch-system.ts'
 import { createCondorQueue } from '@muster/vm-agent/batch/htcondor/queue.ts'
-import { hasProgram } from '../capabilities.ts'
-import { type CondorMachine, condorMissing, startCondorMachine } from '../htcondor/condor-machine.ts'
+import { type CondorMachine, startCondorMachine } from '../htcondor/condor-machine.ts'
+import type { Need } from '../needs/catalog.ts'
 import { outputOf, PROJECT_ROOT, type ProgramOptions, type RunningProgram, startProgram } from '../program.ts'
 import { createLab } from '../rig/lab.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { WITH_HTCONDOR } from '../trees/recipe.ts'
 import { until } from '../until.ts'
-import { type SlurmMachine, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
+import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
 
 /** Name of the only worker, which has 4 CPUs and 3000 MiB. */
 export const WORKER = 'worker-north-0'
@@ -44,9 +44,9 @@ STARTER_UPDATE_INTERVAL = 2
 use POLICY : Hold_If_Memory_Exceeded
 `
 
-/** Whether `startLaptop` works on this host. */
-export function canStart(batch: Batch): boolean {
-  return (batch === 'Slurm' ? slurmMissing() : condorMissing()) === undefined && hasProgram('sshd')
+/** What a cluster with this batch system needs. */
+export function needsOf(batch: Batch): Need[] {
+  return [batch === 'Slurm' ? 'slurm' : 'htcondor', 'sshd']
 }
 
 /** The queue of an HTCondor head, as its VM agent sees it. */

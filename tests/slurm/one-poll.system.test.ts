@@ -7,11 +7,11 @@ import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { expect, test } from 'vitest'
 import { createLab } from '../rig/lab.ts'
 import { until } from '../until.ts'
-import { slurmMissing, startSlurmMachine } from './slurm-machine.ts'
+import { startSlurmMachine } from './slurm-machine.ts'
 
 const SIZE = { cpus: 2, memoryMiB: 2000 }
 
-test.skipIf(slurmMissing() !== undefined)('a job that starts while Slurm is being polled is counted once', async () => {
+test('a job that starts while Slurm is being polled is counted once', { tags: ['slurm'] }, async () => {
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'muster-slurm-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))

@@ -14,23 +14,22 @@ import { basename, dirname, join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { canUseConda } from '../capabilities.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { startMirror, writeFiles } from '../software/mirror.ts'
 import { until } from '../until.ts'
 import {
   awaitGate,
   BATCH_SYSTEMS,
-  canStart,
   condorQueueOf,
   type Laptop,
+  needsOf,
   printed,
   startLaptop,
   WORKER,
 } from './laptop.ts'
 
 for (const batch of BATCH_SYSTEMS)
-  describe.runIf(canStart(batch))(`jobs from a laptop on ${batch}`, { timeout: 300_000 }, () => defineTests(batch))
+  describe(`jobs from a laptop on ${batch}`, { tags: needsOf(batch), timeout: 300_000 }, () => defineTests(batch))
 
 function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
   const isSlurm = batch === 'Slurm'
@@ -393,56 +392,53 @@ ${disguise}`)
     writeFiles(laptop.clusterHome, { '.config/muster/mirrors': 'conda=http://127.0.0.1:8080/conda' })
   }
 
-  test.skipIf(!canUseConda())(
-    'a notebook is installed, is reached through a tunnel, survives its CLI, and returns its files',
-    async () => {
-      await serveMirror()
-      const folder = laptop.project({ 'data.txt': 'input' })
-      const browser = join(laptop.project({}), 'browser')
-      writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })
-      const first = laptop.muster(folder, ['notebook', '--mem', '1G'], { BROWSER: browser })
-      const [url = '', token = ''] = await printed(first, /http:\S+token=(\w+)/)
-      expect(first.stderr()).toContain('Installing JupyterLab')
-      const opened = await until('the browser', () =>
-        existsSync(`${browser}.url`) ? read(`${browser}.url`) : undefined,
-      )
-      expect(opened).not.toContain(token)
-      expect(readFileSync(new URL(opened.trim()), 'utf8')).toContain(url)
-      expect(await outputOf(startProgram('ps', ['-eww', '-o', 'args']))).not.toContain(token)
-      await first.stop('SIGKILL')
+  test('a notebook is installed, is reached through a tunnel, survives its CLI, and returns its files', {
+    tags: ['conda'],
+  }, async () => {
+    await serveMirror()
+    const folder = laptop.project({ 'data.txt': 'input' })
+    const browser = join(laptop.project({}), 'browser')
+    writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })
+    const first = laptop.muster(folder, ['notebook', '--mem', '1G'], { BROWSER: browser })
+    const [url = '', token = ''] = await printed(first, /http:\S+token=(\w+)/)
+    expect(first.stderr()).toContain('Installing JupyterLab')
+    const opened = await until('the browser', () => (existsSync(`${browser}.url`) ? read(`${browser}.url`) : undefined))
+    expect(opened).not.toContain(token)
+    expect(readFileSync(new URL(opened.trim()), 'utf8')).toContain(url)
+    expect(await outputOf(startProgram('ps', ['-eww', '-o', 'args']))).not.toContain(token)
+    await first.stop('SIGKILL')
 
-      const second = laptop.muster(folder, ['notebook', '--no-browser'])
-      const [, origin] = await printed(second, new RegExp(`(http:\\S+)/lab\\?token=${token}`))
-      const request = (path: string, ...args: readonly string[]) =>
-        outputOf(
-          startProgram(laptop.enter[0], [
-            ...laptop.enter.slice(1),
-            'curl',
-            '-sS',
-            '--noproxy',
-            '*',
-            ...args,
-            `${origin}/api/contents/${path}`,
-          ]),
-        )
-      const authorized = ['-H', `Authorization: token ${token}`]
-      expect(await request('data.txt')).toContain('Forbidden')
-      expect(JSON.parse(await request('data.txt', ...authorized))).toMatchObject({ content: 'input' })
-      await request(
-        'saved.txt',
-        ...authorized,
-        '-X',
-        'PUT',
-        '-d',
-        JSON.stringify({ type: 'file', format: 'text', content: 'work' }),
+    const second = laptop.muster(folder, ['notebook', '--no-browser'])
+    const [, origin] = await printed(second, new RegExp(`(http:\\S+)/lab\\?token=${token}`))
+    const request = (path: string, ...args: readonly string[]) =>
+      outputOf(
+        startProgram(laptop.enter[0], [
+          ...laptop.enter.slice(1),
+          'curl',
+          '-sS',
+          '--noproxy',
+          '*',
+          ...args,
+          `${origin}/api/contents/${path}`,
+        ]),
       )
-      expect(await second.stop('SIGINT')).toMatchObject({ code: 0 })
-      expect(read(folder, 'saved.txt')).toBe('work')
-      expect(await laptop.head.run(listJobs)).toBe('')
-      for (const log of globSync(`${laptop.clusterHome}/muster-runs/*/std*`))
-        expect(read(log).includes(token)).toBe(false)
-    },
-  )
+    const authorized = ['-H', `Authorization: token ${token}`]
+    expect(await request('data.txt')).toContain('Forbidden')
+    expect(JSON.parse(await request('data.txt', ...authorized))).toMatchObject({ content: 'input' })
+    await request(
+      'saved.txt',
+      ...authorized,
+      '-X',
+      'PUT',
+      '-d',
+      JSON.stringify({ type: 'file', format: 'text', content: 'work' }),
+    )
+    expect(await second.stop('SIGINT')).toMatchObject({ code: 0 })
+    expect(read(folder, 'saved.txt')).toBe('work')
+    expect(await laptop.head.run(listJobs)).toBe('')
+    for (const log of globSync(`${laptop.clusterHome}/muster-runs/*/std*`))
+      expect(read(log).includes(token)).toBe(false)
+  })
 
   if (isSlurm) return
 

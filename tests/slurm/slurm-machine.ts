@@ -4,10 +4,8 @@ import { join } from 'node:path'
 import { PREPARE_SCRIPT } from '@muster/contexts/plugins/slurm/layout.ts'
 import { decodeProcess, type RunningProcess } from '@muster/vm-agent/machine/running-programs.ts'
 import type { ConnectTcp } from '@muster/vm-agent/probes/connect-tcp.ts'
-import { hasProgram } from '../capabilities.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import { giveTo, layContext } from '../rig/lay-context.ts'
-import { labMissing } from '../rig/namespaces.ts'
 import type { RigHost } from '../rig/rig-host.ts'
 
 /** Inputs for planning a ready context. */
@@ -41,12 +39,6 @@ SLURMD_OPTIONS=
 [ ! -e /etc/default/slurmd ] || . /etc/default/slurmd
 eval "$service -D $SLURMD_OPTIONS" &
 wait`
-
-/** Why the services cannot be started here; undefined when they can. */
-export function slurmMissing(): string | undefined {
-  const missing = ['slurmctld', 'slurmd', 'srun', 'munged'].filter((program) => !hasProgram(program))
-  return missing.length === 0 ? labMissing() : `Slurm needs ${missing.join(', ')}`
-}
 
 /** A machine of the lab on which a context was applied. */
 export interface SlurmMachine {

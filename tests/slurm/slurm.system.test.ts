@@ -18,14 +18,14 @@ import { createPlaceholderReconciler } from '@muster/vm-agent/batch/slurm/placeh
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { until } from '../until.ts'
-import { type SlurmMachine, type SlurmMachineParts, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
+import { type SlurmMachine, type SlurmMachineParts, startSlurmMachine } from './slurm-machine.ts'
 
 const HEAD = { context: 'slurm-head', cpus: 1, memoryMiB: 1000 } as const
 const LARGE = { cpus: 8, memoryMiB: 32_000 }
 const SECRET = '0f'.repeat(32)
 
 /** The real services, with what the ready contexts write for them. */
-describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the ready contexts, in two clouds', () => {
+describe('a Slurm cluster built from the ready contexts, in two clouds', { tags: ['slurm'] }, () => {
   let lab: Lab
   let folder: string
   let head: SlurmMachine

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { outputOf } from '../program.ts'
 import { until } from '../until.ts'
-import { awaitGate, BATCH_SYSTEMS, canStart, condorQueueOf, type Laptop, printed, startLaptop } from './laptop.ts'
+import { awaitGate, BATCH_SYSTEMS, condorQueueOf, type Laptop, needsOf, printed, startLaptop } from './laptop.ts'
 
 /** The text of all files below a folder, with job IDs replaced by N. */
 function contentOf(folder: string): Record<string, string> {
@@ -15,7 +15,7 @@ function contentOf(folder: string): Record<string, string> {
 }
 
 for (const batch of BATCH_SYSTEMS)
-  describe.runIf(canStart(batch))(`sweeps on ${batch}`, { timeout: 300_000 }, () => defineTests(batch))
+  describe(`sweeps on ${batch}`, { tags: needsOf(batch), timeout: 300_000 }, () => defineTests(batch))
 
 function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
   const isSlurm = batch === 'Slurm'

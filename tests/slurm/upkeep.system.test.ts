@@ -1,7 +1,5 @@
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { untilTrue } from '../stock-images/test-packages.ts'
 import { slurmPackages } from './packages.ts'
@@ -11,7 +9,7 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\n'
 const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north' }
 
-describe.skipIf((imageMissing() ?? nspawnMaker.missing()) !== undefined)('the timers of a Slurm head', () => {
+describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
   let head: StockMachine
   const asAda = (script: string) => head.run('runuser -l ada -c "bash -e"', { stdin: script })
   const apply = async (tools: 'on' | 'off', packages: string[]) =>

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { planSoftware, type SoftwareRequest } from '@muster/cli/jobs/software/plan-software.ts'
-import { hasRoot } from '../capabilities.ts'
+import { hasRoot } from '../needs/probes.ts'
 import { startProgram } from '../program.ts'
 import { type Files, type Mirror, writeFiles } from './mirror.ts'
 

@@ -2,14 +2,13 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { canUseConda, hasRoot } from '../capabilities.ts'
 import { outputOf } from '../program.ts'
 import { type Account, createAccount } from './account.ts'
 import { type Mirror, startMirror, writeFiles } from './mirror.ts'
 
 const needs = (list: string) => ({ 'environment.yml': `dependencies: [${list}]` })
 
-describe.skipIf(!canUseConda())("installing a job's software", () => {
+describe("installing a job's software", { tags: ['conda'] }, () => {
   let mirror: Mirror
   let account: Account
   beforeAll(async () => {
@@ -172,7 +171,7 @@ describe.skipIf(!canUseConda())("installing a job's software", () => {
     expect([idle, busy.stdout()].map(existsSync)).toEqual([false, true])
   })
 
-  test.skipIf(!hasRoot())('a small disk makes room, and a full one is reported and left clean', async () => {
+  test('a small disk makes room, and a full one is reported and left clean', { tags: ['root'] }, async () => {
     const disk = join(account.root, 'small')
     mkdirSync(disk)
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', disk])

@@ -2,7 +2,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { machine } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { canUseConda } from '../capabilities.ts'
 import { outputOf } from '../program.ts'
 import { type Account, createAccount } from './account.ts'
 import { type Files, type Mirror, startMirror } from './mirror.ts'
@@ -23,7 +22,7 @@ const code = (text: string) => ({
   'src/study/__init__.py': `import alpha\ndef main(): print('${text}')`,
 })
 
-describe.skipIf(!canUseConda())('real environments', { timeout: 600_000 }, () => {
+describe('real environments', { tags: ['conda'], timeout: 600_000 }, () => {
   let mirror: Mirror
   let account: Account
   const run = (files: Files, command: string | readonly string[]) => outputOf(account.submit(files, command).start())

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { inject } from 'vitest'
-import { findPostgresPrograms } from '../postgres/postgres-server.ts'
+import { findPostgresPrograms } from '../postgres/program-folders.ts'
 
 /** Creates a database on this run's server, which is removed at the end. Undefined if the run uses embedded stores. */
 export function createDatabase(): string | undefined {

@@ -3,14 +3,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findViolations, unlabeledControls } from '../browser/accessibility.ts'
 import { launchChromium, openPage } from '../browser/chromium.ts'
 import { passProvider, signInOnPage } from '../browser/page-actions.ts'
-import { hasChromium } from '../capabilities.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
 import { type SignOnWorld, startSignOnWorld } from './sign-on-world.ts'
 import { createVisitor } from './visitor.ts'
 
-describe.runIf(hasChromium())('in the browser, with a provider on another site,', () => {
+describe('in the browser, with a provider on another site,', { tags: ['chromium'] }, () => {
   let world: SignOnWorld
   let browser: Browser
   beforeAll(async () => {

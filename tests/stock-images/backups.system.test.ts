@@ -10,7 +10,6 @@ import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readBackupStatus } from '@muster/vm-agent/storage/backup-status.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, canUseConda } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { installS3Server, prepareS3Server, S3_PORT } from '../trees/s3-server.ts'
 import { until } from '../until.ts'
@@ -27,7 +26,7 @@ const CONTEXT = `[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=${'01
 const HOST_KEY = hostKeySecret(new Secret('A'.repeat(43)), 'head')
 const LIST_FILES = `cd /home && find . -mindepth 1 ! -type d -printf '%p %U:%G %m %s %l\\n' -o -printf '%p %U:%G %m\\n' | sort; sha256sum ada/data`
 
-describe.runIf(canBuildTrees() && canUseConda())('backups of a volume', () => {
+describe('backups of a volume', { tags: ['trees', 'conda'] }, () => {
   let [first, second] = [] as unknown as [StockMachine, StockMachine]
   let [folder, files] = ['', '']
   let deps: SshDeps

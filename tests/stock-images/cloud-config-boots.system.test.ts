@@ -1,7 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
 import { RELEASES } from '../image/recipe.ts'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
@@ -33,9 +31,7 @@ async function mustApply(stock: StockMachine, context: string): Promise<string> 
   return stdout
 }
 
-const isMissing = (imageMissing() ?? nspawnMaker.missing()) !== undefined
-
-describe.skipIf(isMissing).each(RELEASES)('a cloud-config on a booted Debian %s', (release) => {
+describe.each(RELEASES)('a cloud-config on a booted Debian %s', { tags: ['nspawn-machines'] }, (release) => {
   test('runs nothing twice, holds after a reboot, and is taken back by the next context', async () => {
     await using stock = await startStockMachine({ release, packages: ['sudo'], userData: USER_DATA })
     await stock.must('echo edited > /srv/config')

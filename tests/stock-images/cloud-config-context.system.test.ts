@@ -1,6 +1,4 @@
 import { expect, test } from 'vitest'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { startStockMachine } from './stock-machine.ts'
 
 const CONTEXT = `#cloud-config
@@ -30,25 +28,24 @@ greeting.default = a: "b" #c
 sudo = command: runuser -u {{parameter.user}} -- sudo -n true
 `
 
-test.skipIf(imageMissing() ?? nspawnMaker.missing())(
-  'a cloud-config with parameters and sections keeps what its runcmd did',
-  async () => {
-    await using machine = await startStockMachine({ packages: ['sudo'] })
-    const state = () =>
-      machine.must('cat /etc/app.conf; echo; cat /root/runs; ls /root/setup.sh || true; passwd -S ada | cut -d" " -f2')
-    const first = await machine.apply(CONTEXT)
-    expect(first.code, first.stdout + first.stderr).toBe(0)
-    expect(await state()).toBe('port=80 greeting=a: "b" #c\nran\nP')
-    expect(await machine.must('stat -c %U /home/ada /home/ada/notes; getent hosts lab | wc -l')).toBe('ada\nada\n1')
+test('a cloud-config with parameters and sections keeps what its runcmd did', {
+  tags: ['nspawn-machines'],
+  timeout: 600_000,
+}, async () => {
+  await using machine = await startStockMachine({ packages: ['sudo'] })
+  const state = () =>
+    machine.must('cat /etc/app.conf; echo; cat /root/runs; ls /root/setup.sh || true; passwd -S ada | cut -d" " -f2')
+  const first = await machine.apply(CONTEXT)
+  expect(first.code, first.stdout + first.stderr).toBe(0)
+  expect(await state()).toBe('port=80 greeting=a: "b" #c\nran\nP')
+  expect(await machine.must('stat -c %U /home/ada /home/ada/notes; getent hosts lab | wc -l')).toBe('ada\nada\n1')
 
-    await machine.must('echo changed > /home/ada/notes')
-    const second = await machine.apply(CONTEXT)
-    expect(second.code).toBe(0)
-    expect(await state()).toBe('port=80 greeting=a: "b" #c\nran\nP')
-    expect(await machine.must('cat /home/ada/notes')).toBe('mine')
+  await machine.must('echo changed > /home/ada/notes')
+  const second = await machine.apply(CONTEXT)
+  expect(second.code).toBe(0)
+  expect(await state()).toBe('port=80 greeting=a: "b" #c\nran\nP')
+  expect(await machine.must('cat /home/ada/notes')).toBe('mine')
 
-    expect((await machine.apply(CONTEXT, '--set', 'greeting=hello')).code).toBe(0)
-    expect(await state()).toBe('port=80 greeting=hello\nran\nran\nP')
-  },
-  600_000,
-)
+  expect((await machine.apply(CONTEXT, '--set', 'greeting=hello')).code).toBe(0)
+  expect(await state()).toBe('port=80 greeting=hello\nran\nran\nP')
+})

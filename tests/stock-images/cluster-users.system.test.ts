@@ -9,7 +9,6 @@ import { Secret } from '@muster/protocol/secret.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { readLibrary } from '../library.ts'
 import { until } from '../until.ts'
@@ -30,7 +29,7 @@ const MACHINES = {
 } as const
 type Service = keyof typeof MACHINES
 
-describe.runIf(canBuildTrees())('the users of an HTCondor cluster on stock Debian 13', () => {
+describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['trees'] }, () => {
   let [first, head, worker] = [] as unknown as [StockMachine, StockMachine, StockMachine]
   let [folder, key, seed] = ['', '', new Secret('A'.repeat(43))]
   let roster: Roster

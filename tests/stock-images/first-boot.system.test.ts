@@ -1,7 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { RELEASES } from '../image/recipe.ts'
-import { imageMissing } from '../image/test-image.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
 /*
@@ -97,9 +95,7 @@ async function reboot({ machine, booted }: StockMachine): Promise<void> {
   await booted()
 }
 
-const isMissing = (imageMissing() ?? nspawnMaker.missing()) !== undefined
-
-describe.skipIf(isMissing).each(RELEASES)('a running Debian %s', (release) => {
+describe.each(RELEASES)('a running Debian %s', { tags: ['nspawn-machines'] }, (release) => {
   let stock: StockMachine
   beforeAll(async () => {
     // The probes fail to log in often enough for newer versions of sshd to block them.

@@ -2,11 +2,9 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canUseConda } from '../capabilities.ts'
 import { MIRROR_ADDRESS, RELEASES, type Release } from '../image/recipe.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
+import { isAvailable } from '../needs/missing.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { cachedPackages, MIRRORS } from '../real-work/servers.ts'
 import { debianTree } from '../trees/debian-tree.ts'
@@ -66,7 +64,7 @@ function mirrored(release: Release): readonly string[] {
 
 const install = (names: string) => `apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes ${names}`
 
-describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the market on stock %s', (release) => {
+describe.each(RELEASES)('the market on stock %s', { tags: ['nspawn-machines'] }, (release) => {
   let first: StockMachine
   let me: Researcher
   /** A section that replaces CERN's package repository with the stand-in's. */
@@ -98,9 +96,11 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
   }
 
   beforeAll(async () => {
-    const binds: StockOptions['binds'] = canUseConda() ? { '/mnt/apptainer': await debianTree(WITH_APPTAINER) } : {}
+    const binds: StockOptions['binds'] = isAvailable('conda')
+      ? { '/mnt/apptainer': await debianTree(WITH_APPTAINER) }
+      : {}
     first = await startStockMachine({ release, packages: mirrored(release), binds })
-    if (canUseConda()) symlinkSync(join(await cachedPackages(), 'conda'), join(first.mirror.folder, 'conda'))
+    if (isAvailable('conda')) symlinkSync(join(await cachedPackages(), 'conda'), join(first.mirror.folder, 'conda'))
     me = await createResearcher(first)
     key = me.publicKey
     cvmfs = await publishCvmfsStandIn(first.mirror)
@@ -172,16 +172,17 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
     },
   )
 
-  test.runIf(release === 'bookworm')('jupyterlab: is only partly applied if PyPI cannot be reached', async () => {
-    await using stock = await fresh('no-pypi')
-    const { code, stdout, stderr } = await me.tryApply(stock, 'jupyterlab', { parameters: { key } })
-    expect(code).not.toBe(0)
-    expect(stdout + stderr).toMatch(/partly applied/i)
-    expect(stdout + stderr).toContain('install-jupyterlab')
-    expect(await me.inShell(`ssh physicist@${stock.machine.address}`, '/opt/jupyter/bin/pip --version')).toMatch(
-      /^pip /,
-    )
-  })
+  if (release === 'bookworm')
+    test('jupyterlab: is only partly applied if PyPI cannot be reached', async () => {
+      await using stock = await fresh('no-pypi')
+      const { code, stdout, stderr } = await me.tryApply(stock, 'jupyterlab', { parameters: { key } })
+      expect(code).not.toBe(0)
+      expect(stdout + stderr).toMatch(/partly applied/i)
+      expect(stdout + stderr).toContain('install-jupyterlab')
+      expect(await me.inShell(`ssh physicist@${stock.machine.address}`, '/opt/jupyter/bin/pip --version')).toMatch(
+        /^pip /,
+      )
+    })
 
   test('podman: a container runs without root, and outlives the login', async () => {
     await using stock = await fresh('podman')
@@ -201,7 +202,7 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
     await stock.must('busybox wget -q -O - http://127.0.0.1:8080/busybox | cmp - /bin/busybox')
   })
 
-  test.runIf(canUseConda())('apptainer: a container runs without root, once conda-forge can be reached', async () => {
+  test('apptainer: a container runs without root, once conda-forge can be reached', { tags: ['conda'] }, async () => {
     await using stock = await fresh('apptainer')
     const values = { parameters: { key, folders: '/data:/mnt/data' } }
     const without = await me.tryApply(stock, 'apptainer', values)
@@ -309,7 +310,7 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
       const plain = await me.apply(worker, 'slurm-worker', { sections: users(), cluster: clusterOf(head, 'north') })
       expect(await runJob(usageLine(plain, /srun .*/), 'north')).toBe(await worker.must('hostname'))
 
-      if (!canUseConda()) return
+      if (!isAvailable('conda')) return
       await using lhc = await fresh('slurm-lhc')
       await addApptainer(lhc)
       const values = { cluster: clusterOf(head, 'south'), sections: `${cvmfs}\n${users()}` }
@@ -326,9 +327,8 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
       condor_submit job.sub > /dev/null
       condor_wait -wait 300 log > /dev/null; cat out`
 
-    test.runIf(release === 'trixie')(
-      'condor-head, condor-worker, condor-lhc-worker: jobs run on each worker',
-      async () => {
+    if (release === 'trixie')
+      test('condor-head, condor-worker, condor-lhc-worker: jobs run on each worker', async () => {
         await using head = await fresh('condor-head')
         const output = await me.apply(head, 'condor-head', { sections: users(), cluster: clusterOf(head, 'north') })
         const login = usageLine(output, LOGIN).replace('USER', 'ada')
@@ -338,30 +338,30 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
         expect(await me.inShell(login, condorJob('hostname', 'Cloud == "north"'))).toBe(await worker.must('hostname'))
         expect(await me.inShell(login, usageLine(plain, /condor_status .*/))).toContain('slot1@')
 
-        if (!canUseConda()) return
+        if (!isAvailable('conda')) return
         await using lhc = await fresh('condor-lhc')
         await addApptainer(lhc)
         await me.apply(lhc, 'condor-lhc-worker', { cluster: clusterOf(head, 'south'), sections: cvmfs })
         const command = `apptainer --silent exec --no-home ${IMAGE} ls /cvmfs/sft.cern.ch`
         expect(await me.inShell(login, condorJob(command, 'Cloud == "south"'))).toBe('lcg')
-      },
-    )
+      })
 
-    test.runIf(release === 'trixie')('batch-worker: runs a job of a pool that was set up by hand', async () => {
-      await using pool = await fresh('pool')
-      const manager = pool.machine.address
-      await pool.must(`set -e
+    if (release === 'trixie')
+      test('batch-worker: runs a job of a pool that was set up by hand', async () => {
+        await using pool = await fresh('pool')
+        const manager = pool.machine.address
+        await pool.must(`set -e
         ${install('condor')}
         printf 'CONDOR_HOST = ${manager}\\nuse ROLE : CentralManager, Submit\\n' > /etc/condor/config.d/50-pool
         systemctl restart condor
         useradd --create-home ada`)
-      const createToken = async () =>
-        (await pool.run(`condor_token_create -identity condor@${manager}`)).stdout.trim() || undefined
-      const parameters = { manager, token: await until('a token', createToken), proxy }
-      await using worker = await fresh('batch-worker')
-      await me.apply(worker, 'batch-worker', { parameters, sections: cvmfs })
-      const job = await pool.run('runuser -l ada', { stdin: condorJob('hostname; ls /cvmfs/sft.cern.ch', 'true') })
-      expect(job).toMatchObject({ stdout: `${await worker.must('hostname')}\nlcg\n` })
-    })
+        const createToken = async () =>
+          (await pool.run(`condor_token_create -identity condor@${manager}`)).stdout.trim() || undefined
+        const parameters = { manager, token: await until('a token', createToken), proxy }
+        await using worker = await fresh('batch-worker')
+        await me.apply(worker, 'batch-worker', { parameters, sections: cvmfs })
+        const job = await pool.run('runuser -l ada', { stdin: condorJob('hostname; ls /cvmfs/sft.cern.ch', 'true') })
+        expect(job).toMatchObject({ stdout: `${await worker.must('hostname')}\nlcg\n` })
+      })
   })
 })

@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
@@ -21,7 +20,7 @@ const UNITS = {
   'good-second-try': 'ExecStart=/bin/sh -c "mkdir /run/tried && exit 1; sleep infinity"\nRestart=on-failure',
 }
 
-describe.runIf(canBuildTrees())('"applied" means that it works, on a stock Debian', () => {
+describe('"applied" means that it works, on a stock Debian', { tags: ['trees'] }, () => {
   let stock: StockMachine
   beforeAll(async () => {
     stock = await startStockMachine({ packages: ['nginx-light', 'jq'] })

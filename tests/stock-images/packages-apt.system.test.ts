@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { RELEASES } from '../image/recipe.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 import {
   applyForReport,
@@ -54,7 +53,7 @@ const USER = '[amiconfig]\nplugins = cernvm\n[cernvm]\nusers = alice:alice:\n'
 const AGENT_UNIT =
   '[Service]\nExecStart=/usr/local/bin/muster-agent run --coordinator https://192.0.2.1\nStandardOutput=null\n'
 
-describe.skipIf(nspawnMaker.missing() !== undefined).each(RELEASES)('apt on %s', { timeout: 600_000 }, (release) => {
+describe.each(RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
   let stock: StockMachine
   let vendor: TestRepository
   let other: TestRepository
@@ -272,33 +271,29 @@ ${withVendor('early, late')}`
   })
 })
 
-describe.skipIf(nspawnMaker.missing() !== undefined).each(RELEASES)(
-  'cloud-init on %s',
-  { timeout: 600_000 },
-  (release) => {
-    const script = '#!/bin/sh\ntest -e /run/cloud-init/result.json || touch /run/too-early\nexit\n[amiconfig]\n'
-    const start = (runcmd: string) =>
-      startStockMachine({
-        release,
-        shouldWait: false,
-        files: { '/root/block': '', '/root/context': script },
-        userData: `#cloud-config\nlocale: C.UTF-8\nruncmd:\n- ${JSON.stringify(`${BLOCK}; ${runcmd}`)}\n`,
-      })
-
-    test('is awaited', async () => {
-      await using stock = await start('true')
-      await untilTrue(stock, 'test -e /run/blocked')
-      const applying = stock.run('muster-agent apply /root/context 2> /run/progress')
-      await untilTrue(stock, 'grep -q "waiting for cloud-init" /run/progress')
-      await stock.must('rm /root/block')
-      expect((await applying).code).toBe(0)
-      expect((await stock.run('test -e /run/too-early')).code).toBe(1)
+describe.each(RELEASES)('cloud-init on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
+  const script = '#!/bin/sh\ntest -e /run/cloud-init/result.json || touch /run/too-early\nexit\n[amiconfig]\n'
+  const start = (runcmd: string) =>
+    startStockMachine({
+      release,
+      shouldWait: false,
+      files: { '/root/block': '', '/root/context': script },
+      userData: `#cloud-config\nlocale: C.UTF-8\nruncmd:\n- ${JSON.stringify(`${BLOCK}; ${runcmd}`)}\n`,
     })
 
-    test('is not awaited when it runs the apply itself', async () => {
-      await using stock = await start('muster-agent apply /root/context')
-      await stock.must('rm /root/block')
-      await untilTrue(stock, 'test -e /run/too-early')
-    })
-  },
-)
+  test('is awaited', async () => {
+    await using stock = await start('true')
+    await untilTrue(stock, 'test -e /run/blocked')
+    const applying = stock.run('muster-agent apply /root/context 2> /run/progress')
+    await untilTrue(stock, 'grep -q "waiting for cloud-init" /run/progress')
+    await stock.must('rm /root/block')
+    expect((await applying).code).toBe(0)
+    expect((await stock.run('test -e /run/too-early')).code).toBe(1)
+  })
+
+  test('is not awaited when it runs the apply itself', async () => {
+    await using stock = await start('muster-agent apply /root/context')
+    await stock.must('rm /root/block')
+    await untilTrue(stock, 'test -e /run/too-early')
+  })
+})

@@ -1,8 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
-import { nspawnMaker } from '../machines/nspawn-machine.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 import {
   applyForReport,
@@ -40,7 +38,7 @@ const BECOME_EL = `apt-get update && apt-get install --yes --no-install-recommen
   rm /etc/os-release && printf 'ID=almalinux\\nVERSION_ID=9.6\\n' > /etc/os-release
   mkdir -p /etc/dnf/vars /etc/yum.repos.d && echo 9 > /etc/dnf/vars/releasever`
 
-describe.skipIf(nspawnMaker.missing() !== undefined || !hasProgram('createrepo_c'))('dnf', { timeout: 600_000 }, () => {
+describe('dnf', { tags: ['nspawn-machines', 'createrepo_c'], timeout: 600_000 }, () => {
   let stock: StockMachine
   let vendor: TestRepository
   let other: TestRepository

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import type { AttachedVolume } from '@muster/protocol/wire/clusters/volumes.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees } from '../capabilities.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
@@ -18,7 +17,7 @@ const APPLIED = { outcome: 'applied', reasons: [] }
 const USER_DATA =
   '#cloud-config\nlocale: C.UTF-8\nssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl owner]\n'
 
-describe.runIf(canBuildTrees())('volumes and the home on a stock Debian', () => {
+describe('volumes and the home on a stock Debian', { tags: ['trees'] }, () => {
   let [stock, folder, loop] = [undefined as unknown as StockMachine, '', '']
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'muster-volume-'))

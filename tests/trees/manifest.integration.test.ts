@@ -12,7 +12,6 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { hasRoot } from '../capabilities.ts'
 import { compareManifests, readManifest } from './manifest.ts'
 
 let root: string
@@ -49,7 +48,7 @@ describe('two manifests of a tree', () => {
     expect(lines[0]).toContain(line)
   })
 
-  test.runIf(hasRoot())("differ by a file's owner", () => {
+  test("differ by a file's owner", { tags: ['root'] }, () => {
     const before = readManifest(root)
     chownSync(join(root, 'etc/file'), 12, 34)
     expect(compareManifests(before, readManifest(root))[0]).toContain('12:34')

@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { canBuildTrees, canUseConda } from '../capabilities.ts'
 import { INSTALL_LIMIT_MS, listAwsResources, type Moto, queryAws, startMoto } from '../clouds/drivers/moto.ts'
 import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
@@ -16,7 +15,7 @@ const DEBIAN = [
   { ami_id: 'ami-0de02', architecture: 'arm64', name: 'debian-13-arm64-20251006-2257' },
 ].map((image) => ({ ...image, owner_id: '136693071363', public: true, root_device_type: 'ebs' }))
 
-describe.skipIf(!canBuildTrees() || !canUseConda())('muster up on AWS, played by moto', { timeout: 900_000 }, () => {
+describe('muster up on AWS, played by moto', { tags: ['trees', 'conda'], timeout: 900_000 }, () => {
   const stack = new AsyncDisposableStack()
   const actions = new Set<string>()
   let moto: Moto

@@ -11,7 +11,6 @@ import {
 } from '@muster/cloud-agent/bastion/bastion-account.ts'
 import { writeLines } from '@muster/contexts/bootstrap/script.ts'
 import { expect, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 
 const ISOLATED = ['--mount', '--net', '--pid', '--kill-child', '--mount-proc']
 
@@ -40,10 +39,9 @@ hop() {
     -oProxyCommand='/usr/sbin/sshd -i -f /run/config -h /run/key' muster-ssh@gateway "$@"
 }`
 
-const canRun =
-  ['sshd', 'socat', 'ps'].every((name) => hasProgram(name)) && spawnSync('unshare', [...ISOLATED, 'true']).status === 0
-
-test.runIf(canRun)('idle logins are limited, and an older connection to a head stays', () => {
+test('idle logins are limited, and an older connection to a head stays', {
+  tags: ['namespaces', 'sshd', 'socat', 'ps'],
+}, () => {
   const script = `${GATEWAY}
     mkfifo sent received
     hop head-0.lab <sent >received &
@@ -62,7 +60,9 @@ test.runIf(canRun)('idle logins are limited, and an older connection to a head s
   expect(Number(stdout.split('\n')[2])).toBeLessThanOrEqual(MAX_IDLE_LOGINS + 2)
 })
 
-test.runIf(canRun)('ten logins wait for a sleeping head at its new address, and nothing else wakes it', () => {
+test('ten logins wait for a sleeping head at its new address, and nothing else wakes it', {
+  tags: ['namespaces', 'sshd', 'socat', 'ps'],
+}, () => {
   const [gate, used, routes] = ['gate.lab', 'used.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
   const script = `${GATEWAY}
     install -m 666 /dev/null ${used}; touch -d @1 ${used}
@@ -90,7 +90,9 @@ test.runIf(canRun)('ten logins wait for a sleeping head at its new address, and 
   ])
 })
 
-test.runIf(canRun)('a login waits for a head that is down, unless it is passive or the head was stopped', () => {
+test('a login waits for a head that is down, unless it is passive or the head was stopped', {
+  tags: ['namespaces', 'sshd', 'socat', 'ps'],
+}, () => {
   const [gate, routes] = ['gate.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
   const script = `${GATEWAY}
     hop head-0.other || true

@@ -7,7 +7,6 @@ import { ensureLoginKey, runOnGateway, shareLogin } from '@muster/gateway/access
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../capabilities.ts'
 import { startProgram } from '../program.ts'
 
 /** A laptop with a space in its home, and a gateway behind a proxy that logs a line for each login. */
@@ -38,7 +37,7 @@ async function createSite(variables: NodeJS.ProcessEnv = {}) {
   return { env, computer, gateway, logins: () => readFileSync(join(home, 'logins'), 'utf8').trim().split('\n') }
 }
 
-describe.runIf(process.getuid?.() === 0 && hasProgram('sshd'))('the login to a gateway', () => {
+describe('the login to a gateway', { tags: ['root', 'sshd'] }, () => {
   test('is shared by commands, which log in by themselves once it has broken', async () => {
     const { computer, gateway, logins } = await createSite()
     const shared = await shareLogin(computer, gateway)

@@ -12,9 +12,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock as clock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { describeInfrastructure } from '../clouds/drivers/infrastructure-conformance.ts'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CONTROL_GATEWAY } from '../clouds/lxd/networks.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { SITE_URL, type Site, startSite } from './site.ts'
@@ -72,7 +70,7 @@ async function startGateway(account: ReturnType<typeof open>, generation: number
   return { addresses, instance, remove: () => cloud.delete(instance, signal) }
 }
 
-describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('on a real LXD', { timeout: 600_000 }, () => {
+describe('on a real LXD', { tags: ['lxd-clouds'], timeout: 600_000 }, () => {
   beforeAll(async () => {
     site = await startSite()
   }, 900_000)

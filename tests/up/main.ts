@@ -1,15 +1,15 @@
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { installNeeds } from '../needs/install.ts'
 import { PROJECT_ROOT } from '../program.ts'
-import { installMissingPrograms } from '../run/programs.ts'
 import { createLaptop } from './laptop.ts'
 import { startSite } from './site.ts'
 
 /** `node tests/up/main.ts`: keeps the site and the laptop of the `up` test running, for trying things by hand. */
 async function main(): Promise<void> {
   const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
-  await installMissingPrograms(process.env['PATH'] ?? '', report)
+  await installNeeds(['lxd-clouds', 'system-tools'], report)
   await using site = await startSite()
   using laptop = await createLaptop(site)
   const folder = dirname(laptop.shell)

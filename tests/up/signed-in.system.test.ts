@@ -3,9 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { expect, test } from 'vitest'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CONTROL_ADDRESS } from '../clouds/lxd/networks.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { createLaptop } from './laptop.ts'
@@ -31,31 +29,30 @@ data = ${join(folder, 'coordinator')}
   return { ...account, [Symbol.asyncDispose]: async () => void (await server.stop()) }
 }
 
-test.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
-  'up uses the coordinator that the laptop is signed in to, and down does not wait for a running job',
-  { timeout: 30 * 60_000 },
-  async () => {
-    await using site = await startSite()
-    await using coordinator = await startCoordinator(site)
-    using laptop = await createLaptop(site)
-    await laptop.install()
-    await writeFile(join(laptop.home, 'token'), coordinator.token)
-    await laptop.run(`muster login --server ${coordinator.url} --token-stdin < token`)
-    const before = await site.inventory()
+test('up uses the coordinator that the laptop is signed in to, and down does not wait for a running job', {
+  tags: ['lxd-clouds'],
+  timeout: 30 * 60_000,
+}, async () => {
+  await using site = await startSite()
+  await using coordinator = await startCoordinator(site)
+  using laptop = await createLaptop(site)
+  await laptop.install()
+  await writeFile(join(laptop.home, 'token'), coordinator.token)
+  await laptop.run(`muster login --server ${coordinator.url} --token-stdin < token`)
+  const before = await site.inventory()
 
-    expect(await laptop.run('muster up --cloud cloud-a --cpus 1 --yes 2>&1')).not.toContain('gateway and coordinator')
-    expect(await laptop.run(`muster cluster list --server ${coordinator.url}`)).toMatch(/lab.*ready/)
-    expect(await laptop.run('mkdir project; cd project; muster run -- hostname')).toBe('worker-cloud-a-0')
+  expect(await laptop.run('muster up --cloud cloud-a --cpus 1 --yes 2>&1')).not.toContain('gateway and coordinator')
+  expect(await laptop.run(`muster cluster list --server ${coordinator.url}`)).toMatch(/lab.*ready/)
+  expect(await laptop.run('mkdir project; cd project; muster run -- hostname')).toBe('worker-cloud-a-0')
 
-    await expect(laptop.run('muster up --home-size 10G --dry-run')).rejects.toThrow('cannot shrink')
-    await expect(laptop.run('muster up --home-size 10G --yes')).rejects.toThrow('cannot shrink')
-    expect(await laptop.run('cat lab.yaml')).toContain('sizeGiB: 50')
+  await expect(laptop.run('muster up --home-size 10G --dry-run')).rejects.toThrow('cannot shrink')
+  await expect(laptop.run('muster up --home-size 10G --yes')).rejects.toThrow('cannot shrink')
+  expect(await laptop.run('cat lab.yaml')).toContain('sizeGiB: 50')
 
-    await laptop.run('cd project; muster run --detach -- sleep 1d')
-    await until('the job to start', async () => (await laptop.run('ssh lab squeue -h -t running')) || undefined)
-    expect(await laptop.run('muster down --yes 2>&1')).toContain('1 job of ada will be canceled')
-    await laptop.run('muster volume delete lab.home --yes --delete-data')
-    expect(await site.inventory()).toEqual(before)
-    expect(await laptop.run('muster cluster list')).not.toMatch(/\blab\b/)
-  },
-)
+  await laptop.run('cd project; muster run --detach -- sleep 1d')
+  await until('the job to start', async () => (await laptop.run('ssh lab squeue -h -t running')) || undefined)
+  expect(await laptop.run('muster down --yes 2>&1')).toContain('1 job of ada will be canceled')
+  await laptop.run('muster volume delete lab.home --yes --delete-data')
+  expect(await site.inventory()).toEqual(before)
+  expect(await laptop.run('muster cluster list')).not.toMatch(/\blab\b/)
+})

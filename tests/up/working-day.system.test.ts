@@ -1,9 +1,7 @@
 import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
 import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { shareHomeFolder } from '../cluster/shared-folder.ts'
-import { imageMissing } from '../image/test-image.ts'
 import { until } from '../until.ts'
 import { createLaptop, type Laptop } from './laptop.ts'
 import { type Site, startSite } from './site.ts'
@@ -66,7 +64,7 @@ async function created(): Promise<readonly string[]> {
   return (await site.inventory()).filter((line) => !before.includes(line)).map((line) => line.replace(/\/.*/, ''))
 }
 
-describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('a working day', { timeout: TIMEOUT_MS }, () => {
+describe('a working day', { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, () => {
   const stack = new AsyncDisposableStack()
   let hasFailed = false
   beforeAll(async () => {

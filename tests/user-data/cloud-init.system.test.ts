@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasProgram } from '../capabilities.ts'
 import { runMuster, startMuster } from '../program.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
@@ -97,7 +96,7 @@ function inside(root: string, command: string): void {
 const APPLIED = /"msg":"apply finished"/
 const APPLIED_BEFORE = /was already applied/
 
-describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))("a script in user-data, with Debian's cloud-init", () => {
+describe("a script in user-data, with Debian's cloud-init", { tags: ['trees'] }, () => {
   const contextOf = (first: string, guard = '') => `${first}\n${guard}echo run >> /root/runs\nexit 0\n${HOSTNAME}`
 
   test('is run only by the agent if the agent starts first, and not again on the next boot', async () => {

@@ -1,12 +1,12 @@
 import { parseArgs } from 'node:util'
-import { imageMissing, testImage } from '../image/test-image.ts'
+import { testImage } from '../image/test-image.ts'
 import { CASES } from '../machines/cases/all.ts'
 import type { MachineCase } from '../machines/cases/case.ts'
 import { findEachOther } from '../machines/cases/find-each-other.ts'
 import { createQemuMaker } from '../machines/qemu-machine.ts'
 import { createSite, type Site } from '../machines/site.ts'
-import { labMissing } from '../rig/namespaces.ts'
-import { installMissingPrograms, NEEDED_PROGRAMS, VM_PROGRAMS } from '../run/programs.ts'
+import { installNeeds } from '../needs/install.ts'
+import { explainMissing } from '../needs/missing.ts'
 import { screenshot } from './screenshot.ts'
 import { waitingCost } from './waiting-cost.ts'
 
@@ -35,10 +35,9 @@ async function main(): Promise<number> {
   if (values.help) return print(HELP)
   const unknown = positionals.filter((key) => ALL.every((one) => one.key !== key))
   if (unknown.length > 0) return print(`unknown case ${unknown.join(', ')}; see npm run test:system -- vm --help\n`, 64)
-  await installMissingPrograms(process.env['PATH'] ?? '', report, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
+  await installNeeds(['qemu-machines', 'lab', 'system-tools'], report)
   const chosen = positionals.length === 0 ? CASES : ALL.filter(({ key }) => positionals.includes(key))
-  const maker = createQemuMaker()
-  const missing = imageMissing() ?? maker.missing() ?? labMissing()
+  const missing = explainMissing('qemu-machines', 'lab')
   if (missing !== undefined) {
     for (const { key, title } of chosen) report(`skipped ${key}: ${title}`)
     return print(`0 passed, 0 failed, ${chosen.length} skipped: ${missing}\n`, 1)

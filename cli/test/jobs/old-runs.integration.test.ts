@@ -7,7 +7,7 @@ import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 import { headScript } from '../../src/jobs/cluster/shell.ts'
 
-test.runIf(process.platform === 'linux')('only runs that were fetched long ago are deleted', async () => {
+test('only runs that were fetched long ago are deleted', async () => {
   await using home = await mkdtempDisposable(join(tmpdir(), 'muster runs-'))
   const index = join(home.path, 'muster-runs')
   const clean = () =>
@@ -25,19 +25,16 @@ test.runIf(process.platform === 'linux')('only runs that were fetched long ago a
   expect(existsSync(join(home.path, '4'))).toBe(false)
 })
 
-test.runIf(process.platform === 'linux')(
-  'only uploads and data that no run has needed for long are deleted',
-  async () => {
-    await using home = await mkdtempDisposable(join(tmpdir(), 'muster runs-'))
-    const input = `${headScript()}
+test('only uploads and data that no run has needed for long are deleted', async () => {
+  await using home = await mkdtempDisposable(join(tmpdir(), 'muster runs-'))
+  const input = `${headScript()}
     for name in old again; do prepare_upload $name; done
     for name in old again running; do find_data $name v-$name 0; mkdir v-$name; done
     cd "$index"; mkdir 1 2; echo v-running >1/data-versions; echo v-old >2/data-versions; touch 2/end
     find . -exec touch -d '92 days ago' {} +
     prepare_upload again; (find_data again v-again 0 >/dev/null)
     delete_old_uploads; echo .uploads/* .data/*`
-    expect(execFileSync('bash', { input, env: { ...process.env, HOME: home.path }, encoding: 'utf8' })).toContain(
-      '.uploads/again .data/again .data/running\n',
-    )
-  },
-)
+  expect(execFileSync('bash', { input, env: { ...process.env, HOME: home.path }, encoding: 'utf8' })).toContain(
+    '.uploads/again .data/again .data/running\n',
+  )
+})

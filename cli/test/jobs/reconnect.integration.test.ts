@@ -12,7 +12,7 @@ read -r error <"$0.error" || exit 0
 printf '%s\\n' "$error" 'Connection closed by UNKNOWN port 65535' >&2
 exit 255`
 
-test.runIf(process.platform !== 'win32').each([
+test.each([
   ['a removed user gives up', DENIED, 'does not accept your key', 'job 23 is unknown'],
   ['a rebuilt gateway gets time to load its keys', DOWN, 'reconnected', 'Job 23 was not canceled'],
 ])('%s', async (_, first, outcome, farewell) => {

@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,9 +9,8 @@ const SUPERVISOR = join(import.meta.dirname, '../../shell/supervise.py')
 /** Exits with the number of the first signal that it gets. */
 const COMMAND = `import signal as s
 awaited = [s.SIGTERM, s.SIGUSR1]; s.pthread_sigmask(s.SIG_BLOCK, awaited); print(flush=True); exit(s.sigwait(awaited))`
-const canRun = process.platform === 'linux' && spawnSync('python3', ['--version']).status === 0
 
-test.runIf(canRun)('the command gets SIGTERM if Slurm has signaled only the batch script', async () => {
+test('the command gets SIGTERM if Slurm has signaled only the batch script', { tags: ['python3'] }, async () => {
   using run = mkdtempDisposableSync(join(tmpdir(), 'muster-supervise-'))
   const args = [SUPERVISOR, run.path, join(run.path, 'usage'), '1 100', 'none', '', 'python3', '-c', COMMAND]
   const supervisor = spawn('python3', args, { cwd: run.path })

@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -107,7 +106,7 @@ test('an excessive scrypt cost is rejected', async () => {
   await expect(openText(armor.encode(costly), PASSPHRASE)).rejects.toThrowError(failsWith('damaged'))
 })
 
-describe.runIf(existsSync('/usr/bin/age') && existsSync('/usr/bin/python3'))("the system's age program", () => {
+describe("the system's age program", { tags: ['age', 'python3'] }, () => {
   let folder = ''
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'muster-seal-'))

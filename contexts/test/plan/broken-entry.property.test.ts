@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { planContext } from '../../src/plan/plan-context.ts'
@@ -126,7 +126,7 @@ async function contains(text: string, numRuns = 400): Promise<void> {
 describe('one randomly broken entry', () => {
   test('leaves unrelated users and keys intact in a typical context', () => contains(OWN))
 
-  test.skipIf(!existsSync(SHARED))('leaves them intact in every public context', async () => {
+  test('leaves them intact in every public context', { tags: ['outside-data'] }, async () => {
     const names = readdirSync(SHARED)
     expect(names.length).toBeGreaterThan(0)
     for (const name of names) await contains(readFileSync(new URL(name, SHARED), 'utf8'), 60)

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { planContext } from '../../src/plan/plan-context.ts'
@@ -324,7 +324,7 @@ const TRIAL_RESULTS: Readonly<Record<string, readonly [users: readonly string[],
   t43: [['ada'], 0],
 }
 
-test.skipIf(!existsSync(TRIALS))('the trial contexts produce the results in their table', async () => {
+test('the trial contexts produce the results in their table', { tags: ['outside-data'] }, async () => {
   const files = readdirSync(TRIALS).filter((name) => /^t\d/.test(name))
   expect(files).toHaveLength(Object.keys(TRIAL_RESULTS).length)
   for (const name of files) {

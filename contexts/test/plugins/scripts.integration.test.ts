@@ -5,12 +5,12 @@ import { planText } from './plan-text.ts'
 
 const CONTEXT = '[amiconfig]\nplugins=slurm apptainer\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=on\n'
 
-test.runIf(spawnSync('shellcheck', ['--version']).status === 0).each([
+test.each([
   ['/usr/local/lib/muster-build-tools', 'debian-13'],
   ['/usr/local/lib/muster-build-tools', 'rocky-9'],
   ['/usr/local/lib/muster-job-secrets', 'debian-13'],
   ['/usr/local/sbin/muster-install-apptainer', 'debian-13'],
-] as const)('%s for %s passes ShellCheck', (path, id) => {
+] as const)('%s for %s passes ShellCheck', { tags: ['shellcheck'] }, (path, id) => {
   const input = planText(CONTEXT, factsOf(id)).file(path) ?? '?'
   const { stdout, status } = spawnSync('shellcheck', ['-'], { input, encoding: 'utf8' })
   expect([status, stdout]).toEqual([0, ''])

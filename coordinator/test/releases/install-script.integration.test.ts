@@ -67,7 +67,7 @@ test('one corrupt download leaves the whole earlier installation as it was', asy
   expect(readdirSync(join(home, '.local/lib/muster'))).toEqual(['muster', 'muster-agent', 'muster-cloud-agent'])
 })
 
-test.runIf(spawnSync('shellcheck', ['--version']).status === 0)('shellcheck accepts every script', async () => {
+test('shellcheck accepts every script', { tags: ['shellcheck'] }, async () => {
   const { call } = await start()
   for (const name of ['cli', 'agent', 'cloud-agent']) {
     const { text: input } = await call('GET', `/install/${name}.sh`)

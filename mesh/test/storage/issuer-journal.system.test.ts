@@ -16,7 +16,6 @@ import { lifeOf } from './token-lives.ts'
 
 const DAY = 24 * 60 * 60_000
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
-const isRoot = process.getuid?.() === 0
 
 function newPath(): string {
   const folder = newFolder()
@@ -133,7 +132,7 @@ describe('an issuer journal whose process is killed', () => {
   })
 })
 
-describe.runIf(isRoot)('a full disk', () => {
+describe('a full disk', { tags: ['root'] }, () => {
   test('reports a full disk, loses no acknowledged line, and continues when there is space', () => {
     const index = newFolder()
     mkdirSync(index)

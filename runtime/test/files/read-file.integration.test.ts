@@ -61,7 +61,7 @@ describe('a private file', () => {
     expect(await readPrivateFile(join(folder, 'absent'), 2)).toBeUndefined()
   })
 
-  test.runIf(process.geteuid?.() === 0)('is rejected if it belongs to another user', async () => {
+  test('is rejected if it belongs to another user', { tags: ['root'] }, async () => {
     await writeFile(path, 'key')
     await chown(path, 1234, 0)
     await expect(readPrivateFile(path, 100)).rejects.toMatchObject({ code: 'unsafe' })

@@ -10,8 +10,8 @@ import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import { MAX_EXCHANGE_WAIT_MS, type MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { canBuildTrees } from '../../capabilities.ts'
 import { readFilledIn } from '../../library.ts'
+import { explainMissing } from '../../needs/missing.ts'
 import { startProgram } from '../../program.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { startMachine } from '../../running/agent.ts'
@@ -40,7 +40,7 @@ const IDLE: MachineExchange = { status: STATUS, keyring: 0, responses: [], recei
 export const idleMachines: Benchmark = {
   name: 'machines',
   title: `${MACHINES} idle machines on one coordinator, and plan latency for a real agent among them`,
-  missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
+  missing: () => explainMissing('trees'),
   async run({ runs, report }) {
     const ending = new AbortController()
     const coordinator = await startCoordinator({ hasMesh: false })

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { startLargeCluster } from '../../browser/clusters/large-cluster.ts'
-import { CHROMIUM } from '../../capabilities.ts'
+import { CHROMIUM } from '../../needs/catalog.ts'
 import type { Benchmark } from '../report.ts'
 import { median } from '../statistics.ts'
 import { firstPageKilobytes, pageSizes } from './page-sizes.ts'

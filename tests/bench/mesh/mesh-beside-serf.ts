@@ -1,9 +1,9 @@
 import { loadavg } from 'node:os'
+import { explainMissing } from '../../needs/missing.ts'
 import type { Fleet } from '../../rig/fleet.ts'
 import { createLab, type Lab } from '../../rig/lab.ts'
 import { createMusterFleet } from '../../rig/muster-fleet.ts'
-import { labMissing } from '../../rig/namespaces.ts'
-import { createSerfFleet, serfMissing } from '../../rig/serf-fleet.ts'
+import { createSerfFleet } from '../../rig/serf-fleet.ts'
 import type { Benchmark, BenchRow } from '../report.ts'
 import { shippedCopy } from '../shipped-copy.ts'
 import { type FleetFigures, type FleetWindows, measureFleet } from './measure-fleet.ts'
@@ -20,7 +20,7 @@ const FULL_RUNS = 10
 export const meshBesideSerf: Benchmark = {
   name: 'serf',
   title: 'A mesh of agents, compared with the same number of Serf nodes',
-  missing: () => labMissing() ?? serfMissing(),
+  missing: () => explainMissing('lab', 'serf'),
   async run({ runs, report }) {
     const isQuick = runs < FULL_RUNS
     const windows = { quietMs: isQuick ? QUIET_MS.quick : QUIET_MS.full, settleMs: SETTLE_MS, report }

@@ -1,9 +1,9 @@
 import { loadavg } from 'node:os'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { explainMissing } from '../../needs/missing.ts'
 import { createLab, type Lab, type LabHost } from '../../rig/lab.ts'
 import { createMeshRig, type MeshRig } from '../../rig/mesh-rig.ts'
-import { labMissing } from '../../rig/namespaces.ts'
 import type { RigMachine } from '../../rig/rig-machine.ts'
 import { type ProcessUsage, processUsage } from '../process-usage.ts'
 import type { Benchmark, BenchResult } from '../report.ts'
@@ -37,7 +37,7 @@ const MIB_IN_MB = 1.048_576
 export const meshSoak: Benchmark = {
   name: 'soak',
   title: 'Agents in an idle mesh',
-  missing: labMissing,
+  missing: () => explainMissing('lab'),
   async run({ runs, minutes, report }) {
     const usualMs = runs < FULL_RUNS ? WINDOW_MS.quick : WINDOW_MS.full
     const windowMs = minutes === undefined ? usualMs : minutes * 60_000

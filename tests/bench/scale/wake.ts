@@ -1,6 +1,5 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { lxdMissing } from '../../clouds/lxd/lxd-clouds.ts'
-import { imageMissing } from '../../image/test-image.ts'
+import { explainMissing } from '../../needs/missing.ts'
 import { outputOf, startProgram } from '../../program.ts'
 import { until } from '../../until.ts'
 import { createLaptop } from '../../up/laptop.ts'
@@ -16,7 +15,7 @@ const RUN_WEIGHT = 4
 export const scaleWake: Benchmark = {
   name: 'scale-wake',
   title: "Waking a cluster by ssh, compared with its head's own boot",
-  missing: () => lxdMissing() ?? imageMissing(),
+  missing: () => explainMissing('lxd-clouds'),
   async run({ runs, report }) {
     await using site = await startSite()
     using laptop = await createLaptop(site)

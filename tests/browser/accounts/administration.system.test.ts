@@ -1,13 +1,12 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { runMuster } from '../../program.ts'
 import { signUp } from '../../running/account.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { launchChromium, openPage, openPageOf } from '../chromium.ts'
 
-test.runIf(hasChromium())('an operator suspends, resumes and deletes an account', async () => {
+test('an operator suspends, resumes and deletes an account', { tags: ['chromium'] }, async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator({ hasMesh: false })
   stack.defer(() => coordinator.stop())
@@ -39,23 +38,22 @@ test.runIf(hasChromium())('an operator suspends, resumes and deletes an account'
   expect((await alice.api.administration.accounts()).items.map(({ login }) => login)).toEqual(['alice'])
 })
 
-test.runIf(hasChromium())(
-  'with closed registration, the sign-up page explains how to get an account and shows no form',
-  async () => {
-    await using stack = new AsyncDisposableStack()
-    const coordinator = await startCoordinator({ hasMesh: false, registration: 'closed' })
-    stack.defer(() => coordinator.stop())
-    const browser = await launchChromium()
-    stack.defer(() => browser.close())
-    const { page } = await openPage(browser, coordinator.url)
-    await page.goto('/signup')
-    await page.getByText('Registration is closed').waitFor()
-    expect(await page.getByRole('textbox').count()).toBe(0)
-    await page.getByRole('link', { name: 'Sign in' }).waitFor()
-  },
-)
+test('with closed registration, the sign-up page explains how to get an account and shows no form', {
+  tags: ['chromium'],
+}, async () => {
+  await using stack = new AsyncDisposableStack()
+  const coordinator = await startCoordinator({ hasMesh: false, registration: 'closed' })
+  stack.defer(() => coordinator.stop())
+  const browser = await launchChromium()
+  stack.defer(() => browser.close())
+  const { page } = await openPage(browser, coordinator.url)
+  await page.goto('/signup')
+  await page.getByText('Registration is closed').waitFor()
+  expect(await page.getByRole('textbox').count()).toBe(0)
+  await page.getByRole('link', { name: 'Sign in' }).waitFor()
+})
 
-test.runIf(hasChromium())('an operator sees health, versions and clouds, and exports the audit log', async () => {
+test('an operator sees health, versions and clouds, and exports the audit log', { tags: ['chromium'] }, async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())

@@ -4,13 +4,12 @@ import { testFolder } from '@muster/coordinator/test/child.ts'
 import { startMailServer } from '@muster/coordinator/test/notifications/mail-server.ts'
 import { startWebhookServer } from '@muster/coordinator/test/notifications/webhook-server.ts'
 import { expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-test.runIf(hasChromium())('a user confirms her address, gets a test, and sees why a webhook fails', async () => {
+test('a user confirms her address, gets a test, and sees why a webhook fails', { tags: ['chromium'] }, async () => {
   await using stack = new AsyncDisposableStack()
   const mail = stack.use(await startMailServer())
   const hook = await startWebhookServer((response) => response.writeHead(404).end())

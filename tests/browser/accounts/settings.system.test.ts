@@ -1,6 +1,5 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { unlabeledControls } from '../accessibility.ts'
@@ -8,7 +7,7 @@ import { launchChromium, openPage, openPageOf } from '../chromium.ts'
 
 const NEW_PASSWORD = 'a password made later'
 
-describe.runIf(hasChromium())('the settings page', () => {
+describe('the settings page', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let person: Person
   let browser: Browser

@@ -3,7 +3,6 @@ import { openStore, type Store } from '@muster/coordinator/store/store.ts'
 import { readCloudUsers, shareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { deployAs, openTestClient } from '../../owner.ts'
 import { type Person, signUp } from '../../running/account.ts'
@@ -14,7 +13,7 @@ import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage, openPageOf } from '../chromium.ts'
 import { pressOn, tabTo, typeInto } from '../page-actions.ts'
 
-describe.runIf(hasChromium())('sharing', () => {
+describe('sharing', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let alice: Person

@@ -1,6 +1,5 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { readFilledIn } from '../../library.ts'
 import { runMuster } from '../../program.ts'
 import { type Person, signUp } from '../../running/account.ts'
@@ -9,7 +8,7 @@ import { findViolations, findViolationsInEachLayout, SETTLED } from '../accessib
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
 import { pressOn, tabTo, typeInto } from '../page-actions.ts'
 
-describe.runIf(hasChromium())('in both color schemes', () => {
+describe('in both color schemes', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let person: Person
   let browser: Browser

@@ -1,10 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { launchChromium, type MonitoredPage, openPageOf } from '../chromium.ts'
 
-describe.runIf(hasChromium())('a page that shows a list', () => {
+describe('a page that shows a list', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let person: Person
   let opened: MonitoredPage

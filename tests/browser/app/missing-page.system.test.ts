@@ -1,11 +1,10 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-describe.runIf(hasChromium())('without the coordinator', () => {
+describe('without the coordinator', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   beforeAll(async () => {

@@ -2,7 +2,6 @@ import { sealText } from '@muster/contexts/context/seal.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { FAKE_CATALOG, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { type CloudHere, createCloudHere } from '../../clouds/cloud-agent.ts'
 import { createPersonAtTerminal } from '../../clouds/person-at-terminal.ts'
@@ -54,7 +53,7 @@ async function lastHeights(chart: Locator): Promise<readonly number[]> {
   )
 }
 
-describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browser', () => {
+describe('a cloud and a cluster deployed on it, in a browser', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let cloud: CloudHere
   let browser: Browser

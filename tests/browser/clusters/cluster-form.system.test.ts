@@ -1,6 +1,5 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { FAKE_CATALOG, type PlayedAgent, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { sshKeyOf } from '../../cli/harness/ssh-keys.ts'
 import { createCloudHere } from '../../clouds/cloud-agent.ts'
@@ -15,7 +14,7 @@ import { showEditorView } from '../page-actions.ts'
 const WIDTHS = [390, 1280]
 const LONG = { timeout: 120_000 }
 
-describe.runIf(hasChromium())('the cluster form', LONG, () => {
+describe('the cluster form', { ...LONG, tags: ['chromium'] }, () => {
   const stack = new AsyncDisposableStack()
   let url: string
   let alice: PersonAtTerminal

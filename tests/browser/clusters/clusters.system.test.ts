@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type RunningProgram, startMuster } from '../../program.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations, findViolationsInEachLayout, unlabeledControls } from '../accessibility.ts'
@@ -28,7 +27,7 @@ clouds:
   - agent: torino
 `
 
-describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a browser', () => {
+describe('a cluster, from its definition to its mesh, in a browser', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let opened: MonitoredPage

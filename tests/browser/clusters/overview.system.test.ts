@@ -1,11 +1,10 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { fallSilent } from '../../running/fall-silent.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { startLargeCluster } from './large-cluster.ts'
 
-describe.runIf(hasChromium())('a cluster of 500 machines', () => {
+describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
   const stack = new AsyncDisposableStack()
   let lab: Awaited<ReturnType<typeof startLargeCluster>>
   let page: Page

@@ -2,7 +2,6 @@ import { verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import type { Browser, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type PlayedAgent, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { createPersonAtTerminal, type PersonAtTerminal } from '../../clouds/person-at-terminal.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
@@ -22,7 +21,7 @@ clouds: [{ agent: north }]
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
 
-describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a browser', () => {
+describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chromium'] }, () => {
   const stack = new AsyncDisposableStack()
   let coordinator: Coordinator
   let browser: Browser

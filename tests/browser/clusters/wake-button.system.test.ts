@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { startCluster } from './large-cluster.ts'
 
@@ -10,7 +9,7 @@ services: [{ name: head, type: fixed, access: public }]
 clouds: [{ agent: north }]
 `
 
-test.runIf(hasChromium())('a button wakes a sleeping cluster, but only in a browser that can sign', async () => {
+test('a button wakes a sleeping cluster, but only in a browser that can sign', { tags: ['chromium'] }, async () => {
   await using stack = new AsyncDisposableStack()
   let isAsleep = true
   const lab = await startCluster(stack, {

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
@@ -28,7 +27,7 @@ user = text
 user.default = ada
 `
 
-test.runIf(hasChromium())('the editor checks, plans and completes a cloud-config', async () => {
+test('the editor checks, plans and completes a cloud-config', { tags: ['chromium'] }, async () => {
   await using started = new AsyncDisposableStack()
   const coordinator = await startCoordinator({})
   started.defer(() => coordinator.stop())

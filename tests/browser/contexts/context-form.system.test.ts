@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { readFilledIn } from '../../library.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { pasteContext, signUpInPage } from '../page-actions.ts'
 
-test.runIf(hasChromium())('a context is edited in the form, and a password is hashed immediately', async () => {
+test('a context is edited in the form, and a password is hashed immediately', { tags: ['chromium'] }, async () => {
   await using started = new AsyncDisposableStack()
   const coordinator = await startCoordinator({})
   started.defer(() => coordinator.stop())

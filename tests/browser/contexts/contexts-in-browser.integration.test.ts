@@ -1,7 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { LIBRARY, readLibrary } from '../../library.ts'
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
 import { analyze, pair } from './contexts-entry.ts'
@@ -20,7 +19,7 @@ test('bundles for the browser without Node.js dependencies', async () => {
   ).toEqual([])
 })
 
-describe.runIf(hasChromium())('contexts in Chromium', () => {
+describe('contexts in Chromium', { tags: ['chromium'] }, () => {
   let opened: MonitoredPage
   let close: () => Promise<void>
   beforeAll(async () => {

@@ -1,13 +1,12 @@
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { readLibrary } from '../../library.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-describe.runIf(hasChromium())('a new user with an empty account', () => {
+describe('a new user with an empty account', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let page: Page

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations, findViolationsInEachLayout } from '../accessibility.ts'
@@ -16,7 +15,7 @@ const TEXT = '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n'
 const HOSTILE =
   '# Use it\n\n<script>alert(1)</script> ![dot](https://elsewhere.test/dot.png) [go](javascript:alert(1))\n'
 
-describe.runIf(hasChromium())('the market', () => {
+describe('the market', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let alice: Person

@@ -1,7 +1,6 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createShellWorld, type ShellWorld } from '../../bootstrap/shell-world.ts'
-import { hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { unlabeledControls } from '../accessibility.ts'
@@ -9,7 +8,7 @@ import { launchChromium, openPageOf } from '../chromium.ts'
 
 const CONTEXT = '[cernvm]\nusers=physicist:physicist:secretword\n'
 
-describe.runIf(hasChromium())('the pages for stock images', () => {
+describe('the pages for stock images', { tags: ['chromium'] }, () => {
   let machine: ShellWorld
   let coordinator: Coordinator
   let person: Person

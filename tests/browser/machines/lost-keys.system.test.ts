@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasChromium } from '../../capabilities.ts'
 import { unlabeledControls } from '../accessibility.ts'
 import { chooseContext, pairInPage, pasteContext, signInOnPage, signUpInPage } from '../page-actions.ts'
 import { type Stack, startStack } from '../stack.ts'
@@ -9,7 +8,7 @@ vi.setConfig({ testTimeout: 300_000 })
 const PASSWORD = 'a long enough password'
 const CONTEXT = '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=found.example.org\n'
 
-describe.runIf(hasChromium() && canBuildTrees())("a machine whose owner has lost her browser's keys", () => {
+describe("a machine whose owner has lost her browser's keys", { tags: ['chromium', 'trees'] }, () => {
   let stack: Stack
   beforeAll(async () => {
     stack = await startStack()

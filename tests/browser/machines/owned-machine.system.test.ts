@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasChromium } from '../../capabilities.ts'
 import { fallSilent } from '../../running/fall-silent.ts'
 import { hunt } from '../../secrets/secret-hunt.ts'
 import { readAccount } from '../../trees/accounts.ts'
@@ -43,7 +42,7 @@ function poolContext(more: Readonly<Record<string, string>> = {}): string {
   return `[parameters]\n${declared.join('\n')}\nslots.default = 4\n\n[cernvm]\nusers=pool:pool:{{parameter.pool-key}}\nenvironment=${variables.join(',')}\n`
 }
 
-describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser', () => {
+describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () => {
   let stack: Stack
   let opened: MonitoredPage
   let page: Page

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasChromium } from '../../capabilities.ts'
 import { readFilledIn } from '../../library.ts'
 import { verifiesPassword } from '../../public-contexts/inspect-tree.ts'
 import { withWrongSecret } from '../../running/claim.ts'
@@ -32,7 +31,7 @@ const sealedText = atlas.replace('users=atlas:atlas:', `users=atlas:atlas:${SEAL
 /** Appears in the unsealed versions 1 and 2. The scan must find it, which proves that it searches the right data. */
 const PLAIN_MARKER = 'atlasLocalSetup.sh'
 
-describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a configured machine, in a browser', () => {
+describe('from a fresh account to a configured machine, in a browser', { tags: ['chromium', 'trees'] }, () => {
   let stack: Stack
   let opened: MonitoredPage
   let page: Page

@@ -3,7 +3,6 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasChromium } from '../../capabilities.ts'
 import { verifiesPassword } from '../../public-contexts/inspect-tree.ts'
 import { type Machine, startMachine } from '../../running/agent.ts'
 import { type Recorder, startRecorder } from '../../secrets/recorder.ts'
@@ -26,7 +25,7 @@ const PEOPLE = [
   { login: 'bob', name: 'Bob Example', groups: ['cms'] },
 ]
 
-describe.runIf(hasChromium() && canBuildTrees())("from one user's context to another user's machine", () => {
+describe("from one user's context to another user's machine", { tags: ['chromium', 'trees'] }, () => {
   const started = new AsyncDisposableStack()
   let recorder: Recorder
   let world: SignOnWorld

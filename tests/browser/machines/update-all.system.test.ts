@@ -1,6 +1,5 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { canBuildTrees, hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { startMachine } from '../../running/agent.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
@@ -14,7 +13,7 @@ vi.setConfig({ testTimeout: 300_000 })
 
 const contextFor = (user: string) => `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:\n`
 
-describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real agents', () => {
+describe('"Update all", with three real agents', { tags: ['chromium', 'trees'] }, () => {
   const stack = new AsyncDisposableStack()
   /** Root directories by machine ID. */
   const roots = new Map<string, string>()

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type Ended, startProgram } from '../../program.ts'
 
@@ -36,11 +35,6 @@ while True:
         seen = ""
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `
-
-/** Whether pseudo-terminals are available. */
-export function hasPseudoTerminal(): boolean {
-  return existsSync(PYTHON)
-}
 
 /** Runs a program on a terminal. The result's `stdout` is the terminal's output. */
 export async function runInTerminal(

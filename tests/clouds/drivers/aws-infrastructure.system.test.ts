@@ -12,7 +12,6 @@ import { EC2_FIELDS } from '@muster/clouds/drivers/ec2/ec2-settings.ts'
 import { openEc2Infrastructure } from '@muster/clouds/drivers/ec2/infrastructure/ec2-infrastructure.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { canBuildTrees, canUseConda } from '../../capabilities.ts'
 import { describeInfrastructure } from './infrastructure-conformance.ts'
 import { deleted, newOrder } from './instance-steps.ts'
 import {
@@ -98,7 +97,7 @@ async function untilComplete<T>(cuts: readonly string[], run: () => Promise<T>):
   }
 }
 
-describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { timeout: TEST_LIMIT_MS }, () => {
+describe('AWS, played by moto', { tags: ['trees', 'conda'], timeout: TEST_LIMIT_MS }, () => {
   beforeAll(async () => {
     home = mkdtempSync(join(tmpdir(), 'muster-aws-'))
     moto = await startMoto()

@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack-cloud.ts'
 import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
@@ -19,7 +18,6 @@ import { newOrder } from './instance-steps.ts'
 /** Debian's binary, because another one may come first in PATH. */
 const AWS = '/usr/bin/aws'
 const PYTHON = '/usr/bin/python3'
-const CS_PACKAGE = '/usr/lib/python3/dist-packages/cs'
 const OPENSTACK = '/usr/bin/openstack'
 
 const run = promisify(execFile)
@@ -30,7 +28,7 @@ describe('the fake clouds work with clients written for the real ones', LIMIT, (
   let server: PlayedServer | undefined
   afterEach(() => server?.close())
 
-  test.skipIf(!existsSync(AWS))('awscli creates, lists and deletes a machine on EC2', async () => {
+  test('awscli creates, lists and deletes a machine on EC2', { tags: ['aws'] }, async () => {
     const ec2 = await startEc2Server()
     server = ec2
     const env = {
@@ -52,7 +50,7 @@ describe('the fake clouds work with clients written for the real ones', LIMIT, (
     expect(await aws('terminate-instances', '--instance-ids', id, '--query', states)).toContain('shutting-down')
   })
 
-  test.skipIf(!existsSync(CS_PACKAGE))('python3-cs creates, lists and deletes a machine on CloudStack', async () => {
+  test('python3-cs creates, lists and deletes a machine on CloudStack', { tags: ['cs'] }, async () => {
     const cloudstack = await startCloudstackServer()
     server = cloudstack
     cloudstack.allowExpunge()
@@ -74,7 +72,7 @@ print(json.dumps([job["virtualmachine"]["state"], [one["name"] for one in listed
     expect(cloudstack.machines().map(({ removedAt }) => removedAt)).toEqual([expect.any(Number)])
   })
 
-  test.skipIf(!existsSync(OPENSTACK))("OpenStack's own client lists and deletes a machine", async () => {
+  test("OpenStack's own client lists and deletes a machine", { tags: ['openstack'] }, async () => {
     const openstack = await startOpenstackServer()
     server = openstack
     const env = openstackUserVariables(openstack)

@@ -10,10 +10,10 @@ import { type CloudHttp, createCloudHttp } from '@muster/clouds/http/cloud-http.
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { imageMissing, testImage } from '../../image/test-image.ts'
+import { testImage } from '../../image/test-image.ts'
 import { until } from '../../until.ts'
 import { type ImageServer, startImageServer } from '../lxd/image-server.ts'
-import { type LxdCloud, type LxdClouds, lxdMissing, startLxdClouds } from '../lxd/lxd-clouds.ts'
+import { type LxdCloud, type LxdClouds, startLxdClouds } from '../lxd/lxd-clouds.ts'
 import type { Product } from '../lxd/lxd-server.ts'
 import { chosenImage } from './chosen-image.ts'
 import { describeCloud, withSetting } from './conformance.ts'
@@ -59,8 +59,7 @@ function openCloud(cloud: LxdCloud, differences: Differences = {}): Cloud {
 
 /** Tests the `incus` driver against a real server. */
 export function describeServer(product: Product): void {
-  const isMissing = (lxdMissing() ?? imageMissing()) !== undefined
-  describe.skipIf(isMissing)(`two clouds on a real ${product} server`, LIMIT, () => defineTests(product))
+  describe(`two clouds on a real ${product} server`, { ...LIMIT, tags: ['lxd-clouds'] }, () => defineTests(product))
 }
 
 function defineTests(product: Product): void {

@@ -5,7 +5,6 @@ import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe } from 'vitest'
-import { canBuildTrees, canUseConda } from '../../capabilities.ts'
 import { type CloudBed, describeCloud, withSetting } from './conformance.ts'
 import { INSTALL_LIMIT_MS, type Moto, startMoto } from './moto.ts'
 
@@ -23,7 +22,7 @@ const DEVIATIONS = {
   'boots a running instance again for a reboot, but not for a start': 'moto does not record a reboot',
 }
 
-describe.skipIf(!canBuildTrees() || !canUseConda())('an EC2 API that was written independently', () => {
+describe('an EC2 API that was written independently', { tags: ['trees', 'conda'] }, () => {
   let server: Moto
   beforeAll(async () => {
     server = await startMoto()

@@ -5,7 +5,6 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../../capabilities.ts'
 import { startProgram } from '../../program.ts'
 import {
   OPENNEBULA_SESSION,
@@ -156,7 +155,7 @@ for wrong in (lambda: one.vm.explode(session, vm), lambda: one.vm.info(session, 
 print('fine')
 `
 
-test.skipIf(!hasProgram('python3'))("the fake server works with Python's XML-RPC client", async () => {
+test("the fake server works with Python's XML-RPC client", { tags: ['python3'] }, async () => {
   const server = await startOpennebulaServer()
   onTestFinished(() => server.close())
   const python = startProgram('python3', ['-c', PYTHON, `${server.url}/RPC2`, OPENNEBULA_SESSION])

@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { hasProgram, hasRoot } from '../../capabilities.ts'
 import { runTool } from '../../image/run-tool.ts'
 import { type RunningProgram, startProgram } from '../../program.ts'
-import { inNamespace, ip, labMissing, sweepNamespaces } from '../../rig/namespaces.ts'
+import { inNamespace, ip, sweepNamespaces } from '../../rig/namespaces.ts'
 import { until } from '../../until.ts'
 import { type LxdServer, type Product, startLxdServer } from './lxd-server.ts'
 import { CLOUDS, CONTROL_ADDRESS, type Cuts, connectNetworks, cutRules, PORT, PRESEED, profileOf } from './networks.ts'
@@ -40,13 +39,6 @@ export interface LxdClouds {
 }
 
 let beds = 0
-
-/** Returns why these clouds are unavailable on this host, or undefined if they are available. */
-export function lxdMissing(): string | undefined {
-  if (!hasRoot()) return 'LXD needs root'
-  const missing = ['lxd', 'lxc', 'dnsmasq', 'openssl', 'socat'].filter((program) => !hasProgram(program))
-  return missing.length === 0 ? labMissing() : `clouds of LXD need ${missing.join(', ')}`
-}
 
 /** Starts both clouds, without machines or images. All of it is in namespaces, and ends with this process. */
 export async function startLxdClouds(product: Product = 'lxd'): Promise<LxdClouds> {

@@ -1,12 +1,13 @@
 import { once } from 'node:events'
-import { imageMissing, testImage } from '../../image/test-image.ts'
-import { installMissingPrograms } from '../../run/programs.ts'
-import { lxdMissing, startLxdClouds } from './lxd-clouds.ts'
+import { testImage } from '../../image/test-image.ts'
+import { installNeeds } from '../../needs/install.ts'
+import { explainMissing } from '../../needs/missing.ts'
+import { startLxdClouds } from './lxd-clouds.ts'
 
 /** `node tests/clouds/lxd/main.ts`: runs two clouds for experiments, until Ctrl-C. Needs root. */
 async function main(): Promise<number> {
-  await installMissingPrograms(process.env['PATH'] ?? '', report)
-  const missing = lxdMissing() ?? imageMissing()
+  await installNeeds(['lxd-clouds', 'system-tools'], report)
+  const missing = explainMissing('lxd-clouds')
   if (missing !== undefined) {
     report(missing)
     return 78

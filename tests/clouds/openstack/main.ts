@@ -1,9 +1,8 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { hasProgram, hasRoot } from '../../capabilities.ts'
-import { packagesMissing } from '../../real-work/servers.ts'
-import { installMissingPrograms, NEEDED_PROGRAMS, VM_PROGRAMS } from '../../run/programs.ts'
+import { installNeeds } from '../../needs/install.ts'
+import { explainMissing } from '../../needs/missing.ts'
 import { prefetch } from './boot/guest.ts'
 import { startBeside } from './namespace.ts'
 import { openstackLayers } from './tree.ts'
@@ -23,8 +22,8 @@ up to an hour on two cores, and 16 GiB of memory.
   FILTER  part of a test file name: driver, cluster, doctor, infrastructure, up
   --open  runs no tests: prints how to connect, and stays up until Ctrl-C
 `
-const PROGRAMS = ['mmdebstrap', 'unshare', 'setpriv', 'ip', 'openstack', 'ssh']
-const BOOT_PROGRAMS = ['grub-mkimage', 'qemu-img', 'gpg', 'dpkg-scanpackages', 'rsync']
+const NEEDS = ['trees', 'ip', 'openstack', 'ssh'] as const
+const BOOT_NEEDS = ['qemu-machines', 'conda-channel', 'system-tools'] as const
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -36,15 +35,11 @@ async function main(): Promise<number> {
     },
   })
   if (values.help) return report(HELP.trimEnd())
-  const programs = values.boot ? [...PROGRAMS, ...BOOT_PROGRAMS] : PROGRAMS
-  const needed = values.boot
-    ? [...NEEDED_PROGRAMS, ...VM_PROGRAMS]
-    : NEEDED_PROGRAMS.filter(({ program }) => programs.includes(program))
-  await installMissingPrograms(process.env['PATH'] ?? '', report, needed)
-  const missing = hasRoot() ? programs.filter((program) => !hasProgram(program)) : ['root']
-  if (values.boot && packagesMissing() !== undefined) missing.push('micromamba on x86-64')
-  if (missing.length > 0) {
-    report(`0 passed, 0 failed, all skipped: a real OpenStack needs ${missing.join(', ')}`)
+  const needs = values.boot ? [...NEEDS, ...BOOT_NEEDS] : NEEDS
+  await installNeeds(needs, report)
+  const missing = explainMissing(...needs)
+  if (missing !== undefined) {
+    report(`0 passed, 0 failed, all skipped: a real OpenStack ${missing}`)
     return 1
   }
   const [layers] = await Promise.all([openstackLayers(values.boot), values.boot && prefetch()])

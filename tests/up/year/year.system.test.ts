@@ -1,7 +1,5 @@
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { lxdMissing } from '../../clouds/lxd/lxd-clouds.ts'
-import { imageMissing } from '../../image/test-image.ts'
 import { keepIfRequested } from '../../real-work/cases.ts'
 import { until } from '../../until.ts'
 import { createBareLaptop, createLaptop } from '../laptop.ts'
@@ -32,7 +30,7 @@ const TIMEOUT_MS = 15 * 60_000
 /** The gateway, the head, the workers, and one more during a rolling update. */
 const MAX_INSTANCES = MAX_WORKERS + 3
 
-describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(`a year, seed ${seed}`, { timeout: TIMEOUT_MS }, () => {
+describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, () => {
   const stack = new AsyncDisposableStack()
   let lab: Lab
   let before: readonly string[]

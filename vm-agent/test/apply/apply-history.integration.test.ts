@@ -6,7 +6,7 @@ import { readApplyHistory, recordUndo } from '../../src/apply/state/apply-histor
 import { prepareStateDirectory } from '../../src/apply/state/state-directory.ts'
 import { applyText, depsFor } from './apply-fixture.ts'
 import { shellTreeSource } from './shell-tree.ts'
-import { isRoot, makeTree } from './tree-fixture.ts'
+import { makeTree } from './tree-fixture.ts'
 
 const makeShellTree = shellTreeSource()
 const named = (hostname: string) =>
@@ -31,7 +31,9 @@ describe('the history of a machine', () => {
     expect(lstatSync(join(deps.stateDirectory, 'history.json')).mode & 0o777).toBe(0o600)
   })
 
-  test.runIf(isRoot)('includes the last lines of a script, and records that the apply did not succeed', async () => {
+  test('includes the last lines of a script, and records that the apply did not succeed', {
+    tags: ['root'],
+  }, async () => {
     const deps = depsFor(makeShellTree())
     const script = '#!/bin/sh\nfor i in 1 2 3; do for j in 1 2 3 4 5 6 7 8 9; do echo $i-$j; done; done\nexit 3\n'
     const report = await applyText(deps, `${script}${named('h1')}`)

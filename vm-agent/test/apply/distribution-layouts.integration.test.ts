@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { applyText, depsFor } from './apply-fixture.ts'
-import { isRoot, MINIMAL, makeTree, type Node, readTree } from './tree-fixture.ts'
+import { MINIMAL, makeTree, type Node, readTree } from './tree-fixture.ts'
 
 const PLUGINS = '[amiconfig]\nplugins=slurm squid disablesshpasswdauth\n[squid]\ncache_dir=/srv/squid\n'
 const SLURM = `${PLUGINS}[slurm]\nmunge_key=0123456789abcdefghij\nhead=192.0.2.1\n`
@@ -41,7 +41,7 @@ const almaLinux = (accounts = {}) =>
 const ownerOf = (root: string, path: string) => statSync(join(root, path)).uid
 const enabledIn = (root: string) => readdirSync(join(root, ENABLED_UNITS)).sort()
 
-describe.runIf(isRoot)('on a tree laid out like', () => {
+describe('on a tree laid out like', { tags: ['root'] }, () => {
   test("AlmaLinux 9, a head gets the account that EPEL lacks, and squid's cache gets its owner and label", async () => {
     const root = almaLinux()
     await applyText(depsFor(root), `${SLURM}role=head\n`)

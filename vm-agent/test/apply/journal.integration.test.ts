@@ -14,7 +14,7 @@ import { readApplyStatus } from '../../src/apply/state/apply-status.ts'
 import { prepareStateDirectory } from '../../src/apply/state/state-directory.ts'
 import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { applyResources, applyText, depsFor, ORIGIN } from './apply-fixture.ts'
-import { fillTree, isRoot, makeTree, readTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
+import { fillTree, makeTree, readTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
 
 const CONTEXT =
   '[amiconfig]\nplugins=cernvm hostname\n[cernvm]\nusers=ann:ann:$6$s$abc\nenvironment=A=1\n[hostname]\nhostname=h1\n'
@@ -159,7 +159,7 @@ describe('two concurrent applies', () => {
   })
 })
 
-describe.runIf(isRoot)('a full disk', () => {
+describe('a full disk', { tags: ['root'] }, () => {
   test('during an apply is reported, and the machine is left unchanged', () => {
     const location = temporaryDirectory()
     const entry = new URL('./disk-full-entry.ts', import.meta.url).pathname

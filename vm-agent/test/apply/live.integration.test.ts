@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
-import { isRoot, temporaryDirectory } from './tree-fixture.ts'
+import { temporaryDirectory } from './tree-fixture.ts'
 
 const ENTRY = fileURLToPath(new URL('./live-entry.ts', import.meta.url))
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '')
@@ -51,7 +51,7 @@ interface LiveResult {
   readonly calls: readonly string[]
 }
 
-describe.runIf(isRoot)('an apply to the running system', () => {
+describe('an apply to the running system', { tags: ['root'] }, () => {
   test('uses the system tools without secrets in their command lines, and is rolled back', {
     timeout: 180_000,
   }, () => {

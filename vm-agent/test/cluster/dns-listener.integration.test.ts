@@ -14,7 +14,6 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { createDnsService } from '../../src/cluster/dns/dns-listener.ts'
 import type { ListenAddress } from '../../src/cluster/listen-address.ts'
 import { createCluster } from './cluster.ts'
-import { hasProgram } from './programs.ts'
 
 const ANN = 'ann' as PeerId
 /** Size of the length prefix and the response to a query for `squid.service.muster` with one address. */
@@ -141,7 +140,7 @@ describe("the agent's DNS server", () => {
     expect(await listening).toEqual({ host: '127.0.0.1', port })
   })
 
-  test.runIf(hasProgram('dig'))('is understood by dig, with and without EDNS and cookies', async () => {
+  test('is understood by dig, with and without EDNS and cookies', { tags: ['dig'] }, async () => {
     const { state, listening } = await start()
     const { host, port } = await listening
     state(ANN, 'squid', { address: '10.0.0.1', ports: [{ name: 'http', port: 3128 }] })

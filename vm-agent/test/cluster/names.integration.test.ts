@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { isRoot, temporaryDirectory } from '../apply/tree-fixture.ts'
-import { hasProgram } from './programs.ts'
+import { temporaryDirectory } from '../apply/tree-fixture.ts'
 
 const ENTRY = fileURLToPath(new URL('./names-entry.ts', import.meta.url))
 const IN_NAMESPACE = 'ip link set lo up && mount --bind "$1" /etc/resolv.conf && exec "$2" "$3" "$4"'
-const canMakeNamespaces = isRoot && ['unshare', 'ip', 'mount', 'getent'].every(hasProgram)
 
-test.runIf(canMakeNamespaces)('system programs resolve services by name, and doctor confirms it', async () => {
+test('system programs resolve services by name, and doctor confirms it', {
+  tags: ['root', 'namespaces', 'ip'],
+}, async () => {
   const folder = temporaryDirectory()
   const resolver = join(folder, 'resolv.conf')
   writeFileSync(resolver, 'nameserver 127.53.53.53\noptions timeout:5 attempts:2\n')

@@ -10,7 +10,7 @@ import { readSavedContext } from '../../src/apply/state/saved-context.ts'
 import { planProposal } from '../../src/orders/plan-proposal.ts'
 import { depsFor } from '../apply/apply-fixture.ts'
 import { shellTreeSource } from '../apply/shell-tree.ts'
-import { isRoot, makeTree, readTree } from '../apply/tree-fixture.ts'
+import { makeTree, readTree } from '../apply/tree-fixture.ts'
 
 const makeShellTree = shellTreeSource()
 const FILE = 'etc/squid/cernvm.conf'
@@ -82,7 +82,7 @@ describe('a context whose cluster values are still incomplete', () => {
   })
 })
 
-describe.runIf(isRoot)('a script of a context with placeholders', () => {
+describe('a script of a context with placeholders', { tags: ['root'] }, () => {
   const script = (line: string) => `#!/bin/sh.after\necho ${line} >> /runs\nexit\n${SQUID}`
 
   test('runs once if the placeholders are outside it, whatever the cluster values are', async () => {

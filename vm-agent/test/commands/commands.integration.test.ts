@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { savePairingRecord } from '../../src/machine/pairing-record.ts'
 import { applyText, depsFor } from '../apply/apply-fixture.ts'
-import { isRoot, makeTree, readTree, snapshot, temporaryDirectory } from '../apply/tree-fixture.ts'
+import { makeTree, readTree, snapshot, temporaryDirectory } from '../apply/tree-fixture.ts'
 import { runAgent } from './agent-process.ts'
 
 const PASSWORD = 'Tr0ub4dor-and-three'
@@ -116,7 +116,7 @@ describe('muster-agent apply', () => {
   })
 })
 
-describe.runIf(isRoot)('muster-agent apply without root', () => {
+describe('muster-agent apply without root', { tags: ['root'] }, () => {
   const BY_NOBODY = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', '--'] as const
 
   function unprivilegedDirectory() {

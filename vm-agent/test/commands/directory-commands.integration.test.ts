@@ -6,7 +6,7 @@ import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterEach, expect, test, vi } from 'vitest'
-import { isRoot, temporaryDirectory } from '../apply/tree-fixture.ts'
+import { temporaryDirectory } from '../apply/tree-fixture.ts'
 import { controlBelow } from '../cluster/agent-control.ts'
 import { createCluster } from '../cluster/cluster.ts'
 import { runAgent } from './agent-process.ts'
@@ -180,7 +180,9 @@ test.each(['services', 'members', 'trace'])(
   },
 )
 
-test.runIf(isRoot)('another user gets exit code 77 and a message that the agent serves only its own user', async () => {
+test('another user gets exit code 77 and a message that the agent serves only its own user', {
+  tags: ['root'],
+}, async () => {
   const { root } = await start()
   const by = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', '--']
   chmodSync(root, 0o755)

@@ -2,7 +2,6 @@ import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { shellTreeSource } from '../apply/shell-tree.ts'
-import { isRoot } from '../apply/tree-fixture.ts'
 import { makeCloudMachine } from './machine.ts'
 
 const HOSTNAME = '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=from-user-data\n'
@@ -96,7 +95,7 @@ test('a [muster] section makes the machine join its cluster, without a coordinat
   await agent.stop()
 })
 
-describe.runIf(isRoot)('a script in raw user-data', () => {
+describe('a script in raw user-data', { tags: ['root'] }, () => {
   const contextOf = (script: string) => `#!/bin/sh.after\n${script}\nexit 0\n${HOSTNAME}`
 
   test('interrupted by a power cut is rolled back with everything else, reported, and applied at the next start', async () => {

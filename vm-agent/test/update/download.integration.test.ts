@@ -97,8 +97,7 @@ test('requests nothing that would fill the disk', async () => {
   expect(requested).toEqual([])
 })
 
-test('frees the space if the disk fills up during the download', () => {
-  if (process.getuid?.() !== 0) return
+test('frees the space if the disk fills up during the download', { tags: ['namespaces'] }, () => {
   const entry = join(import.meta.dirname, 'full-disk-entry.ts')
   const script = `mount -t tmpfs -o size=64k none ${folder} && exec ${process.execPath} ${entry} ${folder}`
   const { stdout, stderr } = spawnSync('unshare', ['--mount', 'sh', '-c', script], { encoding: 'utf8' })

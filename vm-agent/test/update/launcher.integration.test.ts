@@ -196,8 +196,7 @@ describe.each(SHELLS)('under %s', (shell) => {
   })
 })
 
-test('counts starts on a full disk', () => {
-  if (process.getuid?.() !== 0) return
+test('counts starts on a full disk', { tags: ['namespaces'] }, () => {
   install('new')
   const script = `
     mount -t tmpfs -o size=64k,mode=700 none ${versions} &&

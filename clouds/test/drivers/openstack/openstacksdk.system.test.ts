@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { CREDENTIAL_CASES } from './credential-cases.ts'
@@ -15,7 +14,7 @@ catalog = session.auth.get_access(session).service_catalog
 print(catalog.url_for("compute", interface=cloud.get_interface(), region_name=cloud.get_region_name() or None))`
 
 // `credentials.integration.test.ts` expects the same requests from the driver.
-test.skipIf(!existsSync('/usr/bin/openstack')).each(CREDENTIAL_CASES)('openstacksdk agrees on $title', async (item) => {
+test.each(CREDENTIAL_CASES)('openstacksdk agrees on $title', { tags: ['openstack'] }, async (item) => {
   const { url, requests } = await startRecordingKeystone()
   const { folder, environment } = laptopFor(item, url)
   const { openrc, typed = '' } = item

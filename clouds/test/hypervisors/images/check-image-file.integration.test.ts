@@ -1,10 +1,9 @@
-import { execSync, spawnSync } from 'node:child_process'
+import { execSync } from 'node:child_process'
 import { join, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { createFolder, createUser } from './publisher.ts'
 
 const env = { PATH: `${process.env['PATH']}:/usr/sbin:/sbin` }
-const hasTools = ['qemu-img', 'sfdisk'].every((tool) => spawnSync(tool, ['--version'], { env }).status === 0)
 
 /** Runs a command in a new folder with a raw image named `disk`, which has one partition. @returns the folder */
 function withDisk(partitionType: string, command: string): string {
@@ -14,7 +13,7 @@ function withDisk(partitionType: string, command: string): string {
   return cwd
 }
 
-describe.skipIf(!hasTools)('an image file', () => {
+describe('an image file', { tags: ['qemu-img', 'sfdisk'] }, () => {
   const conversions = ['-O raw', '-O qcow2', '-O qcow2 -c', '-O qcow2 -c -o compat=0.10,cluster_size=4k']
 
   test.each(conversions)('made with %s has the architecture of its root partition', async (options) => {

@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { transactionDepsOf } from '../../../src/apply/apply-context.ts'
 import { createTransaction } from '../../../src/apply/journal/transaction.ts'
 import { applyAs, applyResources, depsFor, ORIGIN } from '../apply-fixture.ts'
-import { fillTree, isRoot, MINIMAL, makeTree, readTree, temporaryDirectory } from '../tree-fixture.ts'
+import { fillTree, MINIMAL, makeTree, readTree, temporaryDirectory } from '../tree-fixture.ts'
 
 const LABELED = { 'security.selinux': hex('system_u:object_r:shadow_t:s0\0'), 'user.note': hex('kept') }
 /** The kernel's encoding of cap_net_raw=ep. */
@@ -37,7 +37,7 @@ function file(path: string, mode: number): Resource {
   return { kind: 'file', path, content: new TextEncoder().encode('new\n'), mode, owner: {}, origin: ORIGIN }
 }
 
-describe.runIf(isRoot)('extended attributes', () => {
+describe('extended attributes', { tags: ['root'] }, () => {
   test('survive when a file is replaced, and when a later context restores it', async () => {
     const root = makeTree()
     const [deps, path] = [depsFor(root), join(root, 'etc/shadow')]

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import type { OnJournalStep } from '../../../src/apply/journal/journal.ts'
 import { applyResources, depsFor, ORIGIN } from '../apply-fixture.ts'
 import { roundTrip } from '../round-trip.ts'
-import { fillTree, isRoot, makeTree, readTree, snapshot } from '../tree-fixture.ts'
+import { fillTree, makeTree, readTree, snapshot } from '../tree-fixture.ts'
 
 /** Alice is a local user who tries to become root. */
 const ALICE = 1000
@@ -70,7 +70,7 @@ function expectShadowUntouched(root: string): void {
   expect(lstatSync(join(root, 'etc/shadow'))).toMatchObject({ uid: 0, gid: 0, mode: 0o100640 })
 }
 
-describe.runIf(isRoot)('a link that another user could have planted', () => {
+describe('a link that another user could have planted', { tags: ['root'] }, () => {
   test.each([
     ['her own in /tmp', PROXY, ALICE, {}],
     ['one of root in /tmp, which may be a second name', PROXY, 0, {}],
@@ -126,7 +126,7 @@ test('system links are followed as usual', async () => {
   })
 })
 
-describe.runIf(isRoot)('a hard link to a root-owned file, in a directory that others can write to,', () => {
+describe('a hard link to a root-owned file, in a directory that others can write to,', { tags: ['root'] }, () => {
   test("is replaced without changing the original's owner or mode, even if it has the desired content", async () => {
     const root = hostileTree()
     fillTree(root, { 'etc/shadow': { text: 'proxy\n', mode: 0o640 } })
@@ -178,7 +178,7 @@ describe.runIf(isRoot)('a hard link to a root-owned file, in a directory that ot
   })
 })
 
-test.runIf(isRoot)('an obstacle planted at the path of a file blocks only that file', async () => {
+test('an obstacle planted at the path of a file blocks only that file', { tags: ['root'] }, async () => {
   const root = hostileTree()
   fillTree(root, { 'tmp/x509up_u1000/mine': 'x' })
   execFileSync('mkfifo', [join(root, 'tmp/pipe')])
@@ -188,7 +188,9 @@ test.runIf(isRoot)('an obstacle planted at the path of a file blocks only that f
   expect(warnings.map(({ code }) => code)).toEqual(['path-taken', 'path-taken'])
 })
 
-test.runIf(isRoot)("another user's file with the desired content is recreated instead of changing owner", async () => {
+test("another user's file with the desired content is recreated instead of changing owner", {
+  tags: ['root'],
+}, async () => {
   const root = hostileTree()
   fillTree(root, { 'tmp/x509up_u1000': 'proxy\n' })
   chownSync(join(root, PROXY), 1001, 1001)
@@ -199,7 +201,7 @@ test.runIf(isRoot)("another user's file with the desired content is recreated in
   })
 })
 
-test.runIf(isRoot)('a file is copied within the machine, and a missing source is reported', async () => {
+test('a file is copied within the machine, and a missing source is reported', { tags: ['root'] }, async () => {
   const root = hostileTree()
   fillTree(root, { 'mnt/proxy.pem': { text: 'proxy\n', mode: 0o600 } })
   const copyOf = (path: string) => ({ ...asFile(PROXY, { user: 'alice' }), content: { copyOf: path } }) as Resource
@@ -211,7 +213,7 @@ test.runIf(isRoot)('a file is copied within the machine, and a missing source is
   expect(warnings).toMatchObject([{ code: 'source-missing', message: expect.stringContaining('/mnt/none.pem') }])
 })
 
-test.runIf(isRoot)('a file swapped for a link during the write leaves the link target unchanged', async () => {
+test('a file swapped for a link during the write leaves the link target unchanged', { tags: ['root'] }, async () => {
   const root = hostileTree()
   fillTree(root, { 'srv/shared/x': 'old' })
   const onJournalStep = inBetween(() => {

@@ -205,7 +205,7 @@ describe('an ssh key', () => {
 })
 
 describe('the built-in account file writer', () => {
-  test.runIf(isRoot)('produces the same result as shadow-utils for the same resources', async () => {
+  test('produces the same result as shadow-utils for the same resources', { tags: ['root'] }, async () => {
     const ours = makeTree()
     const theirs = makeTree()
     await applyResources(depsFor(ours), [group('sf', true), group('plain'), user('ann', 'sf'), user('bea')])

@@ -7,7 +7,7 @@ import { withHostsTemplate } from '../../../src/apply/cloud-init/hosts-template.
 import { createDiskTree } from '../../../src/apply/filesystem/disk-tree.ts'
 import { applyAs, applyResources, depsFor, ORIGIN } from '../apply-fixture.ts'
 import { roundTrip } from '../round-trip.ts'
-import { isRoot, MINIMAL, makeTree, type Node, readTree, snapshot } from '../tree-fixture.ts'
+import { MINIMAL, makeTree, type Node, readTree, snapshot } from '../tree-fixture.ts'
 
 const origin = ORIGIN
 const FSTAB = '# static\nLABEL=root / ext4 defaults 0 1\n/dev/vdb /mnt auto nofail,comment=cloudconfig 0 2\n'
@@ -97,7 +97,7 @@ describe('sudo rules', () => {
     },
   )
 
-  test.runIf(isRoot)('are reported if sudo would not read them', async () => {
+  test('are reported if sudo would not read them', { tags: ['root'] }, async () => {
     const root = makeTree({ ...STOCK, 'etc/sudoers': '# includedir /etc/sudoers.d\n' })
     const { notDone } = await applyResources(depsFor(root), [sudo('ann', 'ALL=ALL')])
     expect(notDone[0]?.reason).toContain('does not include /etc/sudoers.d')

@@ -5,7 +5,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { applyResources, applyText, depsFor, ORIGIN } from '../apply-fixture.ts'
 import { roundTrip } from '../round-trip.ts'
-import { fillTree, isRoot, makeTree, readTree, snapshot, temporaryDirectory } from '../tree-fixture.ts'
+import { fillTree, makeTree, readTree, snapshot, temporaryDirectory } from '../tree-fixture.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
@@ -87,7 +87,7 @@ describe('a file', () => {
     expect(JSON.stringify(changes)).not.toContain('hunter2')
   })
 
-  test.runIf(isRoot)('gets its owner from the accounts of the tree', async () => {
+  test('gets its owner from the accounts of the tree', { tags: ['root'] }, async () => {
     const root = makeTree()
     fillTree(root, { 'etc/passwd': 'root:x:0:0::/root:/bin/sh\nann:x:4321:4322::/home/ann:/bin/sh\n' })
     const owned: Resource = {
@@ -235,8 +235,7 @@ describe('without root', () => {
     if (needsRoot) expect(notDone).toHaveLength(1)
   })
 
-  test('an unwritable directory is reported', async () => {
-    if (isRoot) return
+  test('an unwritable directory is reported', { tags: ['ordinary-user'] }, async () => {
     const root = makeTree()
     chmodSync(join(root, 'etc'), 0o500)
     await expect(applyResources(depsFor(root), [file('/etc/x', '1')])).rejects.toMatchObject({ code: 'not-permitted' })

@@ -9,7 +9,7 @@ import { recoverJournal } from '../../../src/apply/journal/recover-journal.ts'
 import { BARE_ENVIRONMENT } from '../../agent-program.ts'
 import { depsFor } from '../apply-fixture.ts'
 import { shellTreeSource } from '../shell-tree.ts'
-import { isRoot, snapshot, temporaryDirectory } from '../tree-fixture.ts'
+import { snapshot, temporaryDirectory } from '../tree-fixture.ts'
 
 const ENTRY = fileURLToPath(new URL('../crash-entry.ts', import.meta.url))
 /** A unique sleep duration that identifies the script's child process. */
@@ -32,7 +32,7 @@ async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setImmediate(resolve))
 }
 
-describe.runIf(isRoot)('an agent that is killed while a script runs in a tree', () => {
+describe('an agent that is killed while a script runs in a tree', { tags: ['root'] }, () => {
   test('takes the script down with it, and leaves no partial changes or scratch directory', async () => {
     const root = makeShellTree()
     const state = join(temporaryDirectory(), 's')

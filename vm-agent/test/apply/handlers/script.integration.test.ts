@@ -16,7 +16,7 @@ import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { applyResources, applyText, depsFor, ORIGIN, previewResources } from '../apply-fixture.ts'
 import { shellTreeSource } from '../shell-tree.ts'
-import { fillTree, isRoot, makeTree, readTree, snapshot, temporaryDirectory } from '../tree-fixture.ts'
+import { fillTree, makeTree, readTree, snapshot, temporaryDirectory } from '../tree-fixture.ts'
 
 const makeShellTree = shellTreeSource()
 
@@ -37,7 +37,7 @@ function script(text: string, more: Partial<Extract<Resource, { kind: 'script' }
 /** Scratch directories left by this process; other processes on this machine may run scripts too. */
 const scratchNames = () => readdirSync('/var/tmp').filter((name) => name.startsWith(`muster-overlay-${process.pid}-`))
 
-describe.runIf(isRoot)('a script in a tree', () => {
+describe('a script in a tree', { tags: ['root'] }, () => {
   test('changes the tree, and is rolled back byte for byte', async () => {
     const root = makeShellTree()
     fillTree(root, {
@@ -211,7 +211,7 @@ describe('a script that cannot be run', () => {
   })
 })
 
-describe.runIf(isRoot)('a command in a tree', () => {
+describe('a command in a tree', { tags: ['root'] }, () => {
   const command = (argv: readonly string[], more: Partial<Extract<Resource, { kind: 'command' }>> = {}): Resource => ({
     kind: 'command',
     name: 'test',

@@ -10,7 +10,7 @@ import { readApplyHistory } from '../../../src/apply/state/apply-history.ts'
 import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
 import { planProposal } from '../../../src/orders/plan-proposal.ts'
 import { applyAs, applyText, depsFor, ORIGIN, previewResources, requestFor } from '../apply-fixture.ts'
-import { fillTree, isRoot, MINIMAL, makeTree, readTree, snapshot } from '../tree-fixture.ts'
+import { fillTree, MINIMAL, makeTree, readTree, snapshot } from '../tree-fixture.ts'
 
 const HASH = '$6$saltsalt$qFmFH.bQmmtXzyBY0s9v7Oicd2z4XSIecDlB5KiA2/jctKu9YterLp8wwnSq.qc.eoxqOmSuNp2xS0ktL3nh/'
 const FIRST = `[amiconfig]
@@ -181,7 +181,7 @@ describe('switching to another context', () => {
   })
 })
 
-describe.runIf(isRoot)('an account that the next context does not list', () => {
+describe('an account that the next context does not list', { tags: ['root'] }, () => {
   const ann = [group('ann'), user('ann'), password('ann', HASH), key('ann')]
 
   test('is locked for passwords and keys, leaves its groups, and keeps its home', async () => {

@@ -1,0 +1,5 @@
+import { TestRunner } from 'vitest'
+
+// The same file runs on SQLite in another project, so it cannot declare this need itself.
+const { file } = TestRunner.getCurrentSuite()
+file.tags = [...(file.tags ?? []), 'postgres']
