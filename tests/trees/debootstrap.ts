@@ -114,7 +114,7 @@ async function debootstrap(contents: DebianContents, tree: string, report: Repor
  *
  * @param release - a different release from the same archive, without its updates
  */
-function hostSources(report: Report, release: string | undefined): string {
+export function hostSources(report: Report, release: string | undefined): string {
   const listPackages = () =>
     output('apt-get', [
       'indextargets',
@@ -140,7 +140,7 @@ function hostSources(report: Report, release: string | undefined): string {
 }
 
 /** Returns the host's apt options for proxies and checks, which the bootstrap also needs. */
-function hostAptOptions(): readonly string[] {
+export function hostAptOptions(): readonly string[] {
   return output('apt-config', ['dump'])
     .split('\n')
     .filter((line) => /^Acquire::(https?::Proxy|Check-|Retries)/.test(line))

@@ -162,11 +162,24 @@ export const XROOTD: TreeRecipe = {
   ],
 }
 
+/** Nothing but Node.js, by Debian version. */
+export const ONLY_NODE: Readonly<Record<string, TreeRecipe>> = {
+  12: { ...NO_FIXTURES, name: 'node-bookworm', release: 'bookworm', packages: ['nodejs', 'ca-certificates'] },
+  13: { ...NO_FIXTURES, name: 'node-trixie', release: 'trixie', packages: ['nodejs', 'ca-certificates'] },
+}
+
 /** The recipes that are built ahead, in the order in which a test run needs them. */
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
 
 /** The recipes that only one test needs, and builds when it runs. */
-export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, SLURM_CLIENTS, VIRTUALBOX, XROOTD]
+export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [
+  INCUS,
+  MOTO,
+  SLURM_CLIENTS,
+  VIRTUALBOX,
+  XROOTD,
+  ...Object.values(ONLY_NODE),
+]
 
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {
