@@ -7,14 +7,13 @@ import { brotliCompress, constants, gzip } from 'node:zlib'
 /** Minimum file size to compress. Smaller files gain too little. */
 const MIN_BYTES = 1024
 
-/**
- * Writes `NAME.br` and `NAME.gz` next to each text file in a folder. It uses maximum compression, because it runs once
- * at build time.
- */
+/** The highest levels save another 8%, but would more than double the time of the build, which `npm start` waits for. */
+const BROTLI_QUALITY = 9
+
+/** Writes `NAME.br` and `NAME.gz` next to each text file in a folder. */
 export async function compressFiles(folder: string): Promise<void> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const texts = entries.filter((entry) => entry.isFile() && /\.(js|css|html|svg)$/.test(entry.name))
-  // Compression dominates the build time, so use all CPUs.
   const paths = texts.map(({ parentPath, name }) => join(parentPath, name)).values()
   const work = async () => {
     for (const path of paths) await compressFile(path)
@@ -25,7 +24,10 @@ export async function compressFiles(folder: string): Promise<void> {
 async function compressFile(path: string): Promise<void> {
   const content = await readFile(path)
   if (content.length < MIN_BYTES) return
-  const params = { [constants.BROTLI_PARAM_SIZE_HINT]: content.length }
+  const params = {
+    [constants.BROTLI_PARAM_SIZE_HINT]: content.length,
+    [constants.BROTLI_PARAM_QUALITY]: BROTLI_QUALITY,
+  }
   await writeFile(`${path}.br`, await promisify(brotliCompress)(content, { params }))
   await writeFile(`${path}.gz`, await promisify(gzip)(content, { level: 9 }))
 }
