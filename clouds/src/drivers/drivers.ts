@@ -14,12 +14,22 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map(
   Object.entries({
     process: driverOf({
       fields: PROCESS_FIELDS,
-      async open({ folder, agent_program, max_machines, price: amount, currency }, { clock, stateFolder }) {
+      async open(
+        { folder, agent_program, max_machines, cpus, memory_mib, price: amount, currency },
+        { clock, stateFolder },
+      ) {
         const { createProcessCloud } = await import('./process/process-cloud.ts')
         const machines = folder ?? join(stateFolder, 'machines')
         const price = amount === undefined ? undefined : { amount, currency }
         return createProcessCloud(
-          { folder: machines, agentProgram: agent_program, maxInstances: max_machines, price },
+          {
+            folder: machines,
+            agentProgram: agent_program,
+            maxInstances: max_machines,
+            cpus,
+            memoryMiB: memory_mib,
+            price,
+          },
           clock,
         )
       },

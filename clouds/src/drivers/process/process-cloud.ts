@@ -21,6 +21,9 @@ export interface ProcessCloudSettings {
   /** The `muster-agent` executable that simulates a machine. */
   readonly agentProgram: string
   readonly maxInstances: number | undefined
+  /** The size that the flavor reports. */
+  readonly cpus?: number | undefined
+  readonly memoryMiB?: number | undefined
   /** Of one machine, per hour. */
   readonly price?: Price | undefined
 }
@@ -39,7 +42,7 @@ interface InstanceFile {
 const INSTANCE_FILE = 'instance.json'
 const FLAVOR = 'process'
 const IMAGE = 'this-computer'
-/** Memory reported for the flavor: about what a VM agent uses as a cluster member. */
+/** Default memory of the flavor: about what a VM agent uses as a cluster member. */
 const MEMORY_MIB = 128
 const MAX_CONSOLE_LINES = 40
 
@@ -73,7 +76,7 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
       await requireProgram(settings.agentProgram)
       const { length } = await list()
       const remaining = settings.maxInstances === undefined ? undefined : Math.max(0, settings.maxInstances - length)
-      const size = { cpus: 1, memoryMiB: MEMORY_MIB, diskGiB: undefined }
+      const size = { cpus: settings.cpus ?? 1, memoryMiB: settings.memoryMiB ?? MEMORY_MIB, diskGiB: undefined }
       return {
         flavors: [{ id: FLAVOR, name: FLAVOR, ...size, tags: [], price: settings.price }],
         images: [{ id: IMAGE, name: IMAGE, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }],

@@ -9,6 +9,9 @@ export const PROCESS_FIELDS = {
   /** The `muster-agent` executable that simulates a machine: a path, or a name to look up in `PATH`. */
   agent_program: { decode: text, default: 'muster-agent' } as Field<string>,
   max_machines: { decode: integer(0, 10_000), default: undefined } as Field<number | undefined>,
+  /** The size that the flavor reports. Nothing enforces it. */
+  cpus: { decode: integer(1, 1024), default: undefined } as Field<number | undefined>,
+  memory_mib: { decode: integer(1, 2 ** 24), default: undefined } as Field<number | undefined>,
   /** A made-up hourly price of a machine, for trying costs and budgets. */
   price: { decode: money, default: undefined } as Field<number | undefined>,
   currency: { decode: currency, default: 'EUR' } as Field<string>,
