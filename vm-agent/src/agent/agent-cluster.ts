@@ -30,7 +30,7 @@ import { createEvictionWatch, type EvictionWatch, isEvicted, requeueTimeOf } fro
 import { createLeaseService } from '../lease/lease-service.ts'
 import { powerOff } from '../lease/power-off.ts'
 import { createWorkMeter, MACHINE_WORK, NO_WORK } from '../lease/work-meter.ts'
-import { runningProcesses } from '../machine/running-programs.ts'
+import { findDescendants, runningProcesses } from '../machine/running-programs.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import { createNetworkService, type NetworkService, withNetworkHealth } from '../network/network-service.ts'
 import { createTcpConnector } from '../probes/connect-tcp.ts'
@@ -64,7 +64,7 @@ export interface AgentClusterDeps {
   readonly random: Random
   readonly log: Log
   readonly settings: Pick<AgentSettings, 'root' | 'stateDir' | 'address' | 'dnsListen' | 'metricsListen'> &
-    Partial<Pick<AgentSettings, 'isWireguardUsed'>>
+    Partial<Pick<AgentSettings, 'isWireguardUsed' | 'batchCommands'>>
   readonly readFacts: ApplyDeps['readFacts']
   readonly proxy?: ApplyDeps['proxy']
   /** @default a libp2p session over this machine's network */
@@ -80,7 +80,7 @@ export interface AgentClusterDeps {
  */
 export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentCluster> {
   const { clock, random, log, settings } = deps
-  const { root, stateDir } = settings
+  const { root, stateDir, batchCommands } = settings
   const membership = createMembership({
     clock,
     random,
@@ -108,8 +108,12 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const drainChanged = createNotifier()
   evictions.onChange(drainChanged.notify)
   const isAssigned = () => assignments.view() !== undefined
-  const processes = async () => (root === '/' ? runningProcesses() : [])
-  const batchDeps = { clock, log, root, processes, run: createDrainRunner(clock) }
+  const hasBatchSystem = root === '/' || batchCommands !== undefined
+  const processes = async () => {
+    const all = hasBatchSystem ? await runningProcesses() : []
+    return root === '/' ? all : findDescendants(all, process.ppid)
+  }
+  const batchDeps = { clock, log, root, hasBatchSystem, processes, run: createDrainRunner(clock, batchCommands) }
   const drainDeps = { ...batchDeps, isAssigned, isDraining, changed: drainChanged }
   const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
   const work = [workOfApplies(gate), ...jobs]
@@ -171,7 +175,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const patch = root === '/' ? createPatching({ ...batchDeps, isApplying: gate.isApplying }) : undefined
   const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch })
   // Start order matters: replanning may need the secrets of the assignment.
-  const demand = createDemandService({ clock, log, root, membership, isApplying: gate.isApplying })
+  const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })
   const sleep = createSleepService({ ...batchDeps, setup, isApplying: gate.isApplying }, membership)
   const lease = openLease(deps, gate, membership)
   const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(

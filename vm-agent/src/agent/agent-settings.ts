@@ -46,6 +46,11 @@ export interface AgentSettings {
   readonly isUserDataUsed: boolean
   /** Whether to set up the cluster's overlay network on this machine. */
   readonly isWireguardUsed: boolean
+  /**
+   * For a machine that is a tree: the folder with the commands of its own batch system, whose daemons descend from the
+   * agent's parent process. Without it, a tree has no batch system, and never uses the host's.
+   */
+  readonly batchCommands?: string | undefined
   readonly updates: UpdateSettings
 }
 
@@ -101,6 +106,7 @@ const FIELDS = {
   metrics_listen: { decode: loopbackAddress, default: 'off' },
   user_data: { decode: oneOf('auto', 'on', 'off'), default: 'auto' },
   wireguard: { decode: oneOf('auto', 'on', 'off'), default: 'auto' },
+  batch_commands: { decode: absolutePath, default: '' },
   ...UPDATE_FIELDS,
 } as const satisfies Readonly<Record<string, Field<unknown>>>
 
@@ -140,13 +146,14 @@ export async function loadAgentSettings(
     // With --root, the tree may be an image under construction, so its user-data is ignored by default.
     isUserDataUsed: merged.user_data === 'auto' ? root === '/' : merged.user_data === 'on',
     isWireguardUsed: merged.wireguard === 'auto' ? root === '/' : merged.wireguard === 'on',
+    batchCommands: merged.batch_commands === '' ? undefined : merged.batch_commands,
     updates: updateSettingsOf(merged),
   })
 }
 
 type Settings = ConfigOf<typeof FIELDS>
 /** The settings that have a flag. The others come only from the file. */
-type FlagKey = Exclude<keyof Settings, keyof typeof UPDATE_FIELDS | 'coordinator_prompt'>
+type FlagKey = Exclude<keyof Settings, keyof typeof UPDATE_FIELDS | 'coordinator_prompt' | 'batch_commands'>
 
 /** Flags are validated like the file's keys, except that paths may be relative to the working directory. */
 function decodeFlags(flags: AgentFlags): Partial<Settings> {

@@ -80,19 +80,21 @@ export interface DrainDeps {
   readonly log: Log
   /** The machine's root. Unless it is `/`, the machine is simulated and must not use the host's batch system. */
   readonly root: string
+  /** Whether `run` may use batch commands: on a real machine, or on a simulated one that has its own. */
+  readonly hasBatchSystem: boolean
   /** Whether a cloud agent manages this machine. */
   isAssigned(): boolean
   isDraining(): boolean
   /** Notifies when `isDraining` may have changed. */
   readonly changed: Notifier
-  /** Lists the machine's processes; none if it is simulated. */
+  /** Lists the machine's processes; none without `hasBatchSystem`. */
   processes(): Promise<readonly RunningProcess[]>
   /** Runs a program. @returns its output; undefined if it failed */
   run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
 }
 
 /** Dependencies of `BatchSystem.createCheck`. */
-export interface CheckDeps extends Pick<DrainDeps, 'clock' | 'log' | 'root' | 'processes' | 'run'> {
+export interface CheckDeps extends Pick<DrainDeps, 'clock' | 'log' | 'root' | 'hasBatchSystem' | 'processes' | 'run'> {
   readonly connect: ConnectTcp
   /** Whether the head reports to the cloud agents which workers it can use, as it does with `demand`. */
   isReportedByHead(): boolean

@@ -1,10 +1,10 @@
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { RemainingWork } from '../assignment/remaining-work.ts'
 import type { DrainDeps } from './batch-system.ts'
+import { batchPath } from './queue-program.ts'
 
 /** The batch jobs running on this machine, as work that must finish before it is deleted. */
 export interface BatchJobs extends RemainingWork {
@@ -73,9 +73,9 @@ export function createBatchJobs({ name, clock, isDraining, changed, step }: Batc
 }
 
 /** Creates the `run` function of `DrainDeps` for this machine. */
-export function createDrainRunner(clock: Clock): DrainDeps['run'] {
+export function createDrainRunner(clock: Clock, batchCommands?: string): DrainDeps['run'] {
   return async (argv, signal) => {
-    const env = { PATH: SYSTEM_PATH, LC_ALL: 'C' }
+    const env = { PATH: batchPath(batchCommands), LC_ALL: 'C' }
     const { exitCode, output } = await runProgram({ argv, env, clock, timeoutMs: TOOL_TIMEOUT_MS, signal })
     signal.throwIfAborted()
     return exitCode === 0 ? new TextDecoder().decode(output) : undefined

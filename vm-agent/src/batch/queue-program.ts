@@ -1,6 +1,6 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
+import { environmentFor, ROOT_ACCOUNT, SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 
 /** `no-queue`: a batch system command failed or timed out. `bad-report`: a custom command printed an invalid report. */
@@ -39,11 +39,16 @@ const TIMEOUT_MS = 20_000
 /** Default limit on a command's output, in bytes. */
 export const OUTPUT_LIMIT = 8 * 1024 * 1024
 
+/** Returns the PATH for batch commands. @param batchCommands - see `AgentSettings` */
+export function batchPath(batchCommands: string | undefined): string {
+  return batchCommands === undefined ? SYSTEM_PATH : `${batchCommands}:${SYSTEM_PATH}`
+}
+
 /** Creates a runner for batch system commands on this machine. */
-export function createQueueProgramRunner(clock: Clock): RunQueueProgram {
+export function createQueueProgramRunner(clock: Clock, batchCommands?: string): RunQueueProgram {
   return async ([program = '', ...args], signal, options = {}) => {
     const { environment = {}, input = '', outputLimit = OUTPUT_LIMIT, onPartial } = options
-    const env = { ...environmentFor(ROOT_ACCOUNT), LC_ALL: 'C', ...environment }
+    const env = { ...environmentFor(ROOT_ACCOUNT), PATH: batchPath(batchCommands), LC_ALL: 'C', ...environment }
     const limits = { timeoutMs: TIMEOUT_MS, outputLimit }
     const ended = await runProgram({ argv: [program, ...args], env, input, clock, signal, ...limits })
     signal.throwIfAborted()

@@ -14,6 +14,8 @@ export interface DemandDeps {
   readonly clock: Clock
   readonly log: Log
   readonly root: string
+  /** See `AgentSettings`. */
+  readonly batchCommands: string | undefined
   readonly membership: Pick<Membership, 'session' | 'onChange'>
   /** Whether a context is being applied. */
   readonly isApplying: () => boolean
@@ -26,10 +28,10 @@ const UNSCALED_INTERVAL_MS = 5_000
  * Runs the autoscaler if this machine is the head. Other machines never load its code. A head without `demand` only
  * polls its queue; see `BatchSystem.isHead`.
  */
-export function createDemandService({ clock, log, root, membership, isApplying }: DemandDeps): Service {
+export function createDemandService({ clock, log, root, batchCommands, membership, isApplying }: DemandDeps): Service {
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
-    return openQueueFollower(clock, log, isApplying)
+    return openQueueFollower(clock, log, isApplying, batchCommands)
   }
   let pollUnscaled: ReturnType<typeof import('./open-queue-follower.ts').openUnscaledQueue> | undefined
   const pollOwnQueues = async (signal: AbortSignal) => {

@@ -7,8 +7,13 @@ import { createQueueFollower, type FollowQueue } from './queue-follower.ts'
 import { createDefinitionReader } from './read-definition.ts'
 
 /** Creates the queue follower that uses this machine's batch system and mesh. */
-export function openQueueFollower(clock: Clock, log: Log, isApplying: () => boolean): FollowQueue {
-  const run = createQueueProgramRunner(clock)
+export function openQueueFollower(
+  clock: Clock,
+  log: Log,
+  isApplying: () => boolean,
+  batchCommands?: string,
+): FollowQueue {
+  const run = createQueueProgramRunner(clock, batchCommands)
   return createQueueFollower({
     clock,
     log,

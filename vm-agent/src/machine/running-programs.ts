@@ -18,6 +18,15 @@ export async function runningProcesses(): Promise<readonly RunningProcess[]> {
   return all.filter((_, at) => !areHolders[at])
 }
 
+/** Selects the children of a process, their children, and so on. */
+export function findDescendants(all: readonly RunningProcess[], ancestor: number): readonly RunningProcess[] {
+  const children = Map.groupBy(all, ({ parent }) => parent)
+  // A set also visits what is added during the loop, and ends it even if reused IDs have formed a cycle.
+  const found = new Set(children.get(ancestor))
+  for (const { pid } of found) for (const child of children.get(pid) ?? []) found.add(child)
+  return [...found]
+}
+
 /** With cgroup v2, one slurmstepd only keeps the jobs' systemd scope alive. It would pass for a job. */
 async function isScopeHolder({ pid, name }: RunningProcess): Promise<boolean> {
   return name === 'slurmstepd' && (await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')).includes('infinity')

@@ -7,7 +7,7 @@ import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
 import { formatNodeState, readNode, type SlurmNode } from './node.ts'
 
 /** Dependencies of `createSlurmCheck`. */
-export interface SlurmCheckDeps extends Omit<CheckDeps, 'root'> {
+export interface SlurmCheckDeps extends Omit<CheckDeps, 'root' | 'hasBatchSystem'> {
   /** Returns this worker's node name and its head's address; undefined if the machine is not a Slurm worker. */
   settings(): Promise<WorkerSettings | undefined>
 }

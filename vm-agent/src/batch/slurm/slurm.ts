@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { BatchSystem } from '../batch-system.ts'
@@ -14,16 +15,17 @@ export const slurm: BatchSystem = {
   createDrain: (deps) =>
     createSlurmJobs({
       ...deps,
-      nodeName: async () => (deps.root === '/' && existsSync(SLURM_CONFIG) ? nodeName() : undefined),
+      nodeName: async () =>
+        deps.hasBatchSystem && existsSync(join(deps.root, SLURM_CONFIG)) ? nodeName(deps.root) : undefined,
     }),
   createCheck: (deps) =>
     createSlurmCheck({
       ...deps,
       async settings() {
-        const head = headOfWorker(await readConfig(deps.root))
+        const head = deps.hasBatchSystem ? headOfWorker(await readConfig(deps.root)) : undefined
         if (head === undefined) return undefined
         return {
-          name: nodeName(),
+          name: await nodeName(deps.root),
           head,
           noLimits: await whyNoLimits(deps.root),
         }
@@ -31,7 +33,7 @@ export const slurm: BatchSystem = {
     }),
   async isHead(root) {
     const config = await readConfig(root)
-    return config.startsWith(`ClusterName=muster\nSlurmctldHost=${nodeName()}(`)
+    return config.startsWith(`ClusterName=muster\nSlurmctldHost=${await nodeName(root)}(`)
   },
   jobProcess: 'slurmstepd',
   requeueScript: requeueScriptOf('slurmd'),
@@ -42,10 +44,11 @@ export function headOfWorker(config: string): string | undefined {
   return /^# The head is at (\S+)\.$/m.exec(config)?.[1]
 }
 
-async function readConfig(root: string): Promise<string> {
-  return root === '/' ? readFile(SLURM_CONFIG, 'utf8').catch(() => '') : ''
+function readConfig(root: string): Promise<string> {
+  return readFile(join(root, SLURM_CONFIG), 'utf8').catch(() => '')
 }
 
-function nodeName(): string {
-  return hostname().split('.')[0] ?? ''
+async function nodeName(root: string): Promise<string> {
+  const name = root === '/' ? hostname() : await readFile(join(root, 'etc/hostname'), 'utf8').catch(() => '')
+  return name.trim().split('.')[0] ?? ''
 }
