@@ -182,12 +182,14 @@ async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWo
     const beforeChecks = serviceCheck(plan, machine, execution)
     const afterDaemons = options.incomplete === 'waiting' ? undefined : await daemonCheck(plan, machine, execution)
     await executePlan(plan, machine, execution, { ...options, isBareTree, beforeChecks, afterDaemons })
+    // Instructions for software that was not installed would lead nowhere.
+    const lacksSoftware = isBareTree && plan.resources.some(({ kind }) => kind === 'package')
     await commitApply(deps, transaction, {
       request,
       planned,
       machine,
       runState: priorState.runState,
-      usage: plan.usage,
+      usage: lacksSoftware ? undefined : plan.usage,
     })
     const outcome = hasEffect(execution.changes) ? 'applied' : 'unchanged'
     return { execution, runs: machine.runs, outcome, error: undefined }

@@ -46,7 +46,7 @@ export async function recordApply(stateDirectory: string, report: ApplyReport): 
       ...notDone.map((one) => `${notDoneLine(one)}${one.hint === undefined ? '' : `. ${printable(one.hint)}`}`),
       ...leftOutLines(report),
       ...warnings.map((one) => `${one.address}: ${one.message} [${one.code}]`),
-      ...skipped.map((one) => `skipped: ${one.address}: ${one.reason}`),
+      ...formatSkipped(skipped),
     ],
     programs: runs.slice(0, MAX_PROGRAMS).map(programEnd),
   })
@@ -140,4 +140,15 @@ function lastLines(path: string | undefined): string[] {
   } finally {
     closeSync(file)
   }
+}
+
+/** More steps than this with the same reason share one line, so that they do not bury the changes. */
+const MAX_LISTED_SKIPS = 3
+
+function formatSkipped(skipped: readonly { readonly address: string; readonly reason: string }[]): readonly string[] {
+  return [...Map.groupBy(skipped, ({ reason }) => reason)].flatMap(([reason, steps]) =>
+    steps.length > MAX_LISTED_SKIPS
+      ? `skipped: ${steps[0]?.address} and ${steps.length - 1} more: ${reason}`
+      : steps.map(({ address }) => `skipped: ${address}: ${reason}`),
+  )
 }
