@@ -240,6 +240,7 @@ follow() {
   if batch_is_managed; then longest=2; fi
   while :; do
     : <.
+    [[ -d $PWD ]] || { echo "The run's folder was deleted." >&2 && return 1; }
     if [[ -e values ]] && ((SECONDS >= counted + 3 && longest > 3)); then
       counted=$SECONDS
       (($(count_ended | tr ' ' +) < $(<total))) || is_counted=yes

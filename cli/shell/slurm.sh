@@ -2,7 +2,7 @@
 # Slurm. The other files use only these batch_* functions, which htcondor.sh has too, and Slurm's names for a job's states.
 
 # Whether this is a cluster of Muster's, which launches workers and does not mind frequent queries.
-batch_is_managed() { grep -qsx ClusterName=muster /etc/slurm/slurm.conf; }
+batch_is_managed() { grep -qsx ClusterName=muster "${SLURM_CONF:-/etc/slurm/slurm.conf}"; }
 
 # Prints the cluster's name, which tells its runs from those of another cluster with the same home.
 batch_cluster_name() {

@@ -191,7 +191,7 @@ sw_default_host() {
 sw_download_micromamba() {
   local list="sw_micromamba_urls_${HOSTTYPE}[@]" archive=$TMPDIR/micromamba.tar.bz2 host urls=() url
   [[ $1 ]] || { echo "Muster has no tools for $HOSTTYPE processors."; return 1; }
-  host=${sw_conda:-$(PATH=${PATH//"$sw_here/last"//nonexistent} sw_default_host micromamba)}
+  host=${sw_conda:-${CONDA_CHANNEL_ALIAS:-$(PATH=${PATH//"$sw_here/last"//nonexistent} sw_default_host micromamba)}}
   [[ -z $host ]] || urls=("$host/conda-forge/${1%#*}")
   [[ $sw_conda ]] || urls+=("${!list}")
   for url in "${urls[@]}" ''; do

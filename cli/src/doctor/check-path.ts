@@ -12,6 +12,7 @@ import { openCluster } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, type UpState } from '../files/up-state.ts'
 import { openConnection } from '../jobs/cluster/connection.ts'
+import { isLocalCluster } from '../jobs/cluster/local-connection.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { installHint, requirePosix } from '../platform/platform.ts'
 import { asStep } from '../steps.ts'
@@ -74,7 +75,7 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
     return saved?.isUp === true ? step('gateway', (deps) => checkGateway(deps, subject, saved.gateway)) : []
   })
   const first = [
-    step('computer', checkComputer),
+    step('computer', (deps) => checkComputer(deps, host)),
     ...clouds.map((cloud) => step('cloud', (deps) => checkCloud(deps, subject, cloud))),
     ...gateways,
   ]
@@ -93,13 +94,14 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
   ]
 }
 
-async function checkComputer({ environment, clock, signal }: CliDeps): Promise<Finding> {
+async function checkComputer({ environment, clock, signal }: CliDeps, host: string): Promise<Finding> {
   requirePosix(environment, 'muster up')
   const found = [`Muster ${version} on ${environment.platform} ${process.arch}`, `Node.js ${process.versions.node}`]
   for (const argv of [
     ['ssh', '-V'],
     ['rsync', '--version'],
   ] as const) {
+    if (argv[0] === 'ssh' && (await isLocalCluster({ environment }, host))) continue
     const { exitCode, output } = await runProgram({
       argv,
       env: environment.childEnv,
@@ -184,5 +186,5 @@ async function checkLogin(deps: CliDeps, { cluster, host }: Subject): Promise<Fi
     return failed('ssh is not set up on this computer', `Run: muster cluster ssh-config ${cluster}`)
   await using connection = await openConnection(deps, host)
   await connection.run(headScript(['list_queue', 0]), deps.signal)
-  return ok(`"ssh ${host}" works`)
+  return ok((await isLocalCluster(deps, host)) ? `The queue of ${host} responds` : `"ssh ${host}" works`)
 }

@@ -10,6 +10,7 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { listSshHosts, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../deps.ts'
 import { openConnection } from '../jobs/cluster/connection.ts'
+import { isLocalCluster } from '../jobs/cluster/local-connection.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
 import { isInvited } from '../ssh/invitation.ts'
@@ -33,12 +34,13 @@ export interface QueuedJobs {
 const TIMEOUT_MS = 20_000
 const MAX_NAME_CHARS = 40
 
-/** The name under which this computer's ssh knows a cluster. A namesake at another coordinator does not count. */
+/** The name under which this computer knows a cluster. A namesake at another coordinator does not count. */
 export async function findSshHost(
   { environment }: CliDeps,
   cluster: string,
   server?: string,
 ): Promise<string | undefined> {
+  if (await isLocalCluster({ environment }, cluster)) return cluster
   const config = join(environment.home, '.ssh', 'config')
   const matches: string[] = []
   for (const host of await listSshHosts(config)) {

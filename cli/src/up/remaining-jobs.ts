@@ -1,10 +1,8 @@
-import { join } from 'node:path'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { type Connection, openConnection } from '../jobs/cluster/connection.ts'
+import { type Connection, listHosts, openConnection } from '../jobs/cluster/connection.ts'
 import { endOf } from '../jobs/cluster/job-status.ts'
 import { listRuns } from '../jobs/cluster/runs.ts'
 import { headScript } from '../jobs/cluster/shell.ts'
@@ -40,7 +38,7 @@ async function onHead<T>(
   cluster: string,
   work: (connection: Connection, signal: AbortSignal) => Promise<T>,
 ): Promise<T | undefined> {
-  if (!(await listSshHosts(join(deps.environment.home, '.ssh', 'config'))).includes(cluster)) return undefined
+  if (!(await listHosts(deps)).includes(cluster)) return undefined
   if (await isInvited(deps.environment.home, cluster)) return undefined
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {

@@ -6,7 +6,7 @@ import { collect, integerOption } from '../../option-parsers.ts'
 export function addClusterOption(command: Command): Command {
   return command.option(
     '--cluster <cluster>',
-    'A cluster, or any ssh host with Slurm or HTCondor (default: MUSTER_CLUSTER, or the last one used in this folder)',
+    'A cluster, any ssh host with Slurm or HTCondor, or localhost on a login node (default: MUSTER_CLUSTER, or the last one used in this folder)',
   )
 }
 

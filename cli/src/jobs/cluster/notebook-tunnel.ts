@@ -9,7 +9,8 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../../platform/platform.ts'
 import { statePath } from '../laptop/local-state.ts'
-import { type Connection, reconnecting, socketsFolder } from './connection.ts'
+import { type Connection, reconnecting } from './connection.ts'
+import { socketsFolder } from './ssh-connection.ts'
 
 /** A running Jupyter server. */
 export interface NotebookServer {

@@ -1,15 +1,13 @@
-import { join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
-import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { type Static, Type } from 'typebox'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requirePosix } from '../../platform/platform.ts'
 import { projectOf, statePath } from '../laptop/local-state.ts'
-import { type Connection, openConnection } from './connection.ts'
+import { type Connection, listHosts, openConnection } from './connection.ts'
 
 /** The options that are the same for every job on a cluster, and so are remembered. */
 const SiteOptions = Type.Partial(Type.Object({ account: Type.String(), installOn: Type.String() }))
@@ -22,10 +20,9 @@ const LastCluster = Type.Object({ host: Type.String(), isForeign: Type.Boolean()
 const SSH_HOST = /^\w[\w.@-]{0,200}$/
 
 const lastClusterFile = (deps: CliDeps) => statePath(deps, `${projectOf(deps, deps.environment.workingFolder)}.cluster`)
-const listHosts = ({ environment }: CliDeps) => listSshHosts(join(environment.home, '.ssh', 'config'))
 
 /**
- * Connects to the ssh host that is named by `--cluster` or MUSTER_CLUSTER, or else the one that this folder last ran on,
+ * Connects to the host that is named by `--cluster` or MUSTER_CLUSTER, or else the one that this folder last ran on,
  * or else the only cluster that is set up. It needs no coordinator.
  *
  * @throws {CliError} not-found, usage, unsupported-platform
@@ -48,7 +45,7 @@ export async function connectToCluster(deps: CliDeps, named: string | undefined)
     })
   }
   throw new CliError('not-found', 'No cluster is set up on this computer', {
-    hint: 'Create one with "muster up", or name any Slurm or HTCondor cluster that ssh reaches with --cluster HOST.',
+    hint: 'Create one with "muster up", or name any Slurm or HTCondor cluster that ssh reaches with --cluster HOST. On a login node, use --cluster localhost.',
   })
 }
 
@@ -71,5 +68,6 @@ export async function readSiteOptions(deps: CliDeps, host: string): Promise<Site
 /** Formats a command for one job, with `--cluster` if it could be needed. */
 export async function formatJobCommand(deps: CliDeps, host: string, command: string): Promise<string> {
   const hosts = await listHosts(deps)
-  return `muster ${command}${hosts.length === 1 && hosts[0] === host ? '' : ` --cluster ${host}`}`
+  const isDefault = hosts.length === 1 && hosts[0] === host
+  return `muster ${command}${isDefault ? '' : ` --cluster ${host}`}`
 }

@@ -11,6 +11,7 @@ import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CliDeps } from '../../deps.ts'
 import { parseRefreshing } from '../../ssh/format-config.ts'
 import { isInvited } from '../../ssh/invitation.ts'
+import { isLocalCluster } from '../cluster/local-connection.ts'
 
 const TIMEOUT_MS = 10_000
 
@@ -27,7 +28,8 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
     const deployment = await control.deployment()
     const isWorker = ({ service }: ServiceExplanation) =>
       definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
-    return formatWait(explainCluster(definition, deployment, deployment.status).filter(isWorker), reference)
+    const workers = explainCluster(definition, deployment, deployment.status).filter(isWorker)
+    return formatWait(workers, reference, await isLocalCluster(deps, host))
   } catch {
     // The job does not depend on the coordinator, and the user may have no account there.
     return []
@@ -52,11 +54,16 @@ function findObstacles(workers: readonly ServiceExplanation[]): readonly string[
 }
 
 /** Formats the workers that are starting, and what keeps more from starting. */
-export function formatWait(workers: readonly ServiceExplanation[], cluster: string): readonly string[] {
+export function formatWait(
+  workers: readonly ServiceExplanation[],
+  cluster: string,
+  isLocal = false,
+): readonly string[] {
+  const duration = isLocal ? '' : ' This usually takes a few minutes.'
   const starting = workers.reduce((sum, { counts }) => sum + (counts.starting ?? 0), 0)
   const obstacles = [...new Set(findObstacles(workers))]
   return [
-    ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting. This usually takes a few minutes.`]),
+    ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting.${duration}`]),
     ...obstacles.map((obstacle) => `Limited by: ${printable(obstacle)}`),
     ...(obstacles.length === 0 ? [] : [`For what you can do, run: muster status ${cluster}`]),
   ]

@@ -101,7 +101,7 @@ export async function submitJob(
     )
   const { reason, hint } = batch.explainRejection(reports.get('rejected') ?? '', reports, site.sizeHint)
   throw new CliError('job-rejected', `${batch.name} on ${host} rejected the job: ${reason}`, {
-    hint: hint ?? `Check ${batch.name} with: ssh ${host} ${batch.statusCommand}`,
+    hint: hint ?? `Check ${batch.name} with: ${connection.formatCommand(batch.statusCommand)}`,
   })
 }
 
@@ -122,7 +122,7 @@ async function prepare(deps: CliDeps, connection: Connection, { flags }: JobPlan
   for (const [tag, text = ''] of reports) if (tag === 'notice') deps.terminal.warn(printable(text))
   if (!found.has('batch')) {
     throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
-      hint: `Check that "sbatch" or "condor_submit" works after "ssh ${host}". With another batch system, submit jobs there.`,
+      hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. With another batch system, submit jobs there.`,
     })
   }
   const [missing, isManaged] = [found.get('missing'), found.has('managed')]
