@@ -1,7 +1,7 @@
 import { hostKeySecret } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
-import { findLogins } from '@muster/clusters/status/logins.ts'
+import { findLogins, isSimulated, SIMULATED_MACHINES } from '@muster/clusters/status/logins.ts'
 import { hostKeyOf } from '@muster/contexts/cluster/host-key.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
@@ -27,6 +27,13 @@ export async function findSshTarget(
   const { cluster } = control
   const { client, ...current } = await control.verified()
   const { definition, state } = requireDeployed(current)
+  const deployment = await control.findDeployment()
+  const [head] = deployment === undefined ? [] : findLogins(definition, deployment)
+  if (head !== undefined && isSimulated(head)) {
+    throw new CliError('not-found', `Nobody can log in to ${cluster.name}. ${SIMULATED_MACHINES}`, {
+      hint: 'In the demo, "muster run -- bash" opens a shell on a worker.',
+    })
+  }
   const users = state.roster?.users ?? []
   const user =
     name === undefined ? await findOwnUser(deps, control.login, users) : users.find((one) => one.name === name)
@@ -39,8 +46,6 @@ export async function findSshTarget(
       },
     )
   }
-  const deployment = await control.findDeployment()
-  const [head] = deployment === undefined ? [] : findLogins(definition, deployment)
   if (head === undefined) {
     throw new CliError('not-ready', `${cluster.name} has no running machine to log in to`, {
       hint: `It needs a fixed service, usually with "access: public". See "muster status ${reference}".`,

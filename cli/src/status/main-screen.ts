@@ -13,7 +13,7 @@ import {
 } from '@muster/clusters/overview/format-overview.ts'
 import { type NamedGateway, withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
-import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
+import { findLogins, formatLogin, isSimulated } from '@muster/clusters/status/logins.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -183,6 +183,7 @@ function formatGateway({ id, cloud, address, hourlyCost }: NamedGateway): string
 function formatConnect({ cluster, deployment, overview, host, user }: Summary): string | undefined {
   const [machine] = deployment === undefined ? [] : findLogins(cluster.definition, deployment)
   if (machine === undefined) return undefined
+  if (isSimulated(machine)) return host && overview.login?.command
   const setup =
     host === undefined ? `For "ssh ${cluster.name}", run: muster cluster ssh-config ${referenceOf(cluster)}` : undefined
   const command = host === undefined ? formatLogin(machine, user) : `ssh ${host}`

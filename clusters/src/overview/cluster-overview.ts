@@ -19,7 +19,7 @@ import { findQueueService } from '../definition/scalable-services.ts'
 import { volumesOfCluster } from '../operations/volumes.ts'
 import { userNameOf } from '../planning/plan-users.ts'
 import { withExtras } from '../planning/total-costs.ts'
-import { findLogins, formatLogin } from '../status/logins.ts'
+import { findLogins, formatLogin, isSimulated, SIMULATED_MACHINES } from '../status/logins.ts'
 import { formatLink, networkStatus } from '../status/network-status.ts'
 
 /** Everything that an overview is computed from. */
@@ -183,6 +183,11 @@ function loginOf(input: OverviewInput): ClusterOverview['login'] {
   const { definition, deployment, status, users } = input
   const [login] = deployment === undefined ? [] : findLogins(definition, deployment)
   if (login === undefined) return undefined
+  if (isSimulated(login)) {
+    const hasSlurm = definition.services.some(({ demand }) => demand?.source === 'slurm')
+    const command = hasSlurm ? 'muster run -- bash' : `muster status ${input.name}`
+    return { command, machine: login.name, caveat: SIMULATED_MACHINES }
+  }
   const { state = 'starting' } = status.machines.findLast(({ name }) => name === login.name) ?? {}
   const caveats = [
     state === 'asleep' && 'This wakes the cluster, which can take a few minutes.',

@@ -163,5 +163,5 @@ function findProcessCloudProblems(
     .map(({ name }) => name)
   if (needed.length === 0) return []
   const message = `The machines in ${names.join(', ')} are only processes, and cannot install ${[...new Set(needed)].join(', ')}`
-  return [{ severity: 'error', message, hint: 'Choose a cloud with real machines.' }]
+  return [{ severity: 'error', message, hint: 'Choose a cloud with real machines, or contexts that install nothing.' }]
 }

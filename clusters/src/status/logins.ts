@@ -43,6 +43,14 @@ export function findLogins(
   )
 }
 
+/** Why nobody can log in to a machine for which `isSimulated` is true. */
+export const SIMULATED_MACHINES = 'Its machines are only processes, and have no ssh server.'
+
+/** Whether a machine is one of the `process` driver, as in the demo. Only those have a loopback address of their own. */
+export function isSimulated({ address }: LoginMachine): boolean {
+  return /^127\.[1-9]/.test(address)
+}
+
 /** Formats the command that logs in to a machine, such as `ssh -p 42000 ada@203.0.113.7`. */
 export function formatLogin({ address, port, bastion }: LoginMachine, user: string | undefined): string {
   const ssh = (number = 22) => (number === 22 ? 'ssh' : `ssh -p ${number}`)

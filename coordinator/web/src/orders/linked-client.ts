@@ -1,5 +1,6 @@
 import { decodeLink, type NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { setSignedInHint } from '../api/session-hint.ts'
 
 const CLIENT_PREFIX = '#client='
 const KEY_PREFIX = '#key='
@@ -13,8 +14,11 @@ let linked = ''
  */
 export function takeClientFromUrl(): void {
   const { pathname, search, hash } = window.location
-  if (hash.startsWith(KEY_PREFIX)) sessionStorage.setItem(STORED_KEY, hash.slice(KEY_PREFIX.length))
-  else if (hash.startsWith(CLIENT_PREFIX) && ['/settings', '/device'].includes(pathname)) {
+  if (hash.startsWith(KEY_PREFIX)) {
+    sessionStorage.setItem(STORED_KEY, hash.slice(KEY_PREFIX.length))
+    // The demo's link arrives with a session that these pages have not started.
+    setSignedInHint(true)
+  } else if (hash.startsWith(CLIENT_PREFIX) && ['/settings', '/device'].includes(pathname)) {
     linked = hash.slice(CLIENT_PREFIX.length)
   } else return
   window.history.replaceState(window.history.state, '', pathname + search)

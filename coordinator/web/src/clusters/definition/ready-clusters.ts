@@ -12,3 +12,17 @@ const TEXTS = import.meta.glob<string>('../../../../../clusters/library/*.yaml',
 export const READY_CLUSTERS: readonly ReadyCluster[] = Object.entries(TEXTS)
   .map(([path, text]) => readReadyCluster(path.replace(/^.*\/|\.yaml$/g, ''), text))
   .sort((left, right) => compareStrings(left.name, right.name))
+
+/** The template for clouds of the `process` driver, such as the demo's, whose machines cannot install software. */
+export const SIMULATED_CLUSTER = readReadyCluster(
+  'simulated',
+  `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: simulated, description: "Machines without software, for trying plans, scaling and healing." }
+services:
+  - { name: server, type: fixed }
+  - { name: worker, type: scalable, min: 1, max: 4, dependsOn: [server] }
+clouds:
+  - agent: my-cloud
+`,
+)

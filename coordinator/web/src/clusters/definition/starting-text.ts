@@ -9,6 +9,8 @@ import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 export interface Creator {
   readonly login: string
   readonly clouds: readonly Pick<Cloud, 'name' | 'owner'>[]
+  /** Whether all of those clouds have the `process` driver. */
+  readonly hasOnlyProcesses?: boolean
   /** The cloud that machine sizes are fitted to, as `muster up` does. */
   readonly target?: NamedCatalog | undefined
 }

@@ -3,7 +3,7 @@ import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { changeUsers } from '@muster/clusters/deploy/change-users.ts'
 import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { keyAccessPrompt, withoutKey, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
-import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
+import { findLogins, formatLogin, isSimulated, SIMULATED_MACHINES } from '@muster/clusters/status/logins.ts'
 import { rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -92,7 +92,10 @@ function Users({ cluster, deployment }: UsersProps) {
       <LinkNotice />
       <Text size="sm" className="breakable">
         Each user has an account on every machine.{' '}
-        {login !== undefined && (
+        {login !== undefined &&
+          isSimulated(login) &&
+          `Nobody can log in to this cluster, though. ${SIMULATED_MACHINES}`}
+        {login !== undefined && !isSimulated(login) && (
           <>
             They log in with <Code>{formatLogin(login, 'NAME')}</Code>. For invitations that set up ssh and Muster on
             their laptops, run <Code>muster cluster user list {referenceOf(cluster)} --invitations</Code>.

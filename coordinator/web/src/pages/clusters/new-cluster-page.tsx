@@ -14,7 +14,7 @@ import { useCreateCluster } from '../../api/cluster-mutations.ts'
 import { clusterQuery, sessionQuery } from '../../api/queries.ts'
 import { DefinitionEditor } from '../../clusters/definition/definition-editor.tsx'
 import { ImportNotes, ImportOldCluster } from '../../clusters/definition/import-old-cluster.tsx'
-import { READY_CLUSTERS } from '../../clusters/definition/ready-clusters.ts'
+import { READY_CLUSTERS, SIMULATED_CLUSTER } from '../../clusters/definition/ready-clusters.ts'
 import { type Creator, startingText } from '../../clusters/definition/starting-text.ts'
 import { LeaveGuard } from '../../contexts/editing/leave-guard.tsx'
 import { useDraft } from '../../drafts/use-draft.ts'
@@ -32,7 +32,13 @@ const creatorQuery = queryOptions({
     const [session, clouds] = await Promise.all([client.ensureQueryData(sessionQuery), client.fetchQuery(cloudsQuery)])
     const cloud = clouds.find((one) => one.owner === undefined && unavailableReason(one) === undefined) ?? clouds[0]
     const { catalog } = (cloud && (await client.fetchQuery(catalogQuery(cloud.id)))) ?? {}
-    return { login: session?.account.login ?? '', clouds, target: cloud && catalog && { cloud: cloud.name, catalog } }
+    const hasOnlyProcesses = clouds.length > 0 && clouds.every(({ report }) => report?.driver === 'process')
+    return {
+      login: session?.account.login ?? '',
+      clouds,
+      hasOnlyProcesses,
+      target: cloud && catalog && { cloud: cloud.name, catalog },
+    }
   },
   // The form is filled in once, so it must not start from an earlier visit's clouds.
   gcTime: 0,
@@ -61,7 +67,8 @@ export function NewClusterPage() {
 }
 
 function templateText(name: string, creator: Creator): string {
-  const { cluster } = decodeClusterFile(READY_CLUSTERS.find((one) => one.name === name)?.text ?? '')
+  const template = creator.hasOnlyProcesses ? SIMULATED_CLUSTER : READY_CLUSTERS.find((one) => one.name === name)
+  const { cluster } = decodeClusterFile(template?.text ?? '')
   if (cluster === undefined) throw new Error(`the template ${name} is missing or invalid`)
   return startingText(cluster, creator)
 }
@@ -124,7 +131,16 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
             </Text>
           )}
         </Group>
-        <Choices choices={READY_CLUSTERS} onChoose={({ name }) => take(templateText(name, creator), [])} />
+        <Choices
+          choices={creator.hasOnlyProcesses ? [SIMULATED_CLUSTER] : READY_CLUSTERS}
+          onChoose={({ name }) => take(templateText(name, creator), [])}
+        />
+        {creator.hasOnlyProcesses && (
+          <Text size="sm" c="dimmed">
+            The machines in your clouds are only processes. The Slurm and HTCondor templates need a cloud with real
+            machines.
+          </Text>
+        )}
         {isOld && <ImportOldCluster text={text} onImport={take} />}
         {notes.length > 0 && <ImportNotes notes={notes} />}
       </>
