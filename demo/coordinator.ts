@@ -2,24 +2,31 @@ import { join } from 'node:path'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { launcherOf } from './checkout.ts'
 import { DemoError } from './demo-error.ts'
+import { TIMEOUT_MS } from './poll.ts'
 import { type RunningProgram, startProgram } from './program.ts'
 
-/** A coordinator that is accepting requests. */
-export interface RunningCoordinator extends RunningProgram {
+/** The demo's coordinator, which keeps its URL across restarts. */
+export interface DemoCoordinator extends AsyncDisposable {
   /** Local URL of its web UI and API. */
   readonly url: string
   /** The token that creates the operator's account, if there is none yet. */
   readonly setupToken: string | undefined
+  /** Returns its current process. */
+  program(): RunningProgram
   /** Returns its most recent log lines. */
   log(): readonly string[]
+  /** Starts it again after it was killed. @throws {DemoError} coordinator-failed */
+  restart(): Promise<void>
 }
+
+type RunningCoordinator = RunningProgram & Pick<DemoCoordinator, 'url' | 'setupToken' | 'log'>
 
 /** Options for `startCoordinator`. */
 export interface CoordinatorOptions {
-  readonly binFolder: string
-  readonly dataFolder: string
-  readonly distFolder: string
+  /** The demo's state folder. */
+  readonly folder: string
   readonly configFile: string
   /** The URL from a previous run, which existing machines still use. */
   readonly previousUrl: string | undefined
@@ -28,16 +35,27 @@ export interface CoordinatorOptions {
 
 /** Default port. */
 const DEFAULT_PORT = '8080'
-const START_TIMEOUT_MS = 60_000
 const LOG_LINES = 50
 
 /**
  * Starts `bin/muster-coordinator` on loopback, using its previous port or the default, or a free port if that is taken.
  * The coordinator binds the port and prints it, so the demo never connects to an unrelated process.
  */
-export async function startCoordinator(options: CoordinatorOptions): Promise<RunningCoordinator> {
+export async function startCoordinator(options: CoordinatorOptions): Promise<DemoCoordinator> {
   const preferred = options.previousUrl === undefined ? DEFAULT_PORT : new URL(options.previousUrl).port
-  return (await startAt(preferred, options)) ?? (await startAt('0', options)) ?? fail(['No free port was found.'])
+  let current =
+    (await startAt(preferred, options)) ?? (await startAt('0', options)) ?? fail(['No free port was found.'])
+  const { url, setupToken } = current
+  return {
+    url,
+    setupToken,
+    program: () => current,
+    log: () => current.log(),
+    async restart() {
+      current = (await startAt(new URL(url).port, options)) ?? fail(['Another program has taken its port.'])
+    },
+    [Symbol.asyncDispose]: () => current.stop(),
+  }
 }
 
 /** Undefined when the port is taken. */
@@ -50,12 +68,11 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
     if (lines.length > LOG_LINES) lines.shift()
   }
   const program = startProgram({
-    name: 'coordinator',
-    program: join(options.binFolder, 'muster-coordinator'),
+    program: launcherOf('muster-coordinator'),
     args: [
-      ...['serve', '--registration', 'open', '--listen', `127.0.0.1:${port}`, '--data', options.dataFolder],
+      ...['serve', '--listen', `127.0.0.1:${port}`, '--data', join(options.folder, 'coordinator')],
       ...['--mesh-listen', '/ip4/127.0.0.1/tcp/0', '--config', options.configFile],
-      ...['--dist-dir', options.distFolder],
+      ...['--dist-dir', join(options.folder, 'release')],
     ],
     onOutput(line) {
       const url = /^listening on (http:\S+)$/.exec(line)?.[1]
@@ -67,7 +84,7 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
     },
     onError: keep,
   })
-  const deadline = timeoutSignal(systemClock, START_TIMEOUT_MS, options.signal)
+  const deadline = timeoutSignal(systemClock, TIMEOUT_MS, options.signal)
   try {
     const first = await Promise.race([listening.promise, program.ended, aborted(deadline.signal)])
     if (typeof first === 'string') return { ...program, url: first, setupToken, log: () => lines }

@@ -1,11 +1,11 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { generateKeyPairSync, hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Provider } from 'oidc-provider'
 
-/** A user of the provider. Any password is accepted. */
+/** A user of the provider. */
 export interface ProviderPerson {
   readonly login: string
   readonly name: string
@@ -19,6 +19,8 @@ export interface IdentityProviderOptions {
   readonly returnUrls: () => readonly string[]
   /** Returns the current users, which may change at runtime. */
   readonly people: () => readonly ProviderPerson[]
+  /** The password of every user. Without it, any is accepted. */
+  readonly password?: string
   /** Whether the ID token carries all claims, rather than only the userinfo endpoint. @default false */
   readonly isTokenFull?: boolean
   /** Port from a previous run, which keeps the issuer URL stable. A free port is used if it is unset or taken. */
@@ -76,8 +78,9 @@ const TTL_SECONDS = { AccessToken: 600, Grant: 86_400, IdToken: 600, Interaction
 async function createCallback(
   issuer: string,
   clientSecret: string,
-  { returnUrls, people, isTokenFull }: IdentityProviderOptions,
+  options: IdentityProviderOptions,
 ): Promise<RequestListener> {
+  const { returnUrls, people, isTokenFull } = options
   const { Provider } = await import('oidc-provider')
   const { createMemoryAdapter } = await import('oidc-provider/lib/adapters/memory_adapter.js')
   const provider = new Provider(issuer, {
@@ -94,7 +97,8 @@ async function createCallback(
   })
   const others = provider.callback()
   return (request, response) => {
-    if (request.url?.startsWith(FORM_PATH) === true) void handleSignIn(provider, people(), request, response)
+    if (request.url?.startsWith(FORM_PATH) === true)
+      handleSignIn(provider, options, request, response).catch(() => response.writeHead(400).end('Sign in again.\n'))
     else others(request, response)
   }
 }
@@ -102,12 +106,16 @@ async function createCallback(
 /** Serves the sign-in form or handles its submission. Signing in grants all requested scopes. */
 async function handleSignIn(
   provider: Provider,
-  people: readonly ProviderPerson[],
+  { people, password }: IdentityProviderOptions,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const accountId = new URLSearchParams(request.method === 'POST' ? await text(request) : '').get('login')
-  if (accountId === null || !people.some(({ login }) => login === accountId)) {
+  const isSubmitted = request.method === 'POST' && Number(request.headers['content-length']) < MAX_FORM_BYTES
+  const form = new URLSearchParams(isSubmitted ? await text(request) : '')
+  const accountId = form.get('login')
+  const isPasswordRight =
+    password === undefined || hash('sha256', form.get('password') ?? '') === hash('sha256', password)
+  if (accountId === null || !isPasswordRight || !people().some(({ login }) => login === accountId)) {
     response.setHeader('content-type', 'text/html; charset=utf-8')
     response.end(FORM)
     return
@@ -119,12 +127,14 @@ async function handleSignIn(
   await provider.interactionFinished(request, response, { login: { accountId }, consent })
 }
 
+const MAX_FORM_BYTES = 4096
 const FORM_PATH = '/who/'
 const FORM = `<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>The laboratory</title>
 <style>body{font:16px/1.6 system-ui;max-width:20rem;margin:15vh auto;color-scheme:light dark}input,button{font:inherit;width:100%;
 box-sizing:border-box;padding:.4rem;margin:0 0 1rem}</style>
-<h1>The laboratory</h1><form method="post">
+<h1>The laboratory</h1><p>In the demo, use marie or niels, with the password that <code>npm start</code> printed.</p>
+<form method="post">
 <label>Name <input name="login" autocomplete="username" autofocus required></label>
 <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
 <button>Sign in</button></form></html>

@@ -7,6 +7,7 @@ export interface DemoOptions {
   readonly isTour: boolean
   /** Whether the cluster starts without jobs. */
   readonly isIdle: boolean
+  readonly usesSlurm: boolean
   readonly isHelp: boolean
   /** Persistent state folder. Without it, a temporary folder is used and deleted on exit. */
   readonly dataFolder: string | undefined
@@ -14,36 +15,46 @@ export interface DemoOptions {
 
 export const DEMO_HELP = `npm start [-- OPTIONS]
 
-Runs Muster on this machine: a coordinator with its web UI, an account, the sample contexts, one unpaired machine
-whose console is printed here, and an autoscaling cluster on two local clouds. Press Ctrl-C to stop.
+Runs Muster on this computer: the web pages, a machine to pair, and a Slurm
+cluster on two simulated clouds, which runs two example jobs. Ctrl-C stops it.
 
-  --tour        Run an automated tour and exit with 0 or 1. It pairs and configures the machine, deploys the
-                cluster, lets it scale up, heal and scale down during a coordinator outage, and deletes it
-  --idle        Start the cluster without jobs
-  --data DIR    Store state in DIR instead of a temporary folder, so that the next start resumes from it
+  --tour        Run unattended, and exit with 0 or 1: run the jobs, pair the
+                machine, and let the cluster grow, heal and shrink
+  --idle        Skip the example jobs
+  --no-slurm    Download nothing, and start the cluster without a queue
+  --data DIR    Keep the account, contexts and machines in DIR for the next start
   --help        Show this help
 
-Each machine lives in its own folder, and nothing else on your system is changed. When run as root, context scripts
-execute in a chroot of that folder; otherwise they are reported as skipped. Cluster machines get their own loopback
-addresses.
+It needs no root, and writes only to this checkout and to a temporary folder.
+Jobs are not isolated: they run as you, and can read and change your files.
 `
+
+const FLAGS = {
+  tour: { type: 'boolean', default: false },
+  idle: { type: 'boolean', default: false },
+  'no-slurm': { type: 'boolean', default: false },
+  help: { type: 'boolean', short: 'h', default: false },
+  data: { type: 'string' },
+} as const
 
 /** @throws {DemoError} usage */
 export function parseDemoOptions(args: readonly string[]): DemoOptions {
+  const flags = parseFlags(args)
+  if (flags.tour && process.platform !== 'linux')
+    throw new DemoError('usage', 'The tour needs Linux, because it runs the agents', { hint: 'Omit --tour.' })
+  return {
+    isTour: flags.tour,
+    isIdle: flags.idle,
+    usesSlurm: !flags['no-slurm'],
+    isHelp: flags.help,
+    dataFolder: flags.data,
+  }
+}
+
+function parseFlags(args: readonly string[]) {
   try {
-    const { values } = parseArgs({
-      args: [...args],
-      options: {
-        tour: { type: 'boolean' },
-        idle: { type: 'boolean' },
-        help: { type: 'boolean', short: 'h' },
-        data: { type: 'string' },
-      },
-    })
-    const { tour = false, idle = false, help = false, data } = values
-    return { isTour: tour, isIdle: idle, isHelp: help, dataFolder: data }
+    return parseArgs({ args: [...args], options: FLAGS }).values
   } catch (cause) {
-    const message = messageOf(cause)
-    throw new DemoError('usage', message, { cause, hint: 'See npm start -- --help.' })
+    throw new DemoError('usage', messageOf(cause), { cause, hint: 'See npm start -- --help.' })
   }
 }

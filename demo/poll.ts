@@ -1,32 +1,20 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** Poll interval, short enough to measure durations of a few seconds. */
-const POLL_INTERVAL_MS = 50
-/** Polling timeout. It is generous because the host may be busy. */
-const TIMEOUT_MS = 240_000
-
-/** A polled value and how long it took to appear. */
-export interface Found<T> {
-  readonly value: T
-  readonly afterMs: number
-}
+const POLL_INTERVAL_MS = 300
+/** Generous, because the computer may be slow or busy. */
+export const TIMEOUT_MS = 600_000
 
 /**
- * Polls until `probe` returns a value.
+ * Polls until a condition is true.
  *
- * @returns undefined after 4 minutes
+ * @returns false after the timeout
  * @throws the signal's reason
  */
-export async function pollUntil<T>(
-  probe: () => Promise<T | undefined>,
-  signal: AbortSignal,
-): Promise<Found<T> | undefined> {
-  const startedAt = systemClock.monotonic()
-  for (;;) {
-    const value = await probe()
-    const afterMs = systemClock.monotonic() - startedAt
-    if (value !== undefined) return { value, afterMs }
-    if (afterMs > TIMEOUT_MS) return undefined
+export async function pollUntil(isTrue: () => Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+  const deadline = systemClock.monotonic() + TIMEOUT_MS
+  while (!(await isTrue())) {
+    if (systemClock.monotonic() > deadline) return false
     await systemClock.sleep(POLL_INTERVAL_MS, signal)
   }
+  return true
 }

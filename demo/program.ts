@@ -1,11 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 
 /** A running child process. */
 export interface RunningProgram {
-  readonly name: string
   readonly pid: number
   /** Resolves with the exit code, or null if the process was killed by a signal. */
   readonly ended: Promise<number | null>
@@ -18,26 +19,39 @@ export interface RunningProgram {
 
 /** Options for `startProgram`. */
 export interface ProgramOptions {
-  readonly name: string
   readonly program: string
   readonly args: readonly string[]
-  readonly onOutput: (line: string) => void
-  readonly onError: (line: string) => void
+  readonly folder?: string | undefined
+  /** Receives each line of standard output. */
+  readonly onOutput?: ((line: string) => void) | undefined
+  /** Receives each line of standard error. @default onOutput */
+  readonly onError?: (line: string) => void
+}
+
+/** The exit code of a program, or null if it was killed, and the lines of both its outputs. */
+export interface ProgramResult {
+  readonly code: number | null
+  readonly lines: readonly string[]
 }
 
 /** Grace period between SIGTERM and SIGKILL. */
 const STOP_TIMEOUT_MS = 10_000
 
-/** From util-linux. Makes the kernel terminate a child when its parent exits for any reason. */
-const SETPRIV = '/usr/bin/setpriv'
-const withParent = existsSync(SETPRIV) ? [SETPRIV, '--pdeathsig', 'TERM', '--'] : []
+/** Kills the program's process group once descriptor 3 closes, which the kernel does however the demo exits. */
+const EXIT_WITH_DEMO = '{ read -r _ <&3; kill -9 0; } >/dev/null 2>&1 & exec "$@" 3<&-'
 
-/** Starts a program and reads its output line by line. */
+/** Starts a program. Neither it nor its children outlive the demo. */
 export function startProgram(options: ProgramOptions): RunningProgram {
-  const [program = options.program, ...args] = [...withParent, options.program, ...options.args]
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  createInterface({ input: child.stdout }).on('line', options.onOutput)
-  createInterface({ input: child.stderr }).on('line', options.onError)
+  const { onOutput = () => undefined, onError = onOutput } = options
+  const child = spawn('/bin/sh', ['-c', EXIT_WITH_DEMO, 'sh', options.program, ...options.args], {
+    cwd: options.folder,
+    detached: true,
+    stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
+  })
+  child.stdin.destroy()
+  child.once('exit', () => child.stdio[3]?.destroy())
+  createInterface({ input: child.stdout }).on('line', onOutput)
+  createInterface({ input: child.stderr }).on('line', onError)
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)
     child.once('close', resolve)
@@ -45,7 +59,6 @@ export function startProgram(options: ProgramOptions): RunningProgram {
   ended.catch(() => undefined)
   const hasEnded = () => child.exitCode !== null || child.signalCode !== null || child.pid === undefined
   return {
-    name: options.name,
     pid: child.pid ?? -1,
     ended,
     hasEnded,
@@ -59,4 +72,44 @@ export function startProgram(options: ProgramOptions): RunningProgram {
       await ended
     },
   }
+}
+
+/** Runs a program to its end, or kills it after `timeoutMs`. @throws the signal's reason */
+export async function runToEnd(
+  options: Omit<ProgramOptions, 'onError'> & { readonly timeoutMs?: number },
+  signal: AbortSignal,
+): Promise<ProgramResult> {
+  signal.throwIfAborted()
+  const lines: string[] = []
+  const program = startProgram({
+    ...options,
+    onOutput(line) {
+      lines.push(line)
+      options.onOutput?.(line)
+    },
+  })
+  const kill = () => void program.kill()
+  const timer = options.timeoutMs === undefined ? undefined : setTimeout(kill, options.timeoutMs)
+  signal.addEventListener('abort', kill)
+  try {
+    const code = await program.ended
+    signal.throwIfAborted()
+    return { code, lines }
+  } finally {
+    clearTimeout(timer)
+    signal.removeEventListener('abort', kill)
+  }
+}
+
+/** Writes a shell script that only its owner can read and run. */
+export async function writeScript(path: string, lines: readonly string[]): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  await writeFile(path, ['#!/bin/sh', ...lines, ''].join('\n'), { mode: 0o700 })
+}
+
+/** Returns the shell commands that export those variables that have a value. */
+export function formatExports(variables: Readonly<Record<string, string | undefined>>): readonly string[] {
+  return Object.entries(variables).flatMap(([name, value]) =>
+    value === undefined ? [] : `export ${name}=${quoteShell(value)}`,
+  )
 }

@@ -15,18 +15,19 @@ export interface DemoProvider {
 
 const NAME = 'laboratory'
 
-/** Two sample users, each in a different group. */
-export const DEMO_USERS: readonly ProviderPerson[] = [
+/** Two sample users, each in a different group. They have the password of the demo's account. */
+const DEMO_USERS: readonly ProviderPerson[] = [
   { login: 'marie', name: 'Marie from the laboratory', groups: ['atlas'] },
   { login: 'niels', name: 'Niels from the laboratory', groups: ['cms'] },
 ]
 
 /** Starts the demo's provider on its previous port, because existing accounts are tied to the issuer URL. */
-export async function startDemoProvider(folder: string): Promise<DemoProvider> {
+export async function startDemoProvider(folder: string, password: string): Promise<DemoProvider> {
   const configFile = join(folder, 'coordinator.ini')
   const earlier = valueIn(await readFile(configFile, 'utf8').catch(() => ''), `provider ${NAME}.issuer`)
   let coordinatorUrl = ''
   const provider = await startIdentityProvider({
+    password,
     people: () => DEMO_USERS,
     returnUrls: () => [`${coordinatorUrl}/signin/with/${NAME}`],
     port: earlier === undefined ? undefined : Number(new URL(earlier).port),

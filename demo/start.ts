@@ -3,192 +3,106 @@ import { join } from 'node:path'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
-import { createDemoCluster } from './cluster/demo-cluster.ts'
-import { printClusterInstructions } from './cluster/print-instructions.ts'
-import { type RunningCoordinator, startCoordinator } from './coordinator.ts'
+import { openAccount } from './account.ts'
+import { createCli } from './cli.ts'
+import { startCluster } from './cluster/demo-cluster.ts'
+import { type DemoCoordinator, startCoordinator } from './coordinator.ts'
+import type { RunningDemo } from './demo.ts'
 import { DemoError } from './demo-error.ts'
 import { startBuildingDownloads } from './downloads.ts'
-import { openDemoFolder } from './folder.ts'
+import { PLOT, runAnalysis, runHello } from './first-jobs.ts'
+import { createTemporaryFolder, openDataFolder } from './folder.ts'
+import { formatLastScreen, formatPagesOnly } from './last-screen.ts'
 import { type RunningMachine, startMachine } from './machine.ts'
 import { DEMO_HELP, type DemoOptions, parseDemoOptions } from './options.ts'
-import type { RunningProgram } from './program.ts'
-import { type DemoAccount, openAccount } from './seed.ts'
-import { DEMO_USERS, type DemoProvider, startDemoProvider } from './sign-on.ts'
-import { loadState } from './state-file.ts'
-import { runTour } from './tour.ts'
+import { serveSignInLink } from './sign-in-link.ts'
+import { startDemoProvider } from './sign-on.ts'
+import { prepareSlurm } from './slurm/prepare.ts'
+import { openState } from './state-file.ts'
+import { runTour } from './tour/tour.ts'
 
-/** Entry point of `npm start`, which runs the whole system on this machine. */
-const checkout = join(import.meta.dirname, '..')
-const binFolder = join(checkout, 'bin')
-const samples = join(checkout, 'contexts/library')
+const isLinux = process.platform === 'linux'
+const write = (line: string) => void process.stdout.write(`${line}\n`)
 
-/** The number of jobs that the cluster starts with. They keep four workers busy for about five minutes. */
-const FIRST_JOBS = 40
+/** `npm start`: runs the whole system on this computer. Its parts stop in the reverse order of their start. */
+async function runDemo(options: DemoOptions, stop: AbortSignal): Promise<number> {
+  await using parts = new AsyncDisposableStack()
+  const temporary = parts.use(await createTemporaryFolder()).path
+  const folder = options.dataFolder === undefined ? temporary : parts.use(await openDataFolder(options.dataFolder)).path
+  const ended = parts.adopt(new AbortController(), (controller) => controller.abort())
+  const signal = AbortSignal.any([stop, ended.signal])
+  const { password, coordinatorUrl: previousUrl } = await openState(folder)
 
-const write = (line: string) => process.stdout.write(`${line}\n`)
+  const preparing =
+    isLinux && options.usesSlurm
+      ? prepareSlurm(temporary, write, signal)
+      : Promise.resolve({ problem: 'it is turned off. Start again without --no-slurm.' })
+  // It is awaited below, unless something else fails first.
+  preparing.catch(() => undefined)
 
-interface Stage {
-  readonly folder: string
-  readonly options: DemoOptions
-  readonly coordinator: RunningCoordinator
-  readonly startAgain: () => Promise<RunningCoordinator>
-  /** The coordinator's URL in the previous run. */
-  readonly previousUrl: string | undefined
-  readonly account: DemoAccount
-  readonly signal: AbortSignal
-}
-
-async function main(signal: AbortSignal): Promise<number> {
-  const options = parseDemoOptions(process.argv.slice(2))
-  if (options.isHelp) {
-    process.stdout.write(DEMO_HELP)
-    return EXIT.done
-  }
-  if (options.isTour && process.platform !== 'linux')
-    throw new DemoError('usage', 'The tour needs Linux, because it runs the agents', { hint: 'Omit --tour.' })
-  const folder = await openDemoFolder(options.dataFolder, process.cwd())
-  try {
-    return await runDemo(folder.path, options, signal)
-  } finally {
-    await folder.dispose()
-  }
-}
-
-async function runDemo(folder: string, options: DemoOptions, signal: AbortSignal): Promise<number> {
   write('Starting the coordinator …')
-  const provider = await startDemoProvider(folder)
-  try {
-    return await runCoordinator(folder, options, provider, signal)
-  } finally {
-    await provider.stop()
-  }
-}
-
-async function runCoordinator(
-  folder: string,
-  options: DemoOptions,
-  { configFile, serve }: DemoProvider,
-  signal: AbortSignal,
-): Promise<number> {
-  const startOptions = {
-    configFile,
-    binFolder,
-    dataFolder: join(folder, 'coordinator'),
-    distFolder: join(folder, 'release'),
-    signal,
-  }
-  const previousUrl = (await loadState(folder))?.coordinatorUrl
-  const coordinator = await startCoordinator({ ...startOptions, previousUrl })
-  serve(coordinator.url)
-  const startAgain = () => startCoordinator({ ...startOptions, previousUrl: coordinator.url })
-  try {
-    const account = await openAccount(coordinator.url, folder, samples, coordinator.setupToken)
-    const run = process.platform === 'linux' ? runMachines : runWithoutMachines
-    return await run({ folder, options, coordinator, startAgain, previousUrl, account, signal })
-  } finally {
-    await coordinator.stop()
-  }
-}
-
-/** Runs only the coordinator, on a system that the agents do not support. */
-async function runWithoutMachines({ coordinator, account, signal }: Stage): Promise<number> {
-  showAccount(coordinator.url, account)
-  write(
-    '\n  The demo cluster and the machine to pair need Linux, so only the web UI runs here. Press Ctrl-C to stop it.',
+  const provider = await startDemoProvider(folder, password)
+  parts.defer(provider.stop)
+  const coordinator = parts.use(
+    await startCoordinator({ folder, configFile: provider.configFile, previousUrl, signal }),
   )
-  write('  To start a real cluster from this computer, run: bin/muster up')
-  await Promise.race([aborted(signal), coordinator.ended])
-  if (signal.aborted) return EXIT.done
-  throw partEnded('The coordinator', await coordinator.ended, coordinator.log())
-}
-
-/** Runs the machine to pair and the two-cloud demo cluster. */
-async function runMachines(stage: Stage): Promise<number> {
-  const { folder, options, coordinator, startAgain, previousUrl, account, signal } = stage
-  if (!options.isTour) showAccount(coordinator.url, account)
-  const demo = createDemoCluster({
-    account,
-    binFolder,
-    signal,
-    folder: join(folder, 'cluster'),
-    queueFolder: join(folder, 'queue'),
-    jobs: options.isTour || options.isIdle ? 0 : FIRST_JOBS,
-  })
-  let machine: RunningMachine | undefined
-  let builder: RunningProgram | undefined
-  try {
-    machine = await startMachine({
-      binFolder,
-      folder: join(folder, 'machine'),
-      coordinatorUrl: coordinator.url,
-      previousUrl,
-      onConsole: (line) => write(`  console │ ${line}`),
-      signal,
-    })
-    if (options.isTour) {
-      const parts = { account, machine, coordinator, startCoordinator: startAgain, demo }
-      return await runTour({ ...parts, binFolder, write, signal })
-    }
-    showFirstSteps(machine)
-    builder = startBuildingDownloads(folder, coordinator.url, write)
-    const { shownPin } = machine
-    void printClusterInstructions({ demo, coordinator, write, signal }).then(() => {
-      if (!signal.aborted) showPinAgain(coordinator.url, shownPin())
-    })
-    return await watch(stage, machine)
-  } finally {
-    await Promise.all([machine?.stop(), builder?.stop(), demo.stop()])
+  provider.serve(coordinator.url)
+  const account = await openAccount(coordinator.url, folder, coordinator.setupToken)
+  const link = parts.use(await serveSignInLink(account)).url
+  if (!isLinux) {
+    write(formatPagesOnly({ link, account }))
+    return await watch(coordinator, undefined, signal)
   }
+
+  write('Starting a cluster on two clouds …')
+  const machine = await startMachine({ folder: join(folder, 'machine'), coordinatorUrl: coordinator.url, previousUrl })
+  parts.defer(machine.stop)
+  const cluster = parts.use(await startCluster({ account, folder, temporary, slurm: preparing, signal }))
+  const slurm = await preparing
+  const cli = await createCli({ temporary, account, cluster, slurm, write, signal })
+  const demo = { temporary, coordinator, account, machine, cluster, slurm, cli, write, signal }
+  if (options.isTour) return await runTour(demo)
+
+  const outcome = await runFirstJobs(demo, options, link)
+  const pin = await machine.findPin(signal)
+  const coordinatorPid = coordinator.program().pid
+  write(
+    formatLastScreen({ outcome, link, account, pin, hasSlurm: 'site' in slurm, commands: cli.folder, coordinatorPid }),
+  )
+  machine.onNewPin((next) => write(`The machine has a new PIN: ${next}`))
+  parts.defer(startBuildingDownloads(folder, write).stop)
+  return await watch(coordinator, machine, signal)
 }
 
-function showAccount(url: string, { login, password, clientKey, isOld }: DemoAccount): void {
+/** @returns one line on the outcome */
+async function runFirstJobs({ slurm, cli, temporary }: RunningDemo, { isIdle }: DemoOptions, link: string) {
+  if (slurm.site === undefined) return `The cluster runs no jobs without Slurm: ${slurm.problem}`
+  if (isIdle) return 'The cluster is ready for jobs.'
+  write(`Watch it run two jobs: ${link}\n`)
+  if (!(await runHello(cli, join(temporary, 'hello'))))
+    return 'The first job failed; see above. "muster status" shows what is wrong.'
   write('')
-  write(`  Web UI    ${url}`)
-  write(`  Account   ${login}`)
-  write(`  Password  ${password.reveal()}${isOld ? '  (unless you have changed it)' : ''}`)
-  const logins = DEMO_USERS.map((person) => person.login).join(' or ')
-  write(`  Or use single sign-on ("the laboratory") as ${logins}, with any password.`)
-  write('')
-  write('  Open the web UI with this link the first time. It lets your browser change the demo cluster:')
-  write(`  ${url}/#key=${clientKey.reveal()}`)
-}
-
-function showFirstSteps({ root }: RunningMachine): void {
-  write('')
-  write('  1. Open the web UI and sign in.')
-  write('  2. Choose "Pair a machine" and enter the PIN from the console below.')
-  write('  3. Choose a context, review the plan, and apply it.')
-  write('')
-  write('  To pair the machine again, generate a new PIN from another terminal in this folder:')
-  write('')
-  write(`    bin/muster-agent pair --yes --root ${root}`)
-  write('')
-  write("  Press Ctrl-C to stop everything. The machine's console is below; a demo cluster starts shortly.")
-  write('')
-}
-
-/** Repeats the PIN, since the cluster instructions may have scrolled it out of view. */
-function showPinAgain(url: string, pin: string | undefined): void {
-  if (pin !== undefined) write(`  Your machine is still waiting to be paired: enter the PIN ${pin} at ${url}/pair\n`)
+  if (await runAnalysis(cli)) return `Slurm ran both jobs, and the plot came back: ${PLOT}`
+  return 'Jobs run, but the example failed; see above. It needs access to conda-forge.'
 }
 
 /** Waits until the signal aborts or a required process exits. A killed coordinator can be restarted instead. */
-async function watch({ coordinator: first, startAgain, signal }: Stage, machine: RunningMachine): Promise<number> {
-  let coordinator = first
-  try {
-    for (;;) {
-      await Promise.race([aborted(signal), coordinator.ended, machine.ended])
-      if (signal.aborted) return EXIT.done
-      if (machine.hasEnded()) throw partEnded("The machine's agent", await machine.ended, [])
-      const code = await coordinator.ended
-      if (code !== null) throw partEnded('The coordinator', code, coordinator.log())
-      write('\n  The coordinator was killed; everything else keeps running. Press Enter to restart it.\n')
-      await enterPressed(signal)
-      coordinator = await startAgain()
-      write(`\n  The coordinator is back at ${coordinator.url}. To kill it again: kill -9 ${coordinator.pid}\n`)
-    }
-  } finally {
-    await coordinator.stop()
+async function watch(
+  coordinator: DemoCoordinator,
+  machine: RunningMachine | undefined,
+  signal: AbortSignal,
+): Promise<number> {
+  for (;;) {
+    const { ended } = coordinator.program()
+    await Promise.race([aborted(signal), ended, machine?.ended ?? ended])
+    if (signal.aborted) return EXIT.done
+    if (machine?.hasEnded()) throw partEnded("The machine's agent", await machine.ended, [])
+    const code = await ended
+    if (code !== null) throw partEnded('The coordinator', code, coordinator.log())
+    write('The coordinator was killed, and the cluster keeps running. Press Enter to restart it.')
+    await enterPressed(signal)
+    await coordinator.restart()
+    write('The coordinator is back.')
   }
 }
 
@@ -211,7 +125,9 @@ async function enterPressed(signal: AbortSignal): Promise<void> {
 const { drain, now } = stopSignals()
 now.addEventListener('abort', () => process.exit(EXIT.failed))
 try {
-  process.exitCode = await main(drain)
+  const options = parseDemoOptions(process.argv.slice(2))
+  if (options.isHelp) process.stdout.write(DEMO_HELP)
+  else process.exitCode = await runDemo(options, drain)
 } catch (error) {
   if (drain.aborted) process.exitCode = EXIT.done
   else if (!(error instanceof DemoError)) throw error

@@ -1,171 +1,155 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
-import {
-  type DeploymentDraft,
-  draftDeployment,
-  packDraft,
-  startDeployment,
-} from '@muster/clusters/deploy/deploy-cluster.ts'
+import { draftDeployment, packDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { OwnerClient } from '@muster/protocol/orders/client.ts'
-import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import type { DemoAccount } from '../account.ts'
+import { launcherOf } from '../checkout.ts'
 import { DemoError } from '../demo-error.ts'
+import { MACHINES_LOCK } from '../folder.ts'
 import { pollUntil } from '../poll.ts'
-import { type JobQueue, openQueue } from '../queue/queue.ts'
-import type { DemoAccount } from '../seed.ts'
-import { startCloud } from './cloud.ts'
+import { formatExports, type RunningProgram, runToEnd, startProgram, writeScript } from '../program.ts'
+import { createClusterHome, locateCondaForge } from '../slurm/home.ts'
+import type { DemoSlurm } from '../slurm/prepare.ts'
+import type { SlurmSite } from '../slurm/site.ts'
+import { enrollCloud, machinesFolderOf, startCloudAgent } from './cloud.ts'
 import { type ClusterMachine, findMachines } from './machines.ts'
 
-/** The deployed demo cluster. Its machines may still be starting. */
-export interface RunningCluster {
-  readonly cluster: Cluster
-  /** The client that deployed it. */
-  readonly client: OwnerClient
-  /** The deployed definition. */
-  readonly definition: NewCluster
-  readonly queue: JobQueue
-  /** Port of the web servers. */
-  readonly port: number
+/** The running cluster. Disposing of it stops its clouds and their machines. */
+export interface DemoCluster extends AsyncDisposable {
+  readonly id: string
+  /** A copy of the deployed definition, which the demo's `muster up` applies. */
+  readonly definitionFile: string
   machines(): Promise<readonly ClusterMachine[]>
 }
 
-/** Handle for the two demo clouds and their cluster. */
-export interface DemoCluster {
-  /** Rejects if the cluster fails to start. */
-  readonly started: Promise<RunningCluster>
-  /** Stops everything, including parts that are still starting. */
-  stop(): Promise<void>
-}
-
-/** Dependencies of `createDemoCluster`. */
+/** Options for `startCluster`. */
 export interface DemoClusterOptions {
-  readonly account: Pick<DemoAccount, 'api' | 'client' | 'inSession'>
-  readonly binFolder: string
+  readonly account: DemoAccount
+  /** The folder for state that a later run may reuse. */
   readonly folder: string
-  /** Folder of the job queue. Users type this path. */
-  readonly queueFolder: string
-  /** How many jobs to submit at the start. */
-  readonly jobs: number
+  readonly temporary: string
+  /** Slurm is downloaded while the clouds enroll. */
+  readonly slurm: Promise<DemoSlurm>
   readonly signal: AbortSignal
 }
 
-/** Port of each machine's DNS resolver, on its own loopback address. */
-export const DNS_PORT = 5300
-/** Port for the web servers, if it is free. */
-const PREFERRED_PORT = 8088
-/** Must match `demo.yaml`. */
-const CLUSTER_NAME = 'demo'
+/** The names that `demo.yaml` uses. */
+export const CLUSTER_NAME = 'demo'
+const CONTEXT_NAME = 'demo-node'
 const CLOUDS = [
   { name: 'meadow', price: 0.18 },
   { name: 'harbor', price: 0.42 },
 ] as const
-/** The contexts that `demo.yaml` references. */
-const CONTEXTS = [
-  { name: 'demo-web', file: 'web.context', description: 'Web server that provides input data for jobs' },
-  {
-    name: 'demo-worker',
-    file: 'worker.context',
-    description: 'Worker that reads job data from the best available web server',
-  },
-] as const
 
-/** Starts two local clouds and deploys `demo.yaml` to them. */
-export function createDemoCluster(options: DemoClusterOptions): DemoCluster {
-  const stop = new AbortController()
-  const signal = AbortSignal.any([options.signal, stop.signal])
-  const running: { stop(): Promise<void> }[] = []
-  const started = startAll({ ...options, signal }, running)
-  started.catch(() => undefined)
-  return {
-    started,
-    async stop() {
-      stop.abort(new DOMException('the cluster was stopped', 'AbortError'))
-      await started.catch(() => undefined)
-      await Promise.all(running.map((one) => one.stop()))
-    },
+/**
+ * Starts two local clouds, deploys `demo.yaml` to them, and waits until its head is up.
+ *
+ * @throws {DemoError} cloud-failed; the signal's reason
+ */
+export async function startCluster(options: DemoClusterOptions): Promise<DemoCluster> {
+  const { account, folder, temporary, signal } = options
+  await using parts = new AsyncDisposableStack()
+  const power = join(temporary, 'power.lock')
+  parts.defer(startProgram({ program: 'flock', args: ['--no-fork', power, 'sleep', 'infinity'] }).stop)
+
+  const machineProgram = join(temporary, 'cluster-machine')
+  const clouds = CLOUDS.map((cloud) => ({ ...cloud, folder: join(folder, 'clouds', cloud.name), machineProgram }))
+  await Promise.all(clouds.map((cloud) => enrollCloud(cloud, account, signal)))
+  const { site } = await options.slurm
+  // The process driver passes no settings to its program.
+  await writeScript(machineProgram, [
+    ...formatExports({
+      DEMO_AGENT: launcherOf('muster-agent'),
+      DEMO_LOCK: join(temporary, MACHINES_LOCK),
+      DEMO_POWER: power,
+      DEMO_SLURM: site?.folder ?? '',
+    }),
+    `exec sh ${quoteShell(join(import.meta.dirname, 'machine.sh'))} "$@"`,
+  ])
+  const agents = clouds.map(startCloudAgent)
+  parts.defer(async () => void (await Promise.all(agents.map((agent) => agent.stop()))))
+
+  for (const { name } of clouds)
+    await waitFor(`The cloud ${name}`, () => hasCatalog(account.api, name, signal), agents, signal)
+  const definitionFile = join(temporary, `${CLUSTER_NAME}.yaml`)
+  const text = await readDefinition(site !== undefined)
+  await writeFile(definitionFile, text)
+  const id = await deploy(account, text, signal)
+
+  const machines = () => findMachines(clouds.map(machinesFolderOf))
+  const hasHead = async () => (await machines()).some(({ service }) => service === 'head')
+  if (site !== undefined) {
+    await createClusterHome(site)
+    await locateCondaForge(site, signal)
   }
+  await waitFor("The cluster's head", hasHead, agents, signal)
+  if (site !== undefined) await waitFor('Slurm', () => acceptsJobs(site, signal), agents, signal)
+  const running = parts.move()
+  return { id, definitionFile, machines, [Symbol.asyncDispose]: () => running.disposeAsync() }
 }
 
-async function startAll(options: DemoClusterOptions, running: { stop(): Promise<void> }[]): Promise<RunningCluster> {
-  const { folder, queueFolder, signal } = options
-  const { api, client } = options.account
-  const queue = await openQueue(queueFolder)
-  if (options.jobs > 0) await queue.add(options.jobs)
-  const port = await findFreePort(PREFERRED_PORT, '0.0.0.0')
-  const starts = CLOUDS.map(async ({ name, price }) => {
-    const cloud = await startCloud({ ...options, folder: join(folder, name), name, price, webPort: port })
-    running.push(cloud)
-    return cloud
-  })
-  // Wait for every start to settle, so that `running` is complete even if one fails.
-  await Promise.allSettled(starts)
-  const clouds = await Promise.all(starts)
-  await publishContexts(api)
-  await waitForCatalogs(api, signal)
-  const definition = await readDefinition(port, queue.report)
-  const cluster = await deploy(client, await plan(client, definition, signal), signal)
-  return { cluster, client, definition, queue, port, machines: () => findMachines(clouds) }
+/** Without Slurm there is no queue to follow, so the cluster starts with one worker and is scaled by hand. */
+async function readDefinition(hasSlurm: boolean): Promise<string> {
+  const text = await readFile(join(import.meta.dirname, 'demo.yaml'), 'utf8')
+  return hasSlurm ? text : text.replace(/^ *demand:.*\n/m, '').replace('min: 0', 'min: 1')
 }
 
-/** Plans a deployment without applying it. */
-export function plan(
-  client: OwnerClient,
-  { name, ...definition }: NewCluster,
-  signal: AbortSignal,
-): Promise<DeploymentDraft> {
-  return draftDeployment(client, { name, definition }, { signal, now: systemClock.now() })
-}
-
-/** Deploys the cluster, or updates it if it is running. */
-export async function deploy(client: OwnerClient, draft: DeploymentDraft, signal: AbortSignal): Promise<Cluster> {
+/** Deploys the cluster, or updates the one from a previous run. @returns its ID */
+async function deploy({ api, client }: DemoAccount, text: string, signal: AbortSignal): Promise<string> {
+  if ((await api.contexts.list({ name: CONTEXT_NAME })).items.length === 0) {
+    const body = await readFile(join(import.meta.dirname, 'node.context'), 'utf8')
+    await api.contexts.create({
+      name: CONTEXT_NAME,
+      description: 'A machine of the demo cluster',
+      format: 'plain',
+      note: '',
+      body,
+    })
+  }
+  const { cluster, diagnostics } = decodeClusterFile(text)
+  if (cluster === undefined) throw new DemoError('cloud-failed', `demo.yaml is invalid: ${diagnostics[0]?.message}`)
+  const { name, ...definition } = cluster
+  const draft = await draftDeployment(client, { name, definition }, { signal, now: systemClock.now() })
   const open = async () => {
     throw new DemoError('cloud-failed', 'The cluster uses a sealed context')
   }
   const contents = await packDraft(client, draft, { open, random: systemRandom, signal })
-  return (await startDeployment(client, draft, { contents }, { signal, now: systemClock.now() })).cluster
+  return (await startDeployment(client, draft, { contents }, { signal, now: systemClock.now() })).cluster.id
 }
 
-/** Waits until both agents have reported their catalogs, which planning requires. */
-async function waitForCatalogs(api: ApiClient, signal: AbortSignal): Promise<void> {
-  const hasCatalog = async (name: string) => {
-    const [cloud] = (await api.clouds.list({ name, signal })).items
-    if (cloud?.isOnline !== true) return false
-    return api.clouds.catalog(cloud.id, { signal }).then(
-      () => true,
-      (error: unknown) => {
-        if (error instanceof ApiError && error.code === 'no-catalog') return false
-        throw error
-      },
-    )
-  }
-  for (const { name } of CLOUDS) {
-    const found = await pollUntil(async () => ((await hasCatalog(name)) ? true : undefined), signal)
-    if (found === undefined) throw new DemoError('cloud-failed', `The cloud ${name} did not report its catalog`)
+/** @throws {DemoError} cloud-failed - after the timeout, or once a cloud agent has exited */
+async function waitFor(
+  what: string,
+  isUp: () => Promise<boolean>,
+  agents: readonly RunningProgram[],
+  signal: AbortSignal,
+): Promise<void> {
+  const hasFailed = () => agents.some((agent) => agent.hasEnded())
+  if ((await pollUntil(async () => hasFailed() || isUp(), signal)) && !hasFailed()) return
+  throw new DemoError('cloud-failed', `${what} did not start`, {
+    hint: 'Run "npm start -- --data DIR", and read the logs in DIR/clouds.',
+  })
+}
+
+async function hasCatalog(api: ApiClient, name: string, signal: AbortSignal): Promise<boolean> {
+  const [cloud] = (await api.clouds.list({ name, signal })).items
+  if (cloud?.isOnline !== true) return false
+  try {
+    await api.clouds.catalog(cloud.id, { signal })
+    return true
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'no-catalog') return false
+    throw error
   }
 }
 
-async function publishContexts({ contexts }: ApiClient): Promise<void> {
-  for (const { name, file, description } of CONTEXTS) {
-    if ((await contexts.list({ name })).items.length > 0) continue
-    const body = await readFile(join(import.meta.dirname, file), 'utf8')
-    await contexts.create({ name, description, format: 'plain', body, note: 'built-in sample' })
-  }
-}
-
-/** Reads `demo.yaml` and fills in a free port and the path of the queue's report script. */
-async function readDefinition(port: number, report: string): Promise<NewCluster> {
-  const file = join(import.meta.dirname, 'demo.yaml')
-  const { cluster } = decodeClusterFile(await readFile(file, 'utf8'))
-  if (cluster?.name !== CLUSTER_NAME) throw new DemoError('cloud-failed', `${file} is not a valid definition`)
-  const services = cluster.services.map(({ provides, demand, ...rest }) => ({
-    ...rest,
-    ...(provides === undefined ? {} : { provides: provides.map((one) => ({ ...one, port })) }),
-    ...(demand === undefined ? {} : { demand: { ...demand, command: [report] } }),
-  }))
-  return { ...cluster, services }
+/** Slurm rejects every job until the head's agent has created placeholders for the workers that it can launch. */
+async function acceptsJobs({ commands }: SlurmSite, signal: AbortSignal): Promise<boolean> {
+  const { lines } = await runToEnd({ program: join(commands, 'scontrol'), args: ['--future', 'show', 'nodes'] }, signal)
+  return lines.some((line) => line.includes('NodeName=placeholder-'))
 }

@@ -1,35 +1,47 @@
 #!/bin/sh
-# Simulates a machine: runs its agent and the program that its context selects with PROGRAM=… in the environment.
-# Killing the agent kills everything, like a power failure.
+# Simulates a machine, in its folder: runs its agent, and Slurm if there is a DEMO_SLURM site. Killing the agent kills
+# everything, like a power failure.
 #
 # A machine outlives its cloud agent, as a real one would. It must not outlive `npm start`, however that exits, so it
-# also stops when the process DEMO_POWER does.
+# also stops when the lock DEMO_POWER is released.
 set -u
-exec 9>> "$DEMO_LOCK"
+exec 9>>"$DEMO_LOCK"
 flock --shared 9
-"$DEMO_AGENT" "$@" &
+
+run_slurm() {
+  # node.context writes this file.
+  context=root/etc/cernvm/environment.conf
+  until grep -qs '^SLURM_ROLE=' $context; do sleep 0.2; done
+  # shellcheck source=/dev/null
+  . $context && . "$DEMO_SLURM/settings"
+  # A copy of the cluster must not take over its queue.
+  [ "$CLUSTER" = demo ] || return
+  ln -sf "$DEMO_SLURM"/bin/* bin/
+  if [ "$SLURM_ROLE" = head ]; then set -- head; else set -- "$MACHINE" "$ADDRESS" "$CLOUD"; fi
+  code=${0%/*}/../slurm
+  while :; do
+    # Slurm reports each optional plugin whose libraries are missing, which would fill the console.
+    python3 -I "$code/reaper.py" sh "$code/start-daemons.sh" "$DEMO_SLURM" "$@" >>slurm.log 2>&1
+    echo "Slurm has exited, and is restarted: $(tail -n 1 slurm.log)"
+    sleep 5
+  done
+}
+
+mkdir -p bin
+# The agent must never restart the services of the host.
+printf '#!/bin/sh\nexit 1\n' >bin/systemctl
+chmod +x bin/systemctl
+if [ -n "$DEMO_SLURM" ]; then
+  echo "batch_commands = $PWD/bin" >agent.conf
+  run_slurm &
+else
+  : >agent.conf
+fi
+"$DEMO_AGENT" "$@" --config agent.conf &
 agent=$!
 
-run_program() {
-  settings=root/etc/cernvm/environment.conf
-  until grep --quiet --no-messages '^PROGRAM=' "$settings"; do sleep 0.5; done
-  # shellcheck source=/dev/null
-  . "$settings"
-  case $PROGRAM in
-    web-server) exec "$DEMO_NODE" "$DEMO_CODE/web-server.ts" "$ADDRESS" "$DEMO_WEB_PORT" "$MACHINE" ;;
-    queue-worker)
-      mkdir -p root/etc/muster
-      # shellcheck disable=SC2016 # $1 is expanded by the generated script.
-      printf '#!/bin/sh\nexec "%s/drain" "%s" "$1"\n' "$DEMO_QUEUE" "$PWD/$settings" > root/etc/muster/drain
-      chmod +x root/etc/muster/drain
-      exec "$DEMO_QUEUE/work" "$settings"
-      ;;
-  esac
-}
-run_program &
-
 # `kill 0` targets the process group that the cloud agent created for this machine.
-(tail --sleep-interval=0.5 --pid="$DEMO_POWER" -f /dev/null; kill -9 0) &
+(flock --shared "$DEMO_POWER" true; kill -9 0) &
 trap 'kill "$agent"' TERM
 wait "$agent"
 kill -9 0

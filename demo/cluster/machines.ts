@@ -2,20 +2,12 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRecord } from '@muster/protocol/encoding/json.ts'
 import { requestDaemon } from '@muster/runtime/control/request-daemon.ts'
-import type { DemoCloud } from './cloud.ts'
 
 /** A machine that has joined the cluster, as reported by its own agent. */
 export interface ClusterMachine {
-  readonly root: string
   readonly pid: number
   readonly service: string
   readonly cloud: string
-  /** Incremented each time the machine in a slot is replaced. */
-  readonly generation: number
-  /** The machine's own loopback address. */
-  readonly address: string
-  /** Number of live members that it sees, including itself. */
-  readonly members: number
 }
 
 /** Protocol version of the agent's control socket. */
@@ -24,9 +16,9 @@ const CONTROL_VERSION = 1
 /**
  * Lists the machines that are currently members. Queries each machine directly, so it works without the coordinator.
  */
-export async function findMachines(clouds: readonly DemoCloud[]): Promise<readonly ClusterMachine[]> {
+export async function findMachines(machinesFolders: readonly string[]): Promise<readonly ClusterMachine[]> {
   const roots = await Promise.all(
-    clouds.map(async ({ machinesFolder }) => {
+    machinesFolders.map(async (machinesFolder) => {
       const names = await readdir(machinesFolder).catch(() => [])
       return names.map((name) => join(machinesFolder, name, 'root'))
     }),
@@ -41,11 +33,7 @@ async function inspectMachine(root: string): Promise<ClusterMachine | undefined>
   const self = all.find(({ isSelf }) => isSelf === true)
   const { pid } = status ?? {}
   if (self === undefined || typeof pid !== 'number') return undefined
-  const { service, cloud, generation, address } = self
-  if (typeof address !== 'string') return undefined
-  const alive = all.filter((one) => one['status'] === 'alive').length
-  const identity = { service: String(service), cloud: String(cloud), generation: Number(generation) }
-  return { root, pid, ...identity, address, members: alive }
+  return { pid, service: String(self['service']), cloud: String(self['cloud']) }
 }
 
 /** Returns the first response message, or undefined if the agent is not running or not in a cluster. */

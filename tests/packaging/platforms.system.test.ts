@@ -55,7 +55,7 @@ test('on macOS, npm start serves the pages, and names what needs Linux', async (
   const demo = startOnMac('demo/start.ts', [])
   onTestFinished(async () => void (await demo.stop()))
   await expect.poll(demo.stdout).toContain('need Linux')
-  expect((await fetch(/Web UI +(\S+)/.exec(demo.stdout())?.[1] ?? '')).status).toBe(200)
+  expect((await fetch(/(http:\S+)/.exec(demo.stdout())?.[1] ?? '')).status).toBe(200)
 })
 
 test('on macOS, npm test runs unit tests, and names what needs Linux', async () => {

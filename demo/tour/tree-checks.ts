@@ -8,7 +8,7 @@ export interface Check {
 }
 
 /** Checks that `alice-desktop.context` was applied to a tree (the account, its password, the settings, the desktop). */
-export async function checkAliceTree(root: string, canRunScripts: boolean): Promise<readonly Check[]> {
+export async function checkAliceTree(root: string): Promise<readonly Check[]> {
   const read = (path: string) => readFile(join(root, path), 'utf8').catch(() => '')
   const [passwd, shadow, site, repositories] = await Promise.all([
     read('etc/passwd'),
@@ -18,7 +18,7 @@ export async function checkAliceTree(root: string, canRunScripts: boolean): Prom
   ])
   const target = await readlink(join(root, 'etc/systemd/system/default.target')).catch(() => '')
   const home = await lstat(join(root, 'home/alice')).catch(() => undefined)
-  const checks: Check[] = [
+  return [
     {
       claim: 'account alice exists, with bash',
       passed: /^alice:x:\d+:\d+:[^:]*:\/home\/alice:\/bin\/bash$/m.test(passwd),
@@ -33,12 +33,4 @@ export async function checkAliceTree(root: string, canRunScripts: boolean): Prom
     },
     { claim: 'the machine boots to the graphical target', passed: target.endsWith('graphical.target') },
   ]
-  if (canRunScripts) {
-    const profile = await read('etc/profile.d/alice.sh')
-    checks.push({
-      claim: 'the script added alienv to PATH',
-      passed: profile.includes('/alice.cern.ch/bin'),
-    })
-  }
-  return checks
 }

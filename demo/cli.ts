@@ -1,0 +1,73 @@
+import { mkdir, readdir, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import type { DemoAccount } from './account.ts'
+import { launcherOf } from './checkout.ts'
+import { CLUSTER_NAME, type DemoCluster } from './cluster/demo-cluster.ts'
+import { formatExports, type ProgramResult, runToEnd, writeScript } from './program.ts'
+import { profileOf } from './slurm/home.ts'
+import type { DemoSlurm } from './slurm/prepare.ts'
+
+/** The commands that the user gets: a `muster` that is signed in to the demo, and Slurm's. */
+export interface DemoCli {
+  /** The folder to put on PATH. */
+  readonly folder: string
+  /** Runs a shell command with them. @throws the signal's reason */
+  run(command: string, folder?: string): Promise<ProgramResult>
+  /** Like `run`, but also prints the command and its output. */
+  show(command: string, folder?: string): Promise<ProgramResult>
+}
+
+/** Options for `createCli`. */
+export interface CliOptions {
+  /** The demo's temporary folder. */
+  readonly temporary: string
+  readonly account: DemoAccount
+  readonly cluster: DemoCluster
+  readonly slurm: DemoSlurm
+  readonly write: (line: string) => void
+  readonly signal: AbortSignal
+}
+
+/** Long enough to install the example's software over a slow connection. */
+const COMMAND_TIMEOUT_MS = 1_200_000
+
+/** Writes the commands. They keep their own files out of the user's home. */
+export async function createCli(options: CliOptions): Promise<DemoCli> {
+  const { temporary, write, signal } = options
+  const { site } = options.slurm
+  const bin = join(temporary, 'bin')
+  const home = join(temporary, 'cli')
+  await mkdir(home)
+  await writeScript(join(bin, 'muster'), formatLauncher(options, home))
+  if (site !== undefined) {
+    await writeScript(join(home, 'config/muster/logins', CLUSTER_NAME), [`. ${profileOf(site)}`])
+    for (const name of await readdir(site.commands)) await symlink(join(site.commands, name), join(bin, name))
+  }
+  const run = (command: string, folder = home, onOutput?: (line: string) => void) => {
+    const args = ['-c', `exec </dev/null 2>&1; PATH=${bin}:$PATH; ${command}`]
+    return runToEnd({ program: 'sh', args, folder, onOutput, timeoutMs: COMMAND_TIMEOUT_MS }, signal)
+  }
+  return {
+    folder: bin,
+    run,
+    show(command, folder) {
+      write(`$ ${command}`)
+      return run(command, folder, (line) => write(`  ${line}`.trimEnd()))
+    },
+  }
+}
+
+function formatLauncher({ account, slurm, cluster }: CliOptions, home: string): readonly string[] {
+  const variables = {
+    DEMO_CLI: launcherOf('muster'),
+    DEMO_HOME: home,
+    DEMO_DEFINITION: cluster.definitionFile,
+    DEMO_TOOLS: slurm.site?.tools,
+    DEMO_PROBLEM: slurm.site === undefined ? slurm.problem : '',
+    DEMO_SERVER: account.api.baseUrl,
+    DEMO_TOKEN: account.token.reveal(),
+    DEMO_KEY: account.clientKey.reveal(),
+  }
+  return [...formatExports(variables), `exec sh ${quoteShell(join(import.meta.dirname, 'muster.sh'))} "$@"`]
+}

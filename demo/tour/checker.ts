@@ -1,0 +1,35 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { RunningDemo } from '../demo.ts'
+import { DemoError } from '../demo-error.ts'
+import { pollUntil } from '../poll.ts'
+
+/** Prints the result of each check, and counts the failures. */
+export interface Checker {
+  check(claim: string, passed: boolean): void
+  /** Waits until a claim is true. @throws {DemoError} tour-failed - it timed out, and the next steps depend on it */
+  waitFor(claim: string, isTrue: () => Promise<boolean>): Promise<void>
+  countFailures(): number
+}
+
+/** What each step of the tour gets. */
+export type Tour = RunningDemo & Checker
+
+/** Creates a checker that prints to `write`. */
+export function createChecker({ write, signal }: Pick<RunningDemo, 'write' | 'signal'>): Checker {
+  let failures = 0
+  const check = (claim: string, passed: boolean) => {
+    if (!passed) failures++
+    write(`${passed ? 'ok    ' : 'FAILED'} ${claim}`)
+  }
+  return {
+    check,
+    async waitFor(claim, isTrue) {
+      const startedAt = systemClock.monotonic()
+      const passed = await pollUntil(isTrue, signal)
+      check(`${claim} (${Math.round((systemClock.monotonic() - startedAt) / 1000)} s)`, passed)
+      if (!passed)
+        throw new DemoError('tour-failed', 'The tour cannot continue', { hint: 'To keep its logs, add --data DIR.' })
+    },
+    countFailures: () => failures,
+  }
+}

@@ -1,0 +1,179 @@
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { createApiClient } from '@muster/protocol/api/client.ts'
+import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
+import { installCommand } from '@muster/protocol/release/installers.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { launchChromium, openPage } from '../browser/chromium.ts'
+import { pairInPage, passProvider } from '../browser/page-actions.ts'
+import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
+import { until } from '../until.ts'
+import { LONG, SCREEN, startDemo, type TestDemo } from './running-demo.ts'
+
+const read = (...path: readonly string[]) => readFileSync(join(...path), 'utf8')
+
+/** Returns a page's shell examples, except `npm start` and `npm test`, which `.ci/run` runs on a minimal Debian. */
+function readExamples(page: string): readonly string[] {
+  const blocks = Array.from(read(PROJECT_ROOT, page).matchAll(/^```sh\n(.*?)^```/gms), ([, block = '']) => block)
+  const npmCommands = blocks.join('').match(/^npm [^#\n]*/gm) ?? []
+  for (const command of npmCommands) expect(read(PROJECT_ROOT, '.ci/run')).toContain(command.trim())
+  return blocks.map((block) => block.replaceAll(/^npm .*\n/gm, '')).filter((block) => block !== '')
+}
+
+describe("a newcomer's first quarter of an hour", {
+  tags: ['apt', 'chromium', 'script'],
+  timeout: LONG.timeoutMs,
+}, () => {
+  let demo: TestDemo
+  let browser: Browser
+  let url: string
+  let work: string
+  const run = (commands: string) => outputOf(demo.shell(`exec </dev/null 2>&1\n${commands}`, work))
+
+  /** Runs commands on a terminal, and confirms whatever they ask. */
+  async function type(commands: string): Promise<string> {
+    const shell = demo.shell(`script -qec ${quoteShell(`set -e\n${commands}`)} /dev/null`, work)
+    let answered = 0
+    shell.child.stdout?.on('data', () => {
+      const prompts = [...shell.stdout().matchAll(/\[y\/N\]|[Tt]ype "?(demo|head-0)/g)]
+      for (const [, name = 'y'] of prompts.slice(answered)) shell.child.stdin?.write(`${name}\n`)
+      answered = prompts.length
+    })
+    const { code, stdout } = await shell.ended
+    expect(code, stdout).toBe(0)
+    return stdout
+  }
+
+  beforeAll(async () => {
+    work = mkdtempSync(join(tmpdir(), 'my work-'))
+    demo = startDemo(['--idle'])
+    browser = await launchChromium()
+    url = new URL((await fetch(await demo.printed(SCREEN.link))).url).origin
+    expect(demo.program.stdout()).toContain('The cluster is ready for jobs')
+  })
+  afterAll(async () => {
+    await browser.close()
+    await demo[Symbol.asyncDispose]()
+    rmSync(work, { recursive: true })
+  })
+
+  test('the link signs a browser in, which pairs the machine, and may launch a cluster', async () => {
+    const { page, context, consoleErrors } = await openPage(browser, url)
+    const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
+    await page.goto(await demo.printed(SCREEN.link))
+    await page.getByRole('link', { name: 'Pair a machine' }).first().click()
+    await pairInPage(page, await demo.printed(SCREEN.pin))
+    await page.getByRole('combobox', { name: 'Context' }).fill('muster/desktop')
+    await page.getByRole('option').first().click()
+    await button('Preview changes').click()
+    await button('Apply').click()
+    await page
+      .getByText(/^Applied/)
+      .first()
+      .waitFor()
+
+    await page.goto('/clusters/new')
+    await button('Review plan').click()
+    await button(/^Launch \d+ machines/).click()
+    await page.getByText('have no ssh server').waitFor({ timeout: LONG.timeoutMs })
+    expect(consoleErrors).toEqual([])
+    await context.close()
+    await run('muster down simulated --yes --delete-data')
+  })
+
+  test('the commands of getting-started.md work as printed', async () => {
+    const output = await type(readExamples('docs/getting-started.md').join(''))
+    expect(output).toContain('100: 2 2 5 5')
+    expect(await run(`cat ${demo.temporary}/muster-demo-*/machine/root/etc/motd`)).toContain('Welcome to the lab')
+    await until('a job in harbor', async () => /worker-harbor/.exec(await run('squeue'))?.[0], LONG)
+    await run('scancel --me')
+  })
+
+  test('a job spans two clouds without the coordinator, which restarts on Enter', async () => {
+    process.kill(Number(await demo.printed(SCREEN.coordinatorPid)), 'SIGKILL')
+    await demo.printed(/(Press Enter)/)
+    const output = await run('muster run --nodes 2 -- srun printenv SLURMD_NODENAME')
+    expect(new Set(output.match(/^worker-\S+$/gm)).size, output).toBe(2)
+    demo.program.child.stdin?.write('\n')
+    await demo.printed(/(coordinator is back)/)
+  })
+
+  test('--cluster localhost submits from a login node', async () => {
+    const home = join(work, 'login')
+    mkdirSync(join(home, 'project'), { recursive: true })
+    const muster = `HOME=${quoteShell(home)} ${quoteShell(join(PROJECT_ROOT, 'bin/muster'))}`
+    await run(`cd login/project && ${muster} run --cluster localhost -- sh -c 'echo $SLURMD_NODENAME >node'`)
+    expect(read(home, 'project/node')).toMatch(/^worker-/)
+  })
+
+  test('every port is on loopback', () => {
+    const pids = demo.listProcesses().map((line) => `pid=${Number.parseInt(line, 10)},`)
+    const sockets = execFileSync('ss', ['-Hltunp'], { encoding: 'utf8' }).split('\n')
+    const own = sockets.filter((line) => pids.some((pid) => line.includes(pid)))
+    expect(own.join()).toContain(':6818')
+    expect(own.filter((line) => !/^(127\.|\[::1\])/.test(line.split(/\s+/)[4] ?? ''))).toEqual([])
+  })
+
+  test('another user cannot sign in', async () => {
+    const link = await demo.printed(SCREEN.link)
+    expect((await fetch(link.slice(0, -1))).status).toBe(403)
+    const { accounts } = createApiClient({ baseUrl: url, random: systemRandom, fetch: createCookieFetch(fetch, url) })
+    await expect(accounts.signUp({ login: 'mallory', password: 'a long enough password' })).rejects.toMatchObject({
+      code: 'registration-closed',
+    })
+    const { page, context } = await openPage(browser, url)
+    await page.goto('/signin')
+    await page.getByText('the laboratory').click()
+    await passProvider(page, 'marie')
+    // The form is back only if the wrong password was refused.
+    await page.getByLabel('Name').fill('marie')
+    await page.getByLabel('Password').fill(await demo.printed(SCREEN.password))
+    await page.getByRole('button', { name: 'Sign in' }).click()
+    await page.getByText('marie').first().waitFor()
+    await page.waitForURL(({ origin }) => origin === url)
+    await context.close()
+  })
+
+  test('another user cannot reach the key or the sockets that Slurm requires', { tags: ['root'] }, async () => {
+    const config = await run('scontrol show config')
+    expect(config).toMatch(/AuthType += auth\/munge/)
+    const socket = /socket=([^,]+)/.exec(config)?.[1] ?? ''
+    const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', 'stat', socket]
+    expect((await startProgram('setpriv', asNobody).ended).stderr).toContain('Permission denied')
+  })
+
+  test('the pages hand out a CLI that works', async () => {
+    const install = `export HOME=$PWD/installed; ${installCommand(url, 'cli')}; ~/.local/bin/muster --version`
+    await until('the downloads', () => run(install).catch(() => undefined), { timeoutMs: 180_000 })
+  })
+
+  test('the commands of the README work as printed', async () => {
+    const filter = (path: string) => !/\.png$|\/(fits|job-\d+)$/.test(path)
+    cpSync(join(PROJECT_ROOT, 'examples'), join(work, 'examples'), { recursive: true, filter })
+    await run('muster machine unpair muster-vm --yes')
+    const pin = await demo.printed(/new PIN: (\S+)/)
+    const output = await type(readExamples('README.md').join('').replace('WDJB-MJHT', pin))
+    expect(read(work, 'examples/analysis/pendulum.png')).toContain('PNG')
+    expect(readdirSync(join(work, 'examples/sweep/fits'))).toHaveLength(6)
+    expect(output).toContain('Applied desktop')
+  })
+
+  test('the cluster comes back after "muster down"', async () => {
+    await run('muster up --yes')
+    expect(await run('cd "$(mktemp -dp .)" && muster run -- echo again')).toMatch(/^again$/m)
+  })
+
+  test('kill -9 leaves nothing, not even what a job has detached', async () => {
+    await run(`sbatch --output=/dev/null --wrap 'cd ${demo.temporary}; setsid -f sleep 4321; sleep 600'`)
+    await until('the job', () => demo.listProcesses().find((line) => / sleep 4321 $/.test(line)), LONG)
+    await demo.program.stop('SIGKILL')
+    await expect.poll(demo.listProcesses).toEqual([])
+    expect(readdirSync(demo.temporary)).toEqual([])
+    expect(readdirSync(demo.home)).toEqual([])
+  })
+})
