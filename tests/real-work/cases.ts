@@ -37,9 +37,9 @@ export async function keepIfRequested(laptop: Laptop | undefined): Promise<void>
   await until('~/done', () => existsSync(join(laptop.home, 'done')) || undefined, { timeoutMs: HOOK_TIMEOUT_MS })
 }
 
-/** Returns the command that the README prints for an example. */
+/** Returns the command that the examples' README prints for an example. */
 export function printedCommand(example: string): string {
-  const readme = readFileSync(join(PROJECT_ROOT, 'README.md'), 'utf8')
+  const readme = readFileSync(join(PROJECT_ROOT, 'examples/README.md'), 'utf8')
   const command = new RegExp(`^cd \\S+/${example}\\b.*\n(muster run .*)`, 'm').exec(readme)?.[1]
   if (command === undefined) throw new Error(`The README has no command for examples/${example}`)
   return command
