@@ -186,7 +186,7 @@ describe('a failed job', () => {
     [missing, { variables: { VIRTUAL_ENV: '/envs/a' } }, 'pip freeze'],
     [missing, { source: 'uv.lock' }, 'uv add scikit-learn'],
     [missing, { source: 'docker://python' }, 'The image has no sklearn'],
-    ['there is no package called ‘Rcpp’', { source: 'pixi.toml' }, 'pixi add r-rcpp'],
+    ['there is no package called ‘Rcpp’', { source: 'pixi.toml' }, 'list that in pixi.toml'],
     ['env: ‘Rscript’: No such file or directory', {}, '[r-base]'],
     ['make: mpicc: No such file or directory', { source: 'environment.yml' }, 'Add openmpi'],
     ['sh: 1: bc: not found', {}, 'lab.yaml'],
@@ -195,6 +195,17 @@ describe('a failed job', () => {
   ])('%j with %j gets: %s', (output, failure, hint) => {
     expect(explain(output, failure)).toContain(hint)
   })
+
+  test.each([undefined, 'requirements.txt', 'pyproject.toml', 'uv.lock', 'environment.yml', 'pixi.toml'])(
+    'with %s is never advised to install a guessed name',
+    (source) => {
+      for (const output of ["No module named 'attr'", 'attr: command not found', 'there is no package called ‘attr’']) {
+        const [finding, ...advice] = explain(output, { source })?.split('. ') ?? []
+        expect(finding).toMatch(/has no (\w+ )?attr$/)
+        expect(advice.join()).not.toContain('attr')
+      }
+    },
+  )
 
   test('is pointed to a file that was not used', () => {
     expect(explain(missing, {}, { '../requirements.txt': '' })).toContain('--software ../requirements.txt')

@@ -3,9 +3,15 @@ import { basename, join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { pathsIn, readStart } from '../laptop/inspect-file.ts'
 
-/** Modules whose package has another name. */
+/** Modules whose package is known. No other name is ever advised: in a public index, it may belong to anybody. */
 const PYTHON_PACKAGES = new Map(
   Object.entries({
+    numpy: 'numpy',
+    scipy: 'scipy',
+    pandas: 'pandas',
+    matplotlib: 'matplotlib',
+    torch: 'torch',
+    tables: 'tables',
     sklearn: 'scikit-learn',
     skimage: 'scikit-image',
     cv2: 'opencv-python-headless',
@@ -83,7 +89,8 @@ export function explainSoftwareFailure(failure: Failure): string | undefined {
   if (unused !== undefined)
     return `${name} is not installed. To install this project's software, add --software ${quoteForDisplay(unused)}`
   if (name === module) return explainModule(failure, name)
-  return name === library ? addCondaPackage(source, `r-${name.toLowerCase()}`) : explainCommand(failure, name)
+  if (name === library) return `R has no package ${name}. ${findCondaPackage(source)}`
+  return explainCommand(failure, name)
 }
 
 function findUnusedFile(folder: string): string | undefined {
@@ -92,23 +99,32 @@ function findUnusedFile(folder: string): string | undefined {
     .find((path) => /(^|\/)(requirements.*\.(txt|in)|(env|conda)[^/]*\.ya?ml|pixi\.toml)$/.test(path))
 }
 
-function explainModule({ source, variables, folder }: Failure, module: string): string {
-  const name = PYTHON_PACKAGES.get(module) ?? module
+/** Returns a command that declares the software which the user has on this computer. */
+function findExportCommand({ variables, folder }: Failure): string | undefined {
+  if (existsSync(join(folder, 'Pipfile.lock'))) return 'pipenv requirements > requirements.txt'
+  if (existsSync(join(folder, 'setup.py'))) return 'echo "-e ." > requirements.txt'
+  const active = variables['VIRTUAL_ENV']
+  // The environments of uv have no pip.
+  if (active) return `${existsSync(join(active, 'bin/pip')) ? '' : 'uv '}pip freeze > requirements.txt`
+  if (variables['CONDA_PREFIX'] && variables['CONDA_DEFAULT_ENV'] !== 'base')
+    return 'conda env export --from-history > environment.yml'
+  return undefined
+}
+
+function explainModule(failure: Failure, module: string): string {
+  const { source, folder } = failure
+  const name = PYTHON_PACKAGES.get(module)
+  const findPackage = (file: string) =>
+    `The job has no module ${module}. Look up which package provides it, since the names often differ, and declare that in ${file}. If it is your own code, copy it into this folder.`
   if (source === undefined) {
-    const step = 'This folder declares no software. Run this, and then the job again:'
-    if (existsSync(join(folder, 'Pipfile.lock'))) return `${step} pipenv requirements > requirements.txt`
-    if (existsSync(join(folder, 'setup.py'))) return `${step} echo "-e ." > requirements.txt`
-    const active = variables['VIRTUAL_ENV']
-    // The environments of uv have no pip.
-    if (active) return `${step} ${existsSync(join(active, 'bin/pip')) ? '' : 'uv '}pip freeze > requirements.txt`
-    if (variables['CONDA_PREFIX'] && variables['CONDA_DEFAULT_ENV'] !== 'base')
-      return `${step} conda env export --from-history > environment.yml`
-    return `${step} echo ${quoteForDisplay(name)} >> requirements.txt`
+    const command = findExportCommand(failure) ?? (name && `echo ${quoteForDisplay(name)} >> requirements.txt`)
+    if (command === undefined) return findPackage('requirements.txt')
+    return `This folder declares no software. Run this, and then the job again: ${command}`
   }
-  if (new RegExp(`^[\\s"-]*${name}\\s*([=<>~"]|$)`, 'im').test(readStart(join(folder, source))))
-    return `${source} lists ${name}, but it was left out. The messages at the start of the job say why.`
-  if (/\.ya?ml$|pixi\.toml$/.test(source))
-    return addCondaPackage(source, CONDA_PACKAGES.get(module) ?? name.toLowerCase())
+  if (new RegExp(`^[\\s"-]*${name ?? module}\\s*([=<>~"]|$)`, 'im').test(readStart(join(folder, source))))
+    return `${source} lists ${name ?? module}, but it was left out. The messages at the start of the job say why.`
+  if (name === undefined) return findPackage(source.replace(/(uv|poetry)\.lock$/, 'pyproject.toml'))
+  if (/\.ya?ml$|pixi\.toml$/.test(source)) return addCondaPackage(source, CONDA_PACKAGES.get(module) ?? name)
   return source.endsWith('uv.lock')
     ? `Add the package with: uv add ${quoteForDisplay(name)}`
     : `Add ${name} to the dependencies in ${source}.`
@@ -123,7 +139,12 @@ function explainCommand({ source, isManaged, host }: Failure, command: string): 
   const other = isManaged
     ? `For a system package, add it to "packages" in ${host}.yaml, and run: muster up`
     : `If ${host} has a module for it, use: bash -lc 'module load NAME && …'`
-  return `The worker has no ${command}. ${addCondaPackage(source, command.toLowerCase())}\n${other}`
+  return `The worker has no ${command}. If it is your own program, install or build it in the job. ${findCondaPackage(source)}\n${other}`
+}
+
+function findCondaPackage(source: string | undefined): string {
+  const file = source !== undefined && /\.ya?ml$|pixi\.toml$/.test(source) ? source : 'an environment.yml'
+  return `If its documentation names a conda package, list that in ${file}.`
 }
 
 function addCondaPackage(source: string | undefined, name: string): string {
