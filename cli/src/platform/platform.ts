@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { basename, isAbsolute, join } from 'node:path'
+import { basename, isAbsolute, join, posix, win32 } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -66,7 +66,12 @@ const FOR_PROGRAMS_ON: Readonly<Record<Platform, readonly string[]>> = {
 /** Selects the variables that ssh, a browser and other child processes need. */
 export function childEnvironment(platform: Platform, env: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
   const names = [...FOR_PROGRAMS, ...FOR_SSH, ...FOR_PROGRAMS_ON[platform]]
-  return Object.fromEntries(names.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''))
+  // An empty or relative entry would find a git, ssh or rsync in the working folder, which may be a stranger's.
+  const { delimiter, isAbsolute: isFixed } = platform === 'windows' ? win32 : posix
+  const path = env['PATH']?.split(delimiter).filter(isFixed).join(delimiter)
+  return Object.fromEntries(
+    names.map((name) => [name, (name === 'PATH' ? path : env[name]) ?? '']).filter(([, value]) => value !== ''),
+  )
 }
 
 /** Refuses a command that needs rsync, or a shell in the ssh configuration. @throws {CliError} unsupported-platform */

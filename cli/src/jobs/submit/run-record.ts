@@ -43,7 +43,7 @@ const RunRecord = Type.Object({
   options: JobOptions,
   /** The file that the environment came from. */
   software: Type.Optional(Type.String()),
-  /** The folder's git commit, with `-dirty` if files had changed. */
+  /** The folder's git commit. Its files may have been edited since. */
   commit: Type.Optional(Type.String()),
   sweep: Type.Optional(Sweep),
   /** The job that has repeated its failed tasks. */
@@ -68,12 +68,21 @@ export async function readRecord(deps: CliDeps, run: string): Promise<RunRecord 
   return decodeJson(RunRecord, await readIfPresent(statePath(deps, `${run}.record.json`)))
 }
 
-/** Returns the working folder's commit, or undefined outside a repository. */
+/**
+ * Returns the working folder's commit, or undefined outside a repository.
+ *
+ * The repository's configuration may be a stranger's, so git must only resolve a reference. Comparing files would run
+ * its filters, and reading a missing object would run its transports.
+ */
 export async function readCommit({ environment }: CliDeps): Promise<string | undefined> {
-  const { workingFolder: cwd, childEnv: env } = environment
+  const repository = withParents(environment.workingFolder)
+    .map((folder) => join(folder, '.git'))
+    .find(existsSync)
   // On a Mac without developer tools, git opens a dialog.
-  if (!withParents(cwd).some((folder) => existsSync(join(folder, '.git')))) return undefined
-  const args = ['-c', 'core.fsmonitor=', 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*']
-  const result = await promisify(execFile)('git', args, { cwd, env, timeout: GIT_TIMEOUT_MS }).catch(() => undefined)
+  if (repository === undefined) return undefined
+  // By itself, git would take any folder with HEAD, objects and refs for the repository.
+  const args = [`--git-dir=${repository}`, 'rev-parse', '--verify', 'HEAD']
+  const env = { ...environment.childEnv, GIT_ALLOW_PROTOCOL: '' }
+  const result = await promisify(execFile)('git', args, { env, timeout: GIT_TIMEOUT_MS }).catch(() => undefined)
   return result?.stdout.trim()
 }
