@@ -1,4 +1,5 @@
-import { posix } from 'node:path'
+import { posix, resolve } from 'node:path'
+import { readStart } from '../laptop/inspect-file.ts'
 import {
   badFile,
   listOf,
@@ -205,7 +206,8 @@ function poetryVersion(constraint: unknown): string {
 /** Prefers the Python that the folder uses on this computer. Its patch level is ignored, as conda-forge lacks some. */
 function choosePythons(project: Project, recipe: Recipe, required: unknown): void {
   const range = stringsOf(required)[0] ?? ''
-  const read = (name: string) => readOptional(project, posix.join(recipe.settings.root, name))
+  // These need not be uploaded, because only a version number is taken from them.
+  const read = (name: string) => readStart(resolve(project.folder, recipe.settings.root, name))
   const named = [
     ...runOptions(project, 'uv', UV_OPTION_WITH_VALUE).filter((one) => /^(-p|--python)=/.test(one)),
     ...['.python-version', 'runtime.txt'].map((name) => /^(c?python-?)?[23]\..*/m.exec(read(name))?.[0]),

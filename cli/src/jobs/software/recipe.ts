@@ -1,9 +1,11 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { relative, resolve } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { parse as parseToml } from 'smol-toml'
 import { parse as parseYaml } from 'yaml'
 import { CliError } from '../../cli-error.ts'
+import { followLinks } from '../laptop/inspect-file.ts'
 
 /** The largest environment file that is read. Lock files for many platforms have a few megabytes. */
 const MAX_BYTES = 16 * 2 ** 20
@@ -13,6 +15,8 @@ export interface Project {
   readonly folder: string
   /** The uploaded paths; undefined for a job that runs in the home folder. */
   readonly paths: ReadonlySet<string> | undefined
+  /** Whether the user's options allow a file to be sent although it is not in `paths`, by its real path. */
+  readonly isAllowed?: (real: string) => boolean
   readonly argv: readonly string[]
 }
 
@@ -92,8 +96,26 @@ export function badFile(message: string, hint = 'Correct it'): CliError {
   return new CliError('bad-file', message, { hint: `${hint}, or run without it: --software none` })
 }
 
-/** Reads a text file as any platform writes it. */
-export function readText({ folder }: Project, path: string): string {
+/** Whether the content of a file may leave this computer. For a link, its target counts. */
+export function maySend({ folder, paths, isAllowed }: Project, path: string): boolean {
+  const real = followLinks(resolve(folder, path))
+  return paths?.has(relative(followLinks(folder), real)) === true || isAllowed?.(real) === true
+}
+
+/**
+ * Reads a text file as any platform writes it. The text goes to the cluster, and the folder's author may have chosen the
+ * path, so the rules of the upload apply.
+ *
+ * @throws {CliError} bad-file
+ */
+export function readText(project: Project, path: string): string {
+  const { folder } = project
+  if (existsSync(resolve(folder, path)) && !maySend(project, path)) {
+    throw badFile(
+      printable(`${path} leads to ${followLinks(resolve(folder, path))}, which is not among the uploaded files`),
+      'If the job should have it, copy it into this folder and keep it out of .musterignore (a credential also needs --copy-secret)',
+    )
+  }
   let bytes: Buffer
   try {
     const stats = statSync(resolve(folder, path))

@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, relative, resolve, sep } from 'node:path'
-import { badFile, noteRepair, type Project, type Recipe, readOptional, readText } from './recipe.ts'
+import { badFile, maySend, noteRepair, type Project, type Recipe, readOptional, readText } from './recipe.ts'
 
 /** Python packages that exist only on macOS or Windows. */
 export const NOT_FOR_LINUX =
@@ -137,7 +137,7 @@ function isUploaded({ paths }: Project, path: string): boolean {
 /** Makes the environment depend on the metadata of the packages below a path, and not on their code. */
 export function addLocalInputs(project: Project, recipe: Recipe, path: string): void {
   for (const file of [...(project.paths ?? [])]
-    .filter((one) => one.startsWith(path) && METADATA_FILE.test(one))
+    .filter((one) => one.startsWith(path) && METADATA_FILE.test(one) && maySend(project, one))
     .sort()) {
     if (file.endsWith('.whl')) {
       recipe.inputs.push(`${file} ${statSync(resolve(project.folder, file), { throwIfNoEntry: false })?.mtimeMs}`)

@@ -8,7 +8,7 @@ import { type Connection, reconnecting } from '../cluster/connection.ts'
 import { encodeList, type HeadCall, headScript } from '../cluster/shell.ts'
 import { upload } from '../cluster/transfer.ts'
 import { openCredentialFinder } from '../laptop/credential-files.ts'
-import { followLinks, matchLocations } from '../laptop/inspect-file.ts'
+import { followLinks, matchLocations, withParents } from '../laptop/inspect-file.ts'
 import { projectOf, readSynced, withFolderLock } from '../laptop/local-state.ts'
 import { listProjectFiles, type ProjectFiles } from '../laptop/project-files.ts'
 
@@ -112,6 +112,35 @@ export function pathInJob({ folder, files, datasets }: JobInput, path: string): 
   }
   const inner = pathBelow(followLinks(folder), real)
   return inner !== undefined && files.stamps.has(inner) ? (pathBelow(folder, path) ?? inner) : undefined
+}
+
+/**
+ * Returns a test for whether a real path may be sent on behalf of a file that an option names. That holds for what an
+ * upload of the file's own folder would include.
+ *
+ * @param named - as the user typed it. Only an absolute path outside the working folder may lead elsewhere through links
+ */
+export async function allowNamedFile(
+  deps: CliDeps,
+  named: string,
+  copySecret: readonly string[] = [],
+): Promise<(real: string) => boolean> {
+  const { workingFolder } = deps.environment
+  const finder = await openCredentialFinder(deps)
+  const allowed = copySecret.map((path) => resolve(workingFolder, path))
+  const folder = followLinks(workingFolder)
+  // $PWD may reach the working folder through a link.
+  const alias = isAbsolute(named)
+    ? withParents(resolve(named)).findLast((path) => followLinks(path) === folder)
+    : folder
+  const file = alias === undefined ? followLinks(named) : resolve(folder, relative(alias, resolve(alias, named)))
+  const root = pathBelow(folder, file) === undefined ? dirname(file) : folder
+  return (real) => {
+    const inner = pathBelow(root, real)
+    if (inner === undefined) return false
+    const isListed = (entry: string) => pathBelow(entry, inner) !== undefined
+    return listProjectFiles(root, finder, allowed, { isListed, isIgnoring: real !== file }).versions.has(inner)
+  }
 }
 
 /**

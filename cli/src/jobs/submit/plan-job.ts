@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename, isAbsolute, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
@@ -7,10 +7,10 @@ import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { Directives } from '../cluster/batch-system.ts'
 import { readDirectives } from '../cluster/slurm.ts'
-import { readStart } from '../laptop/inspect-file.ts'
+import { followLinks, readStart } from '../laptop/inspect-file.ts'
 import { IGNORE_HINT } from '../laptop/project-files.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
-import { type JobInput, listInput, pathBelow, pathInJob } from './data.ts'
+import { allowNamedFile, type JobInput, listInput, pathBelow, pathInJob } from './data.ts'
 import type { JobOptions } from './run-record.ts'
 import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
 import { type JobVariables, readVariables, warnAboutAssignments } from './variables.ts'
@@ -55,8 +55,9 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   const { flags, isNotebook = false } = request
   const variables = await readVariables(deps, flags)
   const { input, image } = await planInput(deps, host, flags)
-  const script = input === undefined ? '' : readScript(folder, request.argv)
+  const script = input === undefined ? '' : readScript(input, request.argv)
   const directives = readDirectives(script)
+  await checkValuesFile(deps, flags)
   const sweep =
     request.retry?.sweep ??
     planSweep({ array: directives.array, ...flags }, folder, (path) => input && pathInJob(input, path))
@@ -66,9 +67,12 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
     !request.argv.some((arg) => arg.includes('{}')) &&
     !source.includes('MUSTER_VALUE')
   const argv = lacksValue ? [...request.argv, '{}'] : request.argv
+  const isNamed =
+    flags.software === undefined ? undefined : await allowNamedFile(deps, flags.software, flags.copySecret)
   const software = planSoftware({
     folder,
     paths: input && new Set(input.files.stamps.keys()),
+    isAllowed: (real) => (input && pathInJob(input, real)) !== undefined || isNamed?.(real) === true,
     argv,
     choice: flags.software,
     image,
@@ -105,12 +109,30 @@ async function planInput(deps: CliDeps, host: string, { copy, data = [], copySec
   return { input, image: local === undefined ? image : pathInJob(input, local) }
 }
 
+/** The lines of --values-from go to the cluster, so the rules of the upload apply. A pipe is always the user's own. */
+async function checkValuesFile(deps: CliDeps, { valuesFrom, copySecret }: SubmitFlags): Promise<void> {
+  if (valuesFrom === undefined || /^\/dev\/(stdin|fd\/\d+)$/.test(valuesFrom)) return
+  const path = resolve(deps.environment.workingFolder, valuesFrom)
+  if (!existsSync(path) || statSync(path).isFIFO()) return
+  const real = followLinks(path)
+  const isAllowed = await allowNamedFile(deps, valuesFrom, copySecret)
+  if (isAllowed(real)) return
+  throw new CliError('bad-file', printable(`${valuesFrom} leads to ${real}, which is not among the uploaded files`), {
+    hint: 'If the job should have its lines, give that path to --values-from. A credential also needs --copy-secret.',
+  })
+}
+
 /** Reads the script of `./job.sh` or `bash job.sh`, or the file of `make`. Empty for any other command. */
-function readScript(folder: string, argv: readonly string[]): string {
+function readScript(input: JobInput, argv: readonly string[]): string {
+  // Its #SBATCH lines go to the cluster, so a link in the folder must not lead to another file of this computer.
+  const read = (name: string) => {
+    const path = resolve(input.folder, name)
+    return isAbsolute(name) || pathInJob(input, path) !== undefined ? readStart(path) : ''
+  }
   const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !/^\w+=/.test(arg)))
-  if (program === 'make') return readStart(resolve(folder, 'Makefile'))
+  if (program === 'make') return read('Makefile')
   const path = INTERPRETER.test(basename(program)) ? args.find((arg) => !arg.startsWith('-')) : program
-  const text = path === undefined ? '' : readStart(resolve(folder, path))
+  const text = path === undefined ? '' : read(path)
   return text.includes('\0') ? '' : text
 }
 
