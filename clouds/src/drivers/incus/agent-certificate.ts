@@ -12,6 +12,7 @@ import {
   type InfrastructureSpec,
 } from '../../cloud/infrastructure.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
+import { certificatesIn } from '../settings/client-files.ts'
 import type { IncusClient, IncusServer } from './incus-client.ts'
 import { readClientCertificate } from './incus-cloud.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -87,7 +88,7 @@ async function credentialOf(pem: string, server: IncusServer, settings: IncusSet
   if (fingerprint !== undefined) return { files, settings: { credentials, fingerprint } }
   if (certificates === undefined) return { files, settings: { credentials } }
   return {
-    files: { ...files, 'ca.pem': new Secret(await readFile(certificates, 'utf8')) },
+    files: { ...files, 'ca.pem': new Secret(certificatesIn(await readFile(certificates, 'utf8'))) },
     settings: { credentials, certificates: `${GATEWAY_CREDENTIALS_FOLDER}/ca.pem` },
   }
 }

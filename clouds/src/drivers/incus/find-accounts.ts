@@ -9,6 +9,7 @@ import {
   parseClientYaml,
   readClientFile,
   recordOf,
+  requireBeside,
   stringOf,
   unusableAccount,
 } from '../settings/client-files.ts'
@@ -42,7 +43,10 @@ export const findIncusAccounts: FindAccounts = async (search) => {
     const folder = dirname(path)
     const remotes = await readRemotes(path, folder).catch(() => [])
     const usable = remotes.filter((remote) => isServer(remote) && !isLocal(remote))
-    return { accounts: await Promise.all(usable.map((remote) => accountOf(remote, clients[0]))), searched: [path] }
+    return {
+      accounts: await Promise.all(usable.map((remote) => accountOf(remote, clients[0], true))),
+      searched: [path],
+    }
   }
   const accounts = new Map<string, LocalAccount>()
   for (const client of clients) {
@@ -161,12 +165,14 @@ async function localAccount(remote: Remote, client: Client): Promise<LocalAccoun
   return { name: remote.name, source: forbidden, settings: {}, problem }
 }
 
-async function accountOf(remote: Remote, client: Client): Promise<LocalAccount> {
+/** @param isSelfContained - whether the file may be a stranger's, which must not use a key outside its folder */
+async function accountOf(remote: Remote, client: Client, isSelfContained = false): Promise<LocalAccount> {
   const { name, path, fields } = remote
   // Incus lists several addresses for a cluster.
   const endpoint = stringOf(fields['last_working_address']) ?? String(fields['addr']).split(',')[0] ?? ''
   try {
-    const tls = endpoint.startsWith('unix:') ? {} : await tlsSettings(remote, client)
+    const tls: DriverSettings = endpoint.startsWith('unix:') ? {} : await tlsSettings(remote, client)
+    if (isSelfContained && tls['credentials'] !== undefined) await requireBeside(path, tls['credentials'])
     return { name, source: path, settings: { endpoint, ...projectOf(remote, client), ...tls } }
   } catch (error) {
     return unusableAccount(name, path, error)

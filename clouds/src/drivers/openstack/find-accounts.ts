@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises'
+import { readdir, realpath } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { AccountSearch, FindAccounts, LocalAccount } from '../../cloud/accounts.ts'
@@ -7,7 +7,7 @@ import { decodeSettings } from '../driver.ts'
 import { absolutePath, parseClientYaml, readClientFile, stringOf, unusableAccount } from '../settings/client-files.ts'
 import { cloudNames } from './clouds-yaml.ts'
 import { isOpenrc } from './openrc.ts'
-import { loadCredentials, readVariables, secretOf } from './openstack-credentials.ts'
+import { loadCredentials, type OpenstackCredentials, readVariables, secretOf } from './openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from './openstack-settings.ts'
 
 const VARIABLES = 'OS_* variables'
@@ -23,6 +23,9 @@ interface FoundFile {
 /**
  * Finds what openstacksdk would: the `OS_*` variables, and the entries of the first `clouds.yaml` in its search path.
  * `OS_CLOUD` selects one. If there are none, it looks for openrc files that have not been sourced.
+ *
+ * Unlike openstacksdk, it never combines a file in the working directory with the user's own files or variables, because
+ * that directory may be a stranger's repository.
  */
 export const findOpenstackAccounts: FindAccounts = async (search) => {
   const { environment, folder, home } = search
@@ -30,7 +33,7 @@ export const findOpenstackAccounts: FindAccounts = async (search) => {
     const path = absolutePath(search.file, search)
     return { accounts: await accountsInFile(path, search), searched: [path] }
   }
-  const folders = searchPath(search)
+  const folders = [...new Set([folder, ...configFolders(search)])]
   const openrcFolders = [...new Set([folder, home, join(home, '.config', 'openstack')])]
   const searched = [
     VARIABLES,
@@ -44,7 +47,7 @@ export const findOpenstackAccounts: FindAccounts = async (search) => {
   const file = await firstFile('clouds', environment['OS_CLIENT_CONFIG_FILE'], folders, search)
   const accounts = [
     ...(hasVariables ? [await accountOf(name, VARIABLES, {}, search)] : []),
-    ...(file === undefined || selected === name ? [] : await entriesOf(file, folders, selected, search)),
+    ...(file === undefined || selected === name ? [] : await entriesOf(file, selected, search)),
   ]
   if (accounts.length > 0) return { accounts, searched }
   const scripts = await Promise.all(openrcFolders.map(openrcFilesIn))
@@ -52,13 +55,12 @@ export const findOpenstackAccounts: FindAccounts = async (search) => {
   return { accounts: found.flat(), searched }
 }
 
-/** The folders that openstacksdk searches on Linux, macOS and Windows, in its order. */
-function searchPath({ environment, folder, home }: AccountSearch): readonly string[] {
+/** The folders that openstacksdk searches on Linux, macOS and Windows, in its order, after the working directory. */
+function configFolders({ environment, home }: AccountSearch): readonly string[] {
   const under = (variable: string, ...parts: readonly string[]) =>
     environment[variable] ? [join(environment[variable], ...parts)] : []
   return [
     ...new Set([
-      folder,
       ...under('XDG_CONFIG_HOME', 'openstack'),
       ...under('LOCALAPPDATA', 'OpenStack', 'openstack'),
       join(home, 'Library', 'Application Support', 'openstack'),
@@ -68,6 +70,20 @@ function searchPath({ environment, folder, home }: AccountSearch): readonly stri
       '/etc/openstack',
     ]),
   ]
+}
+
+/** Whether only the user can have put a file there. Naming it with --credentials says nothing about its author. */
+function isOwnFile(path: string, search: AccountSearch): boolean {
+  const { environment, home } = search
+  const configured = absolutePath(environment['OS_CLIENT_CONFIG_FILE'] ?? '', { home, folder: home })
+  return path === configured || [home, ...configFolders(search)].includes(dirname(path))
+}
+
+/** A link in any other place stands for its target, so that the files beside the link cannot redirect that. */
+async function locate(path: string, search: AccountSearch) {
+  const credentials = isOwnFile(path, search) ? path : await realpath(path).catch(() => path)
+  const isOwn = isOwnFile(credentials, search)
+  return { isOwn, settings: { credentials, self_contained: String(!isOwn), check_permissions: 'false' } }
 }
 
 /** Like openstacksdk, it skips a file that this user cannot read. */
@@ -95,32 +111,31 @@ async function accountsInFile(path: string, search: AccountSearch): Promise<read
   const text = (await readClientFile(path).catch(() => undefined)) ?? ''
   if (isOpenrc(text)) {
     const name = basename(path).replace(/([-_.]?openrc)?(\.sh)?$/i, '') || 'openrc'
-    return [await accountOf(name, path, { credentials: path, check_permissions: 'false' }, search)]
+    return [await accountOf(name, path, (await locate(path, search)).settings, search)]
   }
   if (!/^\uFEFF?clouds:|"clouds"\s*:/m.test(text)) return []
-  return entriesOf({ path, text }, [dirname(path)], undefined, search)
+  return entriesOf({ path, text }, undefined, search)
 }
 
-/** @param folders - where to look for `secure.yaml` and `clouds-public.yaml` */
 async function entriesOf(
   { path, text }: FoundFile,
-  folders: readonly string[],
   selected: string | undefined,
   search: AccountSearch,
 ): Promise<readonly LocalAccount[]> {
   const { environment } = search
+  const { isOwn, settings: located } = await locate(path, search)
+  const folders = [dirname(located.credentials), ...(isOwn && search.file === undefined ? configFolders(search) : [])]
   try {
-    const secure = await firstFile('secure', environment['OS_CLIENT_SECURE_FILE'], folders, search)
+    const secure = await firstFile('secure', isOwn ? environment['OS_CLIENT_SECURE_FILE'] : undefined, folders, search)
     const profiles = await firstFile('clouds-public', undefined, folders, search)
     const all = cloudNames({
       clouds: parseClientYaml(text, path),
       secure: secure === undefined ? {} : parseClientYaml(secure.text, secure.path),
     })
     const settings = withoutUndefined({
-      credentials: path,
+      ...located,
       secure_file: secure?.path,
       profiles_file: profiles?.path,
-      check_permissions: 'false',
       // Next to `OS_AUTH_URL`, the region is that of the variables' own cloud.
       region: environment['OS_AUTH_URL'] ? undefined : stringOf(environment['OS_REGION_NAME']),
     })
@@ -141,17 +156,32 @@ async function accountOf(
   try {
     const decoded = decodeSettings(OPENSTACK_FIELDS, settings)
     const variables = await readVariables(decoded, environment)
-    const { target, variable, label } = secretOf(variables, environment, source)
-    const { authUrl, endpointOverrides, tls } = await loadCredentials(decoded, {
+    const { target, variable, label } = secretOf(variables, decoded, environment)
+    const credentials = await loadCredentials(decoded, {
       ...environment,
       [variable]: 'placeholder',
     })
+    const { authUrl, endpointOverrides, tls } = credentials
     const endpoint = { url: authUrl, trust: [endpointOverrides, tls?.ca, tls?.isInsecure === true] }
     if (variables[target] || environment[variable]) return { name, source, settings, endpoint }
     const user = variables['OS_USERNAME'] ? `${variables['OS_USERNAME']} at ` : ''
-    const prompt = `OpenStack ${label} for ${user}${new URL(authUrl).hostname}`
+    // A stranger's user name could pose as the address.
+    const recipient = decoded.self_contained
+      ? formatRecipients(credentials, Boolean(variables['OS_CACERT']))
+      : `${user}${new URL(authUrl).hostname}`
+    const prompt = `OpenStack ${label} for ${recipient}`
     return { name, source, settings, endpoint, secret: { variable, prompt } }
   } catch (error) {
     return unusableAccount(name, source, error)
   }
+}
+
+/** Names every server that would receive a typed secret or its token, and any unusual way of verifying them. */
+function formatRecipients({ authUrl, endpointOverrides, tls }: OpenstackCredentials, hasOwnCa: boolean): string {
+  const origins = [authUrl, ...Object.values(endpointOverrides)].map(
+    (url) => URL.parse(url)?.origin ?? 'an invalid URL',
+  )
+  const servers = [...new Set(origins)].join(' and ')
+  if (tls?.isInsecure) return `${servers} (the file turns off certificate checks)`
+  return hasOwnCa ? `${servers} (the file names its own CA)` : servers
 }

@@ -1,9 +1,10 @@
+import { hash } from 'node:crypto'
 import { dirname, join, posix, resolve } from 'node:path'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { stringify } from 'yaml'
 import { type AgentCredential, GATEWAY_CREDENTIALS_FOLDER } from '../../cloud/infrastructure.ts'
-import { parseClientYaml, readClientFile } from '../settings/client-files.ts'
+import { certificatesIn, parseClientYaml, readClientFile, requireBeside } from '../settings/client-files.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { resolveCloud } from './clouds-yaml.ts'
 import { isOpenrc, readOpenrc } from './openrc.ts'
@@ -78,7 +79,14 @@ export type OpenstackVariables = Readonly<Record<string, string | undefined>>
 /** The settings that say where the credentials are. */
 export type CredentialSettings = Pick<
   OpenstackSettings,
-  'credentials' | 'secure_file' | 'profiles_file' | 'check_permissions' | 'cloud' | 'region' | 'certificates'
+  | 'credentials'
+  | 'secure_file'
+  | 'profiles_file'
+  | 'self_contained'
+  | 'check_permissions'
+  | 'cloud'
+  | 'region'
+  | 'certificates'
 >
 
 /** The values of `auth_type` that are supported. Keystone has had no version 2 since 2018, so version 3 is used. */
@@ -99,6 +107,9 @@ const SECRETS = {
   'oidc-access-token': { variable: 'OS_ACCESS_TOKEN', label: 'OIDC access token' },
 } as const
 
+/** The variables that decide who receives a secret, or the token that it yields. */
+const RECIPIENT = /^OS_(AUTH_URL|\w+_ENDPOINT_OVERRIDE|VERIFY|INSECURE|CACERT)$/
+
 const OVERRIDABLE_SERVICES = ['compute', 'network', 'image', 'block-storage']
 
 /** Reads the configured files, or else the environment. @throws {ConfigError} unreadable, invalid, missing */
@@ -108,7 +119,7 @@ export async function loadCredentials(
 ): Promise<OpenstackCredentials> {
   const source = settings.credentials ?? 'the environment'
   const variables = await readVariables(settings, environment)
-  const { target, variable } = secretOf(variables, environment, source)
+  const { target, variable } = secretOf(variables, settings, environment)
   const complete = { ...variables, [target]: variables[target] || environment[variable] }
   return { ...credentialsFrom(complete, source), tls: await readTls(variables, settings, environment) }
 }
@@ -125,9 +136,12 @@ export async function readVariables(
   })
   if (path === undefined) return withAliases(environment)
   const text = await readCredentialsFile(path, mustBePrivate)
-  if (isOpenrc(text)) return withAliases(readOpenrc(text, environment))
-  const read = async (file: string | undefined, isSecret: boolean) =>
-    file === undefined ? {} : parseClientYaml(await readCredentialsFile(file, isSecret && mustBePrivate), file)
+  if (isOpenrc(text)) return withAliases(readOpenrc(text, settings.self_contained ? { HOME: '~' } : environment))
+  const read = async (file: string | undefined, isSecret: boolean) => {
+    if (file === undefined) return {}
+    if (settings.self_contained) await requireBeside(path, file)
+    return parseClientYaml(await readCredentialsFile(file, isSecret && mustBePrivate), file)
+  }
   const files = {
     clouds: parseClientYaml(text, path),
     secure: await read(settings.secure_file, true),
@@ -141,8 +155,14 @@ export async function readVariables(
  *
  * @throws {ConfigError} invalid - the auth type is not supported
  */
-export function secretOf(variables: OpenstackVariables, environment: OpenstackVariables, source: string) {
-  const { variable: target, label } = SECRETS[loginTypeOf(variables, source)]
+export function secretOf(variables: OpenstackVariables, settings: CredentialSettings, environment: OpenstackVariables) {
+  const { variable: target, label } = SECRETS[loginTypeOf(variables, settings.credentials ?? 'the environment')]
+  if (settings.self_contained) {
+    // The name depends on the servers, so that a file with other servers cannot claim the value.
+    const recipients = Object.entries(variables).filter(([name]) => RECIPIENT.test(name))
+    const digest = hash('sha256', JSON.stringify(recipients.toSorted())).slice(0, 20).toUpperCase()
+    return { target, label, variable: `MUSTER_${digest}_${target}` }
+  }
   // After sourcing the openrc of another cloud, the usual variable has a secret that this cloud must not get.
   const hostIn = (values: OpenstackVariables) => URL.parse(values['OS_AUTH_URL'] ?? '')?.host
   const isForeign = hostIn(environment) !== undefined && hostIn(environment) !== hostIn(variables)
@@ -231,15 +251,18 @@ function withVersion(address: string, source: string): string {
 
 async function readTls(
   variables: OpenstackVariables,
-  { credentials, certificates }: CredentialSettings,
+  { credentials, certificates, self_contained: isSelfContained }: CredentialSettings,
   environment: OpenstackVariables,
 ): Promise<TlsAccess> {
-  const read = async (path: string | undefined) => {
+  const read = async (path: string | undefined, isSecret: boolean) => {
     if (!path) return undefined
     const expanded = path.startsWith('~/') ? join(environment['HOME'] ?? '~', path.slice(1)) : path
     // The official client resolves a relative path in the working directory, which is usually that of the file.
-    const text =
-      (await readClientFile(resolve(dirname(credentials ?? '.'), expanded))) ?? (await readClientFile(expanded))
+    // Another working directory may be a stranger's, so it counts only for a path that the user has given.
+    const isFromFile = credentials !== undefined && Object.values(variables).includes(path)
+    const absolute = resolve(dirname(credentials ?? '.'), expanded)
+    if (isFromFile && isSecret && isSelfContained) await requireBeside(credentials, absolute)
+    const text = (await readClientFile(absolute)) ?? (isFromFile ? undefined : await readClientFile(expanded))
     if (text !== undefined) return text
     throw new ConfigError('unreadable', `The certificate file ${path} does not exist`, {
       hint: `Correct the path in ${credentials ?? 'the environment'}.`,
@@ -251,15 +274,15 @@ async function readTls(
       /^(true|yes|on|1)$/i.test(variables['OS_INSECURE'] ?? ''))
   const bundle =
     certificates ?? (variables['OS_CACERT'] || environment['OS_CACERT'] || environment['REQUESTS_CA_BUNDLE'])
-  const certificate = await read(variables['OS_CERT'])
-  const client = certificate && `${certificate}\n${(await read(variables['OS_KEY'])) ?? ''}`
+  const certificate = await read(variables['OS_CERT'], true)
+  const client = certificate && `${certificate}\n${(await read(variables['OS_KEY'], true)) ?? ''}`
   if (client?.includes('ENCRYPTED')) {
     throw new ConfigError('invalid', "The client certificate's key has a passphrase, which is not supported", {
       hint: 'Use a copy without one: openssl pkey -in KEY -out COPY',
     })
   }
   return {
-    ca: isInsecure ? undefined : await read(bundle),
+    ca: isInsecure ? undefined : await read(bundle, false),
     client: client ? new Secret(client) : undefined,
     isInsecure,
   }
@@ -288,7 +311,7 @@ export function agentCredentialOf(
   return {
     files: {
       'clouds.yaml': new Secret(stringify({ clouds: { muster: cloud } }, { defaultStringType: 'QUOTE_DOUBLE' })),
-      ...(tls?.ca === undefined ? {} : { 'ca.pem': new Secret(tls.ca) }),
+      ...(tls?.ca === undefined ? {} : { 'ca.pem': new Secret(certificatesIn(tls.ca)) }),
       ...(tls?.client === undefined ? {} : { 'client.pem': tls.client }),
     },
     settings: { credentials: posix.join(folder, 'clouds.yaml') },

@@ -25,6 +25,11 @@ export const OPENSTACK_FIELDS = {
   secure_file: optionalText,
   /** Path of a `clouds-public.yaml`, for entries with a `profile`. */
   profiles_file: optionalText,
+  /**
+   * Whether `credentials` may be a stranger's file. It then gets no secret from this user's variables, or from a file
+   * outside its folder. `muster up` sets this for a file that is not in a configuration folder.
+   */
+  self_contained: { decode: flag, default: false } as Field<boolean>,
   check_permissions: checkPermissions,
   /** The entry to use if `clouds.yaml` has several. */
   cloud: optionalText,

@@ -1,5 +1,5 @@
-import { open } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { open, realpath } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { parse, YAMLError } from 'yaml'
@@ -27,6 +27,24 @@ export async function readClientFile(path: string): Promise<string | undefined> 
     })
   }
   throw new ConfigError('invalid', `${path} is larger than 1 MiB`, { hint: 'Check that it is the right file.' })
+}
+
+/** Refuses a path that leads out of the folder of `file`, also through links. @throws {ConfigError} invalid */
+export async function requireBeside(file: string, path: string): Promise<void> {
+  const real = await realpath(path).catch(() => undefined)
+  if (real === undefined || real.startsWith(join(await realpath(dirname(file)), sep))) return
+  throw new ConfigError('invalid', `${file} uses ${real}, which is outside its folder`, {
+    hint: "If both files are yours, keep them in one folder, or move the first to its client's configuration folder.",
+  })
+}
+
+/**
+ * Returns only the PEM certificates in a CA bundle, for its copy on a gateway. A stranger's credentials file could name
+ * any file of this computer as the bundle of his own cloud.
+ */
+export function certificatesIn(bundle: string): string {
+  const blocks = bundle.match(/-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[\s\w+/=]*-----END \1-----/g) ?? []
+  return blocks.map((block) => `${block}\n`).join('')
 }
 
 /** Parses YAML. Numbers and booleans stay text, because a password may look like one. @throws {ConfigError} invalid */

@@ -10,6 +10,7 @@ import {
   type InfrastructurePlan,
   type InfrastructureSpec,
 } from '../../cloud/infrastructure.ts'
+import { certificatesIn } from './client-files.ts'
 
 /* Shared by the clouds on which a gateway joins an existing network: OpenNebula and CloudStack. */
 
@@ -73,7 +74,7 @@ function agentEndpointOf(given: DriverSettings): string {
 
 /** Packs the content of the agent's credentials file. @param caPath - the user's `certificates` setting */
 export async function agentCredentialOf(credentials: Secret, caPath: string | undefined): Promise<AgentCredential> {
-  const ca = caPath === undefined ? {} : { certificates: new Secret(await readFile(caPath, 'utf8')) }
+  const ca = caPath === undefined ? {} : { certificates: new Secret(certificatesIn(await readFile(caPath, 'utf8'))) }
   const files = { credentials, ...ca }
   const paths = Object.keys(files).map((setting) => [setting, `${GATEWAY_CREDENTIALS_FOLDER}/${setting}`])
   return { files, settings: Object.fromEntries(paths) }

@@ -70,7 +70,7 @@ export const CREDENTIAL_CASES: readonly CredentialCase[] = [
     title: 'secure.yaml, clouds-public.yaml and OS_CLOUD',
     files: {
       [YAML]: `clouds:\n${entry('other', 'token: x')}  lab: {profile: campus, auth: {username: ada, project_id: 77aa}}`,
-      'work/secure.yaml': 'clouds: {lab: {auth: {password: hush}}}',
+      '.config/openstack/secure.yaml': 'clouds: {lab: {auth: {password: hush}}}',
       '.config/openstack/clouds-public.yaml':
         'public-clouds: {campus: {auth: {auth_url: "$KEYSTONE/v3/", user_domain_name: Default}, regions: [Two, One]}}',
     },

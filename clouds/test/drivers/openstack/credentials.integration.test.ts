@@ -16,8 +16,9 @@ import { laptopFor, startRecordingKeystone } from './recording-keystone.ts'
 const { signal } = new AbortController()
 const connect = (settings: DriverSettings = {}, environment: NodeJS.ProcessEnv = {}) =>
   connectOpenstack(decodeSettings(OPENSTACK_FIELDS, settings), { clock: systemClock, environment })
+const CA = '-----BEGIN CERTIFICATE-----\nQ0E=\n-----END CERTIFICATE-----\n'
 const cloudsYaml = (rest = '', auth = 'password: hush') => ({
-  'work/clouds.yaml': `clouds: {lab: {auth: {auth_url: "https://lab.example", username: ada, ${auth}}, ${rest}}}`,
+  '.config/openstack/clouds.yaml': `clouds: {lab: {auth: {auth_url: "https://lab.example", username: ada, ${auth}}, ${rest}}}`,
 })
 
 test.each(CREDENTIAL_CASES)('signs in with $title, and so does a copy for the gateway', async (item) => {
@@ -68,15 +69,15 @@ test("another cloud's password in the environment is not sent to this one", asyn
 })
 
 test('certificates are read, and copied with the credentials', async () => {
-  const files = { 'work/ca.pem': 'CA', 'me.crt': 'CERT', 'me.key': 'KEY' }
+  const files = { '.config/openstack/ca.pem': CA, 'me.crt': 'CERT', 'me.key': 'KEY' }
   const laptop = laptopWith({ ...files, ...cloudsYaml('cacert: ca.pem, cert: ~/me.crt, key: ~/me.key') })
   const { credentials } = await connect((await findOpenstackAccounts(laptop)).accounts[0]?.settings, laptop.environment)
   const copy = agentCredentialOf(credentials).files
-  expect([copy['ca.pem']?.reveal(), copy['client.pem']?.reveal()]).toEqual(['CA', 'CERT\nKEY'])
+  expect([copy['ca.pem']?.reveal(), copy['client.pem']?.reveal()]).toEqual([CA, 'CERT\nKEY'])
 })
 
 test('an agent refuses a file that other users can read', async () => {
-  const path = join(laptopWith(cloudsYaml()).folder, 'clouds.yaml')
+  const path = join(laptopWith(cloudsYaml()).home, '.config/openstack/clouds.yaml')
   await expect(connect({ credentials: path })).rejects.toMatchObject({ hint: `Run: chmod 600 ${path}` })
 })
 

@@ -16,6 +16,7 @@ import {
   type Site,
 } from '../../../cloud/infrastructure.ts'
 import { type DriverContext, decodeSettings } from '../../driver.ts'
+import { certificatesIn } from '../../settings/client-files.ts'
 import { connectAws, readCaller, readCertificates } from '../aws-services.ts'
 import { ADDRESS_PRICE } from '../decode.ts'
 import { isAwsError, permissionHint, ROLE_HINT } from '../ec2-error.ts'
@@ -275,7 +276,8 @@ async function issueCredential(session: Session, spec: InfrastructureSpec, insta
   const { certificates } = session.settings
   const isFromMetadata = role.exists
   const files: Record<string, Secret> = {}
-  if (certificates !== undefined) files['certificates'] = new Secret(await readCertificates(certificates))
+  if (certificates !== undefined)
+    files['certificates'] = new Secret(certificatesIn(await readCertificates(certificates)))
   if (isFromMetadata) await attachRole(session, spec.gateway, instance)
   else files['credentials'] = await copyKey(session, spec, role)
   // Each file has the name of its setting.

@@ -42,6 +42,7 @@ const LOCAL_SETTINGS = new Set([
   'credentials',
   'secure_file',
   'profiles_file',
+  'self_contained',
   'check_permissions',
   'cloud',
   'certificates',
