@@ -33,6 +33,10 @@ find_python() {
   system_python=$(command -v python3)
 }
 
+# in_login_shell COMMAND: runs it after the user's profile. A profile may replace bash with another shell, as in
+# `exec zsh -l`. That shell then reads the command from its input, so it must be valid in csh and fish too.
+in_login_shell() { bash -lc "$1" <<<"$1"; }
+
 MUSTER_CONDOR_CONFIG=/etc/condor/config.d/50-muster
 
 # Sets `batch` to slurm, htcondor or nothing. On a host that has both, the user's choice is in a file.
@@ -41,7 +45,7 @@ find_batch() {
   batch='' is_batch_ambiguous=''
   if [[ -e $MUSTER_CONDOR_CONFIG && ! -e /etc/slurm/slurm.conf ]]; then batch=htcondor && return; fi
   # Many sites add their batch system to the PATH only in login shells.
-  command -v sbatch >/dev/null || PATH=$PATH:$(bash -lc 'echo; echo "$PATH"' 2>/dev/null | tail -n 1)
+  command -v sbatch >/dev/null || PATH=$PATH:$(in_login_shell 'echo; exec printenv PATH' 2>/dev/null | tail -n 1)
   # A user's defaults could hide her job from us, or keep sbatch from returning.
   unset "${!SQUEUE_@}" "${!SCANCEL_@}" SBATCH_WAIT
   if command -v condor_submit >/dev/null; then batch=htcondor; fi

@@ -105,7 +105,7 @@ put_file() {
 
 # Installs the run's software and downloads its data here, for workers without internet access.
 set_up_here() {
-  env -u LC_ALL bash -l job.sh "$PWD" set-up 2>&1 9>&- | while IFS= read -r line; do report output "$line"; done ||
+  env -u LC_ALL bash job.sh "$PWD" set-up 2>&1 9>&- | while IFS= read -r line; do report output "$line"; done ||
     { report setup-failed && exit; }
 }
 
@@ -169,6 +169,8 @@ read_job_status() {
   # Opening a folder makes NFS revalidate what it has cached about it.
   : <.
   [[ ! -s exit ]] || code=$(<./exit)
+  # The batch system knows only how the script ended, and not whether the command ran.
+  if [[ $state == COMPLETED && $code != 0 ]]; then state=FAILED reason=NoExitCode; fi
   case $state in
     FAILED | CANCELLED | UNKNOWN)
       logged=$(batch_state_from_log stderr)

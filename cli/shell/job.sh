@@ -1,13 +1,47 @@
-#!/bin/bash -l
+#!/bin/bash
 # shellcheck disable=SC1091,SC2154
-# The batch script of every run: job.sh RUN_FOLDER [set-up | attach | session]. settings.sh comes from the CLI.
+# The batch script of every run: job.sh RUN_FOLDER [set-up | join | attach | session]. settings.sh comes from the CLI.
 
 SETUP_FAILED=125
 # Time in which the CLI must attach to an interactive job, which would otherwise hold its worker forever.
 ATTACH_TIMEOUT_SECONDS=120
 
-cd -P "$1" || exit
+# Prints the commands that recreate this shell's variables, umask, limits and exported functions, such as `module`.
+print_environment() {
+  local limit
+  export -n PWD OLDPWD SHLVL SHELLOPTS BASHOPTS "${!MUSTER_LOGIN_@}"
+  export -p
+  umask -p
+  for limit in c d f l m n s t u v; do echo "ulimit -S -$limit $(ulimit -S "-$limit")"; done
+  export -fp
+}
+
+cd -P "$1" && . ./common.sh || exit
+if [[ $2 == print-environment ]]; then
+  print_environment >"$MUSTER_LOGIN_FILE"
+  exit
+fi
+
+# The profile runs in a child, because it may exit or start another shell. `join` inherits the first worker's environment.
+if [[ $2 != join && $2 != attach ]]; then
+  login_file=$(mktemp "$PWD/.login.XXXXXX") || exit
+  # shellcheck disable=SC2016
+  MUSTER_LOGIN_RUN=$PWD MUSTER_LOGIN_FILE=$login_file \
+    in_login_shell 'exec /bin/bash "$MUSTER_LOGIN_RUN/job.sh" "$MUSTER_LOGIN_RUN" print-environment'
+  login=$(<"$login_file")
+  rm -f "$login_file"
+  if [[ -n $login ]]; then
+    # The profile may have removed variables too.
+    # shellcheck disable=SC2046
+    unset $(compgen -e -X PWD) 2>/dev/null
+    eval "$login"
+  else
+    echo "muster: your login profile exits early on $HOSTNAME, so the job runs without its settings." >&2
+  fi
+fi
+
 run=$PWD runs=${PWD%/*}
+# The profile's exported functions must not replace those of common.sh.
 . ./common.sh && . ./batch.sh && . ./task.sh && . ./s3.sh && . ./settings.sh || exit
 
 # Sets `scratch` to a private folder on this machine's own disk.
@@ -46,7 +80,7 @@ set_up_job() {
   # NFS would keep the messages on this worker for up to 30 seconds. Closing the pipe ends this without a stray `sleep`,
   # for which Slurm would wait at the end of a short task.
   exec {flusher}> >(until read -r -t 1 || (($? < 128)); do sync "$run/setup"; done >/dev/null 2>&1)
-  { { ((node_count == 1)) || batch_on_each_node bash "$run/job.sh" "$run" set-up; } && set_up; } >>"$run/setup" 2>&1
+  { { ((node_count == 1)) || batch_on_each_node bash "$run/job.sh" "$run" join; } && set_up; } >>"$run/setup" 2>&1
   status=$?
   exec {flusher}>&-
   [[ -z $is_terminated ]] || exit 143
@@ -120,7 +154,7 @@ run_job() {
 batch_describe_job
 is_terminated=
 case $2 in
-  set-up) set_up ;;
+  set-up | join) set_up ;;
   attach) find_batch && batch_attach "$(<job)" "$(<started)" ;;
   session)
     write_line session/pid $$ && set_up || exit

@@ -118,7 +118,7 @@ batch_list_folders() { squeue "--user=$USER" --noheader --format=%Z; }
 
 # batch_attach ID NODE: starts the session of the run in the current folder inside its job, on this terminal.
 batch_attach() {
-  SLURM_OVERLAP=1 srun --quiet "--jobid=$1" "--nodelist=$2" --nodes=1 --ntasks=1 --mpi=none --pty bash -l "$PWD/job.sh" "$PWD" session
+  SLURM_OVERLAP=1 srun --quiet "--jobid=$1" "--nodelist=$2" --nodes=1 --ntasks=1 --mpi=none --pty bash "$PWD/job.sh" "$PWD" session
 }
 
 # Prints the ID, user, state, times of submission and start, workers, reason and name of everybody's jobs.

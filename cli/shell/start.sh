@@ -7,7 +7,7 @@ slot=$(unset HOME PATH && export -p)
 eval "$slot"
 
 case $1 in
-  session) exec bash -l "$PWD/job.sh" "$PWD" session ;;
+  session) exec bash "$PWD/job.sh" "$PWD" session ;;
   '')
     # HTCondor would truncate the output with each attempt.
     exec >>stdout 2>>stderr && : >signals || exit
@@ -20,4 +20,4 @@ case $1 in
     ;;
   *) exec >"logs/$1" 2>&1 || exit ;;
 esac
-MUSTER_INDEX=$1 exec bash -l "$PWD/job.sh" "$PWD"
+MUSTER_INDEX=$1 exec bash "$PWD/job.sh" "$PWD"

@@ -65,6 +65,10 @@ export function endOf({ state, code, node, reason, tasks }: JobStatus): JobEnd |
     case 'FAILED':
     case 'UNKNOWN':
       if (code !== undefined) return endOfCommand(code)
+      if (reason === 'NoExitCode') {
+        const hint = 'Check its output, and that the home folder on the cluster has space. Then run it again.'
+        return { exitCode: 1, message: 'ended without an exit code, so its command may not have run', hint }
+      }
       return state === 'FAILED'
         ? {
             exitCode: 1,
