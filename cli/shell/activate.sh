@@ -14,6 +14,8 @@ sw_activate_project() {
   plan=$(readlink -f "$plan")
   # A head may not have the workers' scratch disk. Others can create folders in both.
   for cache in "$(<"$plan/cache")" "/var/tmp/muster-$UID" "$runs/.cache"; do
+    # srun passes these paths on to the job's other workers, where a local folder may be somebody else's.
+    ((${SLURM_JOB_NUM_NODES:-1} == 1)) || cache=$runs/.cache
     mkdir -m 700 "$cache" 2>/dev/null
     [[ -O $cache && ! -L $cache && $(stat -c %a "$cache") == *700 ]] && break
   done

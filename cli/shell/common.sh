@@ -25,6 +25,29 @@ claim_folder() {
   [[ -d $1 && -O $1 && ! -L $1 && -w $1 ]]
 }
 
+# Like claim_folder, for a folder that programs are run from: nobody else may be able to write to it, or to replace it
+# or a folder above it. If somebody can, it fails and prints why.
+claim_private_folder() {
+  local path real parents=() problem group
+  real=$(realpath -e -- "${1%/*}/" 2>/dev/null) || { echo "${1%/*} does not exist" && return 1; }
+  for path in "${1%/*}" "$real"; do
+    while [[ $path == /?* ]]; do parents+=("$path") && path=${path%/*}; done
+  done
+  # A group with the user's own name has no other members.
+  group=(-perm -020)
+  [[ $(id -gn) != "$(id -un)" ]] 2>/dev/null || group+=(! -gid "$(id -g)")
+  # In a user namespace, root's folders have the overflow ID.
+  problem=$(find / "${parents[@]}" -maxdepth 0 ! -uid 0 ! -uid 65534 ! -uid "$UID" -printf '%p belongs to %u' -quit -o \
+    -type d ! -perm -1000 \( -perm -002 -o "${group[@]}" \) -printf 'other users can replace what is in %p' -quit) || return
+  if [[ -z $problem ]]; then
+    claim_folder "$1" || problem="you cannot write to $1"
+    path=$(find "$1" -maxdepth 0 ! -uid "$UID" -printf '%p belongs to %u' -o -type l -printf '%p is a link' -o \
+      -perm /022 -printf 'other users can write to %p' 2>/dev/null)
+    problem=${path:-$problem}
+  fi
+  [[ -z $problem ]] || { echo "$problem" && return 1; }
+}
+
 # Sets `system_python`, which no job's environment affects.
 find_python() {
   for system_python in /usr/bin/python3 /usr/libexec/platform-python; do

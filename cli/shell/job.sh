@@ -44,25 +44,45 @@ run=$PWD runs=${PWD%/*}
 # The profile's exported functions must not replace those of common.sh.
 . ./common.sh && . ./batch.sh && . ./task.sh && . ./s3.sh && . ./settings.sh || exit
 
-# Sets `scratch` to a private folder on this machine's own disk.
+# Sets `scratch` to a private folder, on this machine's own disk if possible.
 find_scratch() {
-  local parent
+  local parent problem
   for parent in ${MUSTER_SCRATCH:+"$MUSTER_SCRATCH"} /scratch /var/tmp /tmp; do
     [[ -w $parent ]] || continue
     scratch=$parent/muster-$UID
     [[ -d $scratch/tasks ]] || case $(stat -f -c %T "$parent") in nfs* | lustre | gpfs | fhgfs | ceph | panfs | afs) continue ;; esac
-    if claim_folder "$scratch"; then return; fi
+    if problem=$(claim_private_folder "$scratch"); then return; fi
+    problem="Not using $scratch on $HOSTNAME: $problem."
+    grep -qsxF -- "$problem" "$run/setup" || echo "$problem" >&2
   done
-  scratch=$(mktemp -d)
+  scratch=$runs/.cache
+  claim_folder "$scratch"
+}
+
+# Sets `cache` to the folder for software and S3 data. Its path reaches the run's other workers, through srun's variables
+# and through scripts and links in the run's folder. So the first worker chooses it, and it must be the user's on all.
+find_cache() {
+  local problem
+  cache=$scratch
+  # In a temporary folder, every task would install the software again.
+  if [[ $install_on == login ]] || batch_is_temporary "$scratch"; then cache=$runs/.cache; fi
+  if [[ -n $sw_key$sw_image$sw_is_notebook ]] || ((${#buckets[@]} > 0 || node_count > 1)); then
+    [[ -L $run/cache ]] || ln -sT "$cache" "$run/cache" 2>/dev/null
+    cache=$(readlink -v "$run/cache") || return
+  fi
+  if [[ $cache == "$runs/.cache" ]]; then
+    claim_folder "$cache"
+  elif [[ $cache != "$scratch" ]] && ! problem=$(claim_private_folder "$cache"); then
+    echo "This run keeps its software in $cache, but on $HOSTNAME, $problem." >&2
+    echo "  next: Add --install-on login, or export MUSTER_SCRATCH in ~/.profile on the cluster, with a folder that all workers have." >&2
+    return 1
+  fi
 }
 
 # Enters the job's folder, with its variables, software and data.
 set_up() {
   find_python || { echo "There is no python3 on $HOSTNAME, which Muster needs to run a job." >&2 && return 1; }
-  find_scratch || return
-  cache=$scratch
-  # In a temporary folder, every task would install the software again.
-  if [[ $install_on == login ]] || batch_is_temporary "$scratch"; then cache=$runs/.cache && claim_folder "$cache" || return; fi
+  . "$run/software/software.sh" && find_scratch && find_cache || return
   if [[ -n $has_files ]]; then cd -P "$run/files" || return; else cd || return; fi
   export MUSTER_RUN=$run PYTHONUNBUFFERED=1
   # The user's variables may have the names of this script's own, so those in lower case reach only her command.
@@ -71,7 +91,7 @@ set_up() {
   for variable in "${variables[@]}"; do
     if [[ $variable == [A-Z]* || ${variable%%=*} == *_proxy ]] && [[ $variable != PATH=* ]]; then export "${variable?}"; fi
   done
-  . "$run/software/software.sh" && software_activate && download_buckets
+  software_activate && download_buckets
 }
 
 # Like set_up, on all workers of the job. Its messages go to one file for the whole run.

@@ -1,0 +1,70 @@
+import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { canRunJobs, createRun, RUN } from './worker.ts'
+
+const UID = process.getuid?.()
+
+/** Runs the first task of a sweep, and returns the next worker, whose own choice would be another disk. */
+function startOnFirstWorker(batch: 'slurm' | 'htcondor' = 'slurm') {
+  const run = createRun('echo "$MUSTER_CACHE" >out-$MUSTER_TASK', batch)
+  const { root, write, shell } = run
+  // A notebook counts as software, and needs no download if the worker has JupyterLab.
+  appendFileSync(join(root, RUN, 'software/plan.sh'), 'sw_is_notebook=true\n')
+  write(
+    { 'bin/jupyter-lab': '', '.profile': 'PATH=~/bin:$PATH', [`${RUN}/values`]: ['1 a a\0', '2 b b\0'].join('') },
+    0o755,
+  )
+  const task = (index: number) =>
+    batch === 'slurm' ? `SLURM_ARRAY_TASK_ID=${index} ./job.sh "$PWD"` : `bash start.sh ${index}`
+  write({ 'bin/scancel': '#!/bin/sh' }, 0o755)
+  mkdirSync(join(root, 'disk'), 0o755)
+  expect(shell(`MUSTER_SCRATCH=~/disk ${task(1)}`).status).toBe(0)
+  return { ...run, cache: join(root, `disk/muster-${UID}`), runNextTask: () => shell(task(2)).status }
+}
+
+function replaceWithLink(folder: string): void {
+  renameSync(folder, `${folder}.planted`)
+  symlinkSync(`${folder}.planted`, folder)
+}
+
+describe.runIf(canRunJobs)('with Linux and python3', () => {
+  test.each(['slurm', 'htcondor'] as const)("all tasks on %s use the first one's path", (batch) => {
+    const { read, cache, runNextTask } = startOnFirstWorker(batch)
+    expect(runNextTask()).toBe(0)
+    expect(read('out-b')).toBe(`${cache}\n`)
+  })
+
+  test.each<[string, (cache: string) => void]>([
+    ['is a link', replaceWithLink],
+    ['other users can write', (cache) => chmodSync(cache, 0o777)],
+    ['other users can replace', (cache) => chmodSync(dirname(cache), 0o777)],
+  ])('a task does not start where that path is not private: %s', (problem, plant) => {
+    const { root, read, cache, runNextTask } = startOnFirstWorker()
+    plant(cache)
+    expect(runNextTask()).toBe(125)
+    expect(read(`${RUN}/setup`)).toContain(problem)
+    expect(existsSync(join(root, 'out-b'))).toBe(false)
+  })
+
+  test.runIf(UID === 0).each(['.', '..'])('as root: another owner of %s is named', (path) => {
+    const { read, cache, runNextTask } = startOnFirstWorker()
+    chownSync(join(cache, path), 54_321, 0)
+    expect(runNextTask()).toBe(125)
+    expect(read(`${RUN}/setup`)).toContain('belongs to 54321')
+  })
+
+  test('a job on two workers does not start if the path is not private on the second', () => {
+    const { root, write, read, shell } = createRun('touch out')
+    const srun = `#!/bin/bash -e
+      while [[ $1 == -* ]]; do shift; done
+      "$@"
+      chmod 777 ~/muster-$UID
+      mkdir -m 700 ~/other
+      MUSTER_SCRATCH=~/other "$@"`
+    write({ 'bin/srun': srun, '.profile': 'PATH=~/bin:$PATH' }, 0o755)
+    expect(shell('SLURM_JOB_NUM_NODES=2 ./job.sh "$PWD"').status).toBe(125)
+    expect(read(`${RUN}/setup`)).toContain('other users can write')
+    expect(existsSync(join(root, 'out'))).toBe(false)
+  })
+})
