@@ -107,7 +107,7 @@ continue_sweep() {
 
 # collect RUN: gathers the new and changed files in results/, as they are to arrive on the laptop. Reports the count
 # and bytes of the `results`, unless they were fetched already, and some of what is not passed on: a `link` that leads
-# outside, and a file that the job has `deleted`.
+# outside, and a file that the job has `deleted`. It also reports how many files and links are `expected` to arrive.
 collect() {
   enter_run "$1"
   [[ -d files ]] || return 0
@@ -125,6 +125,21 @@ collect() {
   find results -type l -printf '%d\t%l\t%P\n' | awk -F'\t' '($2 ~ /^\// || gsub(/\.\.(\/|$)/, "", $2) >= $1) && n++ < 5 { print "muster\tlink\t" $3 }'
   comm -z -23 <(paths_of <manifest) <(paths_of <current) | tr '\n\0' ' \n' | sed -n '1,5s/^/muster\tdeleted\t/p'
   find results ! -type d -printf '%s\n' | awk '{ bytes += $1 } END { printf "muster\tresults\t%d\t%.0f\n", NR, bytes }'
+  report expected "$(find results -type f -printf . | wc -c)" "$(count_safe_links)"
+}
+
+# Counts the links that every version of rsync --safe-links passes on: any ".." is at the start, and stays in results/.
+count_safe_links() {
+  find results -type l -printf '%d\t%l\0' | tr '\n\0' ' \n' | awk -F'\t' '
+    { for (up = 0; sub(/^\.\.\//, "", $2); up++); }
+    NF == 2 && up < $1 && $2 !~ /^\/|(^|\/)\.\.(\/|$)/ { count++ }
+    END { print count + 0 }'
+}
+
+# list_results RUN: reports a LIST of what `collect` has gathered, in pieces.
+list_results() {
+  enter_run "$1"
+  find results -mindepth 1 -printf '%P\0' | base64 -w 65536 | sed 's/^/muster\tlist\t/'
 }
 
 # collect_outside FOLDER OWN NAME: adds what the job has written above its folder as job-ID/NAME, and reports it as `outside`.

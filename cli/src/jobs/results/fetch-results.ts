@@ -17,6 +17,7 @@ import { projectOf, readUpload, removeUpload, saveUpload, type Upload, withFolde
 import { stampOf } from '../laptop/project-files.ts'
 import { acceptResults, type Results } from './accept-results.ts'
 import { RUN_FROM_TOP } from './explain-files.ts'
+import { type SentResults, verifyDownload } from './verify-download.ts'
 
 /** Options of {@link fetchResults}. */
 export interface FetchOptions {
@@ -28,13 +29,30 @@ export interface FetchOptions {
   readonly yes?: boolean | undefined
 }
 
+interface DownloadOptions extends FetchOptions {
+  readonly fileCount: number
+  readonly bytes: number
+  readonly sent: SentResults
+}
+
+interface Download {
+  readonly results: Results
+  /** See {@link verifyDownload}. */
+  readonly missing?: string | undefined
+}
+
 /** The results of a job that has written nothing. */
 export const NO_RESULTS: Results = { fetched: [], replaced: [], conflicts: [] }
 
 /** Above either limit, a download needs a confirmation. */
 const LARGE = { bytes: 2e9, fileCount: 500_000 } as const
 
-/** Fetches what a job has written so far. If it has ended, its files are then deleted on the cluster. @throws {CliError} */
+/**
+ * Fetches what a job has written so far. If it has ended and everything has arrived, its files are then deleted on the
+ * cluster.
+ *
+ * @throws {CliError}
+ */
 export async function fetchResults(
   deps: CliDeps,
   connection: Connection,
@@ -55,36 +73,43 @@ export async function fetchResults(
     return NO_RESULTS
   }
 
-  const fetchLocked = async (): Promise<Results> => {
+  const fetchLocked = async (): Promise<Download> => {
     // Read again, because an earlier fetch may have updated it meanwhile.
     const recorded = folder === origin ? await readUpload(deps, run.name) : undefined
     const stamps = new Map(recorded?.stamps)
     const reports = await call(['collect', run.name])
     const size = reports.find(([tag]) => tag === 'results')
-    if (size === undefined) return NO_RESULTS
+    if (size === undefined) return { results: NO_RESULTS }
     reportDifferences(deps, reports)
     const amount = { fileCount: Number(size[1]) || 0, bytes: Number(size[2]) || 0 }
-    const results = await download(deps, connection, run, { folder, stamps }, { ...options, ...amount })
+    const sent = parseSent(reports, () => call(['list_results', run.name]))
+    const { results, missing } = await download(
+      deps,
+      connection,
+      run,
+      { folder, stamps },
+      { ...options, ...amount, sent },
+    )
     const renamed = results.conflicts.flatMap(({ path, savedAs }) => [path, savedAs])
-    if (hasEnded) {
+    if (hasEnded && missing === undefined) {
       if (
         (await call(['release', run.name, projectOf(deps, folder), encodeList(results.fetched), ...renamed])).length ===
         0
       ) {
         await removeUpload(deps, run.name)
-        return results
+        return { results }
       }
       terminal.warn(`Other jobs may still be writing to this job's folder. To fetch their results later, run: ${logs}`)
     }
     // The next fetch may replace what this one has brought.
     for (const path of results.fetched) stamps.set(path, stampOf(lstatSync(join(folder, path), { bigint: true })))
     if (recorded !== undefined) await saveUpload(deps, run.name, { folder, stamps })
-    return results
+    return { results, missing }
   }
 
   // The run has one folder of results on the cluster, whichever folder they go to.
   const locked = () => withFolderLock(deps, folder, fetchLocked)
-  return await withFolderLock(deps, run.name, locked).catch((cause: unknown) => {
+  const { results, missing } = await withFolderLock(deps, run.name, locked).catch((cause: unknown) => {
     const isDeclined = cause instanceof CliError && cause.code === 'declined'
     const hint = `The results are still on the cluster, in ${RUNS_FOLDER}/${run.name}/results. To fetch them, run: ${logs}${isDeclined ? ' --yes' : ''}`
     if (signal.aborted) terminal.warn(hint)
@@ -92,6 +117,22 @@ export async function fetchResults(
     if (isDeclined) throw new CliError('declined', cause.message, { hint })
     throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
   })
+  if (missing === undefined) return results
+  throw new CliError('job-failed', `Cannot fetch all results: ${missing}`, {
+    hint: `They are still on the cluster, in ${RUNS_FOLDER}/${run.name}/results. Copy them from there under other names, or fetch them to another disk: ${logs} --to FOLDER`,
+  })
+}
+
+function parseSent(reports: readonly Report[], requestList: () => Promise<readonly Report[]>): SentResults {
+  const [, files, links] = reports.find(([tag]) => tag === 'expected') ?? []
+  return {
+    fileCount: Number(files),
+    linkCount: Number(links),
+    async list() {
+      const encoded = (await requestList()).map(([, piece]) => piece).join('')
+      return Buffer.from(encoded, 'base64').toString().split('\0')
+    },
+  }
 }
 
 /** Names what the job has done to its folder that is not done to the user's. */
@@ -108,10 +149,10 @@ async function download(
   connection: Connection,
   run: Run,
   { folder, stamps }: Upload,
-  { fileCount, bytes, yes, isAttended }: FetchOptions & { readonly fileCount: number; readonly bytes: number },
-): Promise<Results> {
+  { fileCount, bytes, sent, yes, isAttended }: DownloadOptions,
+): Promise<Download> {
   const { terminal, signal } = deps
-  if (fileCount === 0) return NO_RESULTS
+  if (fileCount === 0) return { results: NO_RESULTS }
   if (yes !== true && (bytes > LARGE.bytes || fileCount > LARGE.fileCount)) {
     const size = `The results have ${formatBytes(bytes)} in ${formatCount(fileCount, 'file')}`
     if (!terminal.isInteractive || !(await terminal.confirm(`${size}. Download them?`, signal)))
@@ -128,7 +169,8 @@ async function download(
     expectedBytes: bytes,
     maxBytes: bytes + LARGE.bytes,
   })
+  const missing = await verifyDownload(target, sent)
   const results = await acceptResults(deps, { download: target, folder, stamps, job: run.job }, isAttended)
   await rm(target, { recursive: true, force: true })
-  return results
+  return { results, missing }
 }
