@@ -1,4 +1,5 @@
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
+import { isReplacedWhenUnhealthy } from '@muster/clusters/definition/stateful.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -169,21 +170,23 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     if (node === undefined || deployment.isTerminating || deployment.isPaused || state.alarm !== undefined) return []
     const { isReady } = clusterReadiness(deployment, node, { state, assignments: deps.assignments })
     const byService = Map.groupBy(recordsOf(state, deployment.cluster), ({ slot }) => slot.service)
-    return deployment.definition.services.flatMap(({ name: service, dependsOn = [] }) => {
-      const failing = new Set(
-        node.mesh.resolve(service).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
-      )
-      if (!dependsOn.every(isReady)) return []
-      return (byService.get(service) ?? []).filter(
-        (record) =>
-          (failing.has(record.peer ?? '') || probeOf(record.name) === 'failing') &&
-          isWorking(record) &&
-          !record.isStateful &&
-          record.stop === undefined &&
-          !state.unreachableSince.has(record.name) &&
-          deps.assignments.statusOf(record.name)?.context?.state !== 'applying',
-      )
-    })
+    return deployment.definition.services
+      .filter(isReplacedWhenUnhealthy)
+      .flatMap(({ name: service, dependsOn = [] }) => {
+        const failing = new Set(
+          node.mesh.resolve(service).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
+        )
+        if (!dependsOn.every(isReady)) return []
+        return (byService.get(service) ?? []).filter(
+          (record) =>
+            (failing.has(record.peer ?? '') || probeOf(record.name) === 'failing') &&
+            isWorking(record) &&
+            !record.isStateful &&
+            record.stop === undefined &&
+            !state.unreachableSince.has(record.name) &&
+            deps.assignments.statusOf(record.name)?.context?.state !== 'applying',
+        )
+      })
   }
 
   const replaceUnhealthyMachines = (deployments: readonly Deployment[]) => {

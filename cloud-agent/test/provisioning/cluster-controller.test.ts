@@ -179,3 +179,19 @@ test.each([{ health: 'failing' }, { status: 'gone' }])('a stateful machine with 
   expect([...instances.keys()]).toEqual(before)
   expect(records().map(({ phase }) => phase)).toEqual(['joined', 'joined'])
 })
+
+test.each<Partial<ClusterService>>([
+  { demand: { source: 'slurm' } },
+  { access: 'public' },
+  { volumes: [{ name: 'home', sizeGiB: 10, mount: '/home' }] },
+])('a machine with %j that fails its probe is reported, and kept for its users', async (settings) => {
+  const service = { name: 'worker', kind: 'singleton', count: 2, stateful: false, ...settings } as const
+  const { clock, first, phases, instances, events } = startAgent(service)
+  await clock.advance(MINUTE)
+  const before = [...instances.keys()]
+  first.health = 'failing'
+  await clock.advance(30 * MINUTE)
+  expect([...instances.keys()]).toEqual(before)
+  expect(phases()).toEqual(['joined', 'joined'])
+  expect(events).toMatchObject([{ text: 'is unhealthy: its service is failing its probe' }])
+})

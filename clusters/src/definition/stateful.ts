@@ -11,3 +11,12 @@ export function isStateful({
 }: Pick<ClusterService, 'kind' | 'stateful' | 'volumes'>): boolean {
   return kind !== 'scalable' && (stateful ?? (kind === 'singleton' && volumes === undefined))
 }
+
+/**
+ * Whether a machine that keeps failing its probe is replaced automatically. People may be logged in to a head or a
+ * public machine, or be using its volumes, and one stopped daemon does not justify ending their work.
+ */
+export function isReplacedWhenUnhealthy(service: ClusterService): boolean {
+  const { demand, access, volumes } = service
+  return !isStateful(service) && demand === undefined && access !== 'public' && volumes === undefined
+}

@@ -51,7 +51,9 @@ export function volumeNotes(
         : []),
       ...(isStateful(service)
         ? []
-        : [`If ${service.name} fails, it is replaced automatically, and only the files on its volumes are kept.`]),
+        : [
+            `If ${service.name} is lost or stays unreachable, it is replaced automatically, and only the files on its volumes are kept.`,
+          ]),
     ]
   })
   return ['Volumes are kept when the cluster is deleted.', ...ofServices]

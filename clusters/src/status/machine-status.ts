@@ -293,6 +293,14 @@ function assessSpec(machine: MachineReport, { deployment, steps }: MachineInputs
   return assess('degraded', 'fine', reason, deployment.changedAt, { text: 'Deploy its old settings again.' }, replace)
 }
 
+function assessFault(fault: Condition, machine: MachineReport, { cloud, steps }: MachineInputs): Assessment {
+  const text = `Check that the service is running, and that firewalls and routes let machines in ${cloud.name} reach that address and port.`
+  const nextSteps = [...(fault.type === 'dependency-unreachable' ? [{ text }] : []), steps.console(machine)]
+  if (machine.hasData === true) nextSteps.push(steps.restart(machine))
+  else if (fault.type === 'probe-failing') nextSteps.push(steps.replaceUnhealthy(machine))
+  return assess('degraded', 'fault', fault.message, fault.since, ...nextSteps)
+}
+
 function assessHealth(machine: MachineReport, inputs: MachineInputs): Assessment {
   const { service, cloud, steps, now } = inputs
   const { since, changedAt = since, context } = machine
@@ -313,15 +321,7 @@ function assessHealth(machine: MachineReport, inputs: MachineInputs): Assessment
   const timeoutMs = stretched(inputs, pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS)
   const overdue = pending !== undefined && now - Date.parse(pending.since) >= timeoutMs ? pending : undefined
   const fault = conditionOf(machine, 'dependency-unreachable', 'queue-unusable', 'probe-failing') ?? overdue
-  if (fault !== undefined) {
-    const text = `Check that the service is running, and that firewalls and routes let machines in ${cloud.name} reach that address and port.`
-    const nextSteps = [
-      ...(fault.type === 'dependency-unreachable' ? [{ text }] : []),
-      steps.console(slot),
-      ...(machine.hasData === true ? [steps.restart(slot)] : []),
-    ]
-    return assess('degraded', 'fault', fault.message, fault.since, ...nextSteps)
-  }
+  if (fault !== undefined) return assessFault(fault, machine, inputs)
   if (pending !== undefined) return assess('starting', 'progress', pending.message, pending.since)
   const backup = conditionOf(machine, 'backup-failing')
   if (backup !== undefined) {

@@ -47,6 +47,8 @@ export function nextStepsFor({ name, machines, gateways }: CommandTarget) {
     restart: (machine: Machine) => machineStep('Restart it. Its disk is kept.', 'restart', nameOf(machine)),
     replace: (machine: Machine, text = 'Or replace it, which destroys the data on its disk.') =>
       machineStep(text, 'replace', nameOf(machine), '--delete-data'),
+    replaceUnhealthy: (machine: Machine) =>
+      machineStep('If its service cannot be repaired, replace it. That ends all logins.', 'replace', nameOf(machine)),
     declareLost: (service: string) =>
       machineStep(
         `If ${service} will never run there again, replace it in another cloud.`,
