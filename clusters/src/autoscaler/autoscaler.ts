@@ -44,7 +44,7 @@ import type { CloudView, QueueView, ScalingView } from './scaling-view.ts'
 import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
 import { unlistedToRemove, withoutUnusableWorkers } from './unusable-workers.ts'
 import { findWarmWorker, formatWarmWorker } from './warm-worker.ts'
-import { trackSince, type WorkerId } from './worker-id.ts'
+import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
 import { nextObservedShapes, type ObservedShapes, workerShapes } from './worker-shapes.ts'
 
 /** A machine that is registered with the batch queue and accepts jobs. */
@@ -86,6 +86,8 @@ export interface QueueSnapshot {
   readonly workers: readonly QueueWorker[]
   /** Cluster members that are not registered with the queue: they are either still starting or broken. */
   readonly unlisted: readonly UnlistedWorker[]
+  /** Members that have a job, are under maintenance, or are in an unrecognized state. They may be in either list. */
+  readonly retained?: readonly WorkerId[] | undefined
 }
 
 /** The latest response from a cloud's agent. */
@@ -185,7 +187,9 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const migration = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
   const { drainingMigrations, waiting, surges } = migration
   const scaleUp = { ...migration.scaleUp, requests: limitToTrialWorker(migration.scaleUp.requests, blackHoles) }
-  const workersWithoutJobs = workers.filter((worker) => isIdle(worker, services))
+  const retained = new Set(queue?.retained?.map(workerKey))
+  const hasSuspendedJob = (worker: QueueWorker) => worker.usedSlots === 0 && retained.has(workerKey(worker))
+  const workersWithoutJobs = workers.filter((worker) => isIdle(worker, services) && !hasSuspendedJob(worker))
   const idleSince = trackSince(workersWithoutJobs, state.idleSince, now)
   const removedLastMinute = state.recentlyRemoved.filter(({ at }) => now - at < MINUTE_MS)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other

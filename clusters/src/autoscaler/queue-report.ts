@@ -97,6 +97,12 @@ export const QueueReport = Type.Object({
   unavailable: Type.Optional(
     Type.Array(UnavailableMachine, { maxItems: 20_000, description: 'Machines that the queue knows and cannot use.' }),
   ),
+  retained: Type.Optional(
+    Type.Array(Type.Object({ address: QueueMachine.properties.address, name: QueueMachine.properties.name }), {
+      maxItems: 20_000,
+      description: 'Machines that must not be deleted as broken or empty, for example because they still have a job.',
+    }),
+  ),
   unfit: Type.Optional(
     jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
   ),

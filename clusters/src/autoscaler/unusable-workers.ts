@@ -22,7 +22,8 @@ export function withoutUnusableWorkers(input: AutoscalerInput): {
   const keys = new Set(unusable.map(workerKey))
   const isOther = (worker: WorkerId) => !keys.has(workerKey(worker))
   const [workers, unlisted] = [queue.workers.filter(isOther), [...queue.unlisted.filter(isOther), ...unusable]]
-  return { input: { ...input, queue: { ...queue, workers, unlisted } }, unusable }
+  const retained = [...(queue.retained ?? []), ...queue.workers.filter(({ usedSlots }) => usedSlots > 0)]
+  return { input: { ...input, queue: { ...queue, workers, unlisted, retained } }, unusable }
 }
 
 function reportedWorkers({ clouds }: AutoscalerInput, list: 'unusable' | 'installing'): readonly WorkerId[] {
@@ -41,9 +42,10 @@ export function unlistedToRemove(
   const crowded = unusable.length === 0 ? [] : crowdedServices(input)
   const crowding = new Set(unusable.filter(({ service }) => crowded.includes(service)).map(workerKey))
   const installing = new Set(reportedWorkers(input, 'installing').map(workerKey))
+  const retained = new Set(queue?.retained?.map(workerKey))
   return (queue?.unlisted ?? []).filter((worker) => {
     const key = workerKey(worker)
-    if (installing.has(key)) return false
+    if (installing.has(key) || retained.has(key)) return false
     return (
       now - (unlistedSince.get(key) ?? now) >=
       stretched(input, crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)

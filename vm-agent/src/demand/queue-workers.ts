@@ -32,7 +32,7 @@ export function withClusterAddresses<Member extends Pick<MemberView, 'slot' | 'a
  * slot.
  */
 export function queueReading(
-  { waiting, machines, unfit, skipped, totals, unavailable = [] }: QueueReport,
+  { waiting, machines, unfit, skipped, totals, unavailable = [], retained }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
 ): QueueSnapshot {
@@ -95,6 +95,7 @@ export function queueReading(
     skipped,
     totals,
     workers: [...known.values()],
+    retained: retained?.flatMap(({ address = '', name = '' }) => memberOf(address, name) ?? []).map(slotOf),
     unlisted: workers
       .filter((member) => isReachable(member) && !known.has(member))
       .map((member) => {

@@ -1,6 +1,7 @@
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
+import { acceptsJobs } from './slot-state.ts'
 
 /** Dependencies of `createCondorCheck`. */
 export interface CondorCheckDeps extends Pick<CheckDeps, 'processes' | 'run' | 'connect'> {
@@ -32,7 +33,7 @@ export function createCondorCheck({ settings, processes, run, connect }: CondorC
       const message = `head:${COLLECTOR_PORT} (${head.address}) rejects or ignores its requests; compare their secrets and clocks`
       return { state: 'unusable', message }
     }
-    if (/^(Unclaimed|Matched|Claimed|Preempting|Backfill)$/m.test(states)) return { state: 'usable' }
+    if (states.split('\n').some(acceptsJobs)) return { state: 'usable' }
     const [state = ''] = states.trim().split('\n')
     // A new slot is in the state Owner for a moment.
     const message =

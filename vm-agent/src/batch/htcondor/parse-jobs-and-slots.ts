@@ -1,5 +1,6 @@
 import type { TcpTarget } from '../../probes/connect-tcp.ts'
 import type { JobCommands } from '../job-lister.ts'
+import { acceptsJobs, parseSlotState } from './slot-state.ts'
 
 /** Returns an expression for a job attribute as an integer. A job's user can set most attributes to any value. */
 export function asInteger(expression: string): string {
@@ -102,17 +103,6 @@ export interface CondorMachine {
   readonly usedGpus?: number
 }
 
-/**
- * Slot states that accept jobs, mapped to whether the slot is in use. `Owner` is excluded: such a slot runs no jobs.
- */
-const TAKING: ReadonlyMap<string, boolean> = new Map([
-  ['Unclaimed', false],
-  ['Backfill', false],
-  ['Matched', true],
-  ['Claimed', true],
-  ['Preempting', true],
-])
-
 /** Parses the output of `CONDOR_JOBS`. Malformed lines are skipped. */
 export function decodeCondorJobs(text: string): readonly CondorJob[] {
   return text.split('\n').flatMap((line): readonly CondorJob[] => {
@@ -146,9 +136,9 @@ export function decodeCondorMachines(text: string): ReadonlyMap<string, CondorMa
     const [host = '', contact = '', state = '', isDraining, cpus, total, isPartitionable, ...amounts] = line
       .trim()
       .split(' ')
-    const isTaken = TAKING.get(state)
+    const isTaken = parseSlotState(state) === 'busy'
     const slots = Math.floor(Number(total))
-    if (isTaken === undefined || isDraining === 'true' || !(slots >= 1)) continue
+    if (!acceptsJobs(state) || isDraining === 'true' || !(slots >= 1)) continue
     const usedOf = (all: number, free: number) => (isPartitionable === 'true' ? all - free : isTaken ? all : 0)
     const [freeMiB = 0, memoryMiB = 0, freeGpus = 0, gpus = 0] = amounts.map((token) => Number(token) || 0)
     const known: Omit<CondorMachine, 'name' | 'address'> = machines.get(host) ?? {
@@ -169,6 +159,27 @@ export function decodeCondorMachines(text: string): ReadonlyMap<string, CondorMa
     })
   }
   return machines
+}
+
+/**
+ * Lists the machines that have a job according to either command, or a slot in an unrecognized state.
+ * @param machines - the output of `CONDOR_MACHINES`
+ */
+export function retainedMachines(
+  machines: string,
+  jobs: readonly CondorJob[],
+): Pick<CondorMachine, 'name' | 'address'>[] {
+  const hosts = new Set(jobs.flatMap((job) => (job.isRunning ? job.hosts : [])))
+  const addresses = new Map<string, string>()
+  for (const line of machines.split('\n')) {
+    const [host = '', contact = '', state = '', , freeCpus, cpus] = line.trim().split(' ')
+    if (host === '') continue
+    addresses.set(host, addressOf(contact))
+    const use = parseSlotState(state)
+    // A partitionable slot is never claimed itself. It shrinks by what its jobs use.
+    if (use === 'busy' || use === 'unrecognized' || Number(freeCpus) < Math.floor(Number(cpus))) hosts.add(host)
+  }
+  return Array.from(hosts, (host) => ({ name: host.split('.')[0] ?? host, address: addresses.get(host) ?? '' }))
 }
 
 /** Returns the addresses of all machines that HTCondor still tracks, including unavailable and unresponsive ones. */

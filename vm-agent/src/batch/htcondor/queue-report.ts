@@ -2,7 +2,7 @@ import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue
 import { sumUse, type Unexplained, withUseOfJobs } from '../used-slots.ts'
 import { sumWaiting } from '../waiting-jobs.ts'
 import { type FailedMatches, NO_FAILED_MATCHES, nextFailedMatches } from './failed-matches.ts'
-import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './parse-jobs-and-slots.ts'
+import { type CondorJob, decodeCondorJobs, decodeCondorMachines, retainedMachines } from './parse-jobs-and-slots.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
 export const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
@@ -54,7 +54,8 @@ export function decodeCondorQueue(
   const pending = jobs.filter(({ isRunning }) => !isRunning).length
   const totals = { running: jobs.length - pending, pending }
   const report = { ...sumWaiting(waiting), machines: [...machines.values()], unfit, totals }
-  return { report, memory: { refusals, unexplained } }
+  const retained = retainedMachines(texts.machines, jobs)
+  return { report: retained.length === 0 ? report : { ...report, retained }, memory: { refusals, unexplained } }
 }
 
 function requestsOf({ slots, memoryMiB, gpus }: CondorJob): Omit<WaitingJobs, 'jobs'> {

@@ -5,6 +5,7 @@ import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
 import { formatNodeState, readNode, type SlurmNode } from './node.ts'
+import { parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmCheck`. */
 export interface SlurmCheckDeps extends Omit<CheckDeps, 'root' | 'hasBatchSystem'> {
@@ -36,8 +37,6 @@ const PROLOG_ERROR = 'Prolog error'
 const RESUME_INTERVAL_MS = 3_600_000
 /** Minimum interval between registrations of a node that the head lists as not responding. */
 const RELOAD_INTERVAL_MS = 120_000
-const NOT_RESPONDING = /^unknown|\*$/
-const ACCEPTING = /^(idle|mixed|allocated|completing|planned|reserved)[+-]?$/
 
 /**
  * Checks that Slurm can run a job on this worker.
@@ -96,7 +95,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
    * `SlurmdTimeout`. A registration counts as a response.
    */
   const reconcileResponse = async (pid: number, { state, reason }: SlurmNode, signal: AbortSignal) => {
-    if (!NOT_RESPONDING.test(state) || reason.startsWith(UNREACHABLE_FROM_HEAD)) return
+    if (parseNodeState(state).isResponding || reason.startsWith(UNREACHABLE_FROM_HEAD)) return
     if (clock.monotonic() - reloadedAt < RELOAD_INTERVAL_MS) return
     reloadedAt = clock.monotonic()
     log.info({}, 'reloading slurmd, because the head lists this node as not responding')
@@ -157,7 +156,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
 function checkNode(node: SlurmNode, { noLimits }: WorkerSettings, isProbed: boolean): WorkerCheck {
   if (node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return { state: 'cut-off', message: node.reason }
   if (node.reason === DRAIN_REASON) return { state: 'pending', message: 'the Slurm node has not been resumed' }
-  if (!ACCEPTING.test(node.state)) return { state: 'unusable', message: formatNodeState(node) }
+  if (parseNodeState(node.state).availability !== 'accepting')
+    return { state: 'unusable', message: formatNodeState(node) }
   if (!isProbed) return { state: 'pending', message: 'the head is checking its connection to slurmd' }
   if (noLimits === undefined) return { state: 'usable' }
   return {

@@ -4,6 +4,7 @@ import type { DrainDeps } from '../batch-system.ts'
 import { type BatchJobs, createBatchJobs, createStopwatch } from '../drain-service.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
 import { readNode, type SlurmNode } from './node.ts'
+import { parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmJobs`. */
 export interface SlurmJobsDeps
@@ -28,14 +29,15 @@ export function nextSlurmStep(
   node: SlurmNode | undefined,
 ): 'DRAIN' | 'RESUME' | 'wait' | undefined {
   if (node === undefined) return undefined
+  const { name } = parseNodeState(node.state)
   const isOurs = node.reason === DRAIN_REASON
   // Slurm reports a node with fewer resources than it registered as invalid, whether or not it is drained.
-  const isInvalid = node.state.startsWith('inval')
-  const isDrained = node.state.startsWith('drain') || (isInvalid && isOurs)
+  const isInvalid = name === 'inval'
+  const isDrained = name === 'draining' || name === 'drained' || (isInvalid && isOurs)
   if (!isDraining) return isDrained && isOurs ? 'RESUME' : undefined
   // The head resumes a node that it has drained itself, so that reason must be replaced.
   if (!isDrained || node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return 'DRAIN'
-  return node.state.startsWith('drained') || (isInvalid && !node.isBusy) ? undefined : 'wait'
+  return name === 'drained' || (isInvalid && !node.isBusy) ? undefined : 'wait'
 }
 
 /** Drains or resumes this machine in Slurm. A drain waits for running jobs, but not for a broken Slurm. */

@@ -1,4 +1,5 @@
 import type { DrainDeps } from '../batch-system.ts'
+import { parseNodeState } from './node-state.ts'
 
 /** A worker as listed by `sinfo`. */
 export interface SlurmNode {
@@ -23,15 +24,16 @@ export async function readNode(
   return state === undefined ? undefined : { state, isBusy: allocated !== '0', reason }
 }
 
-const STATE_NAMES: readonly (readonly [RegExp, string])[] = [
-  [/^(drain|drng)/, 'drained'],
-  [/^down/, 'down'],
-  [/^inval/, 'invalid'],
-  [/\*$/, 'not responding'],
-]
+function describeState(state: string): string {
+  const { name, availability, isResponding } = parseNodeState(state)
+  if (availability === 'unrecognized') return `in the unrecognized state "${state}"`
+  if (name === 'draining' || name === 'drained') return 'drained'
+  if (name === 'down') return 'down'
+  if (name === 'inval') return 'invalid'
+  return isResponding ? `in the state ${state}` : 'not responding'
+}
 
 /** Explains why a node gets no jobs. Takes the short or the long form of its state. */
 export function formatNodeState({ state, reason }: Pick<SlurmNode, 'state' | 'reason'>): string {
-  const name = STATE_NAMES.find(([pattern]) => pattern.test(state))?.[1] ?? state
-  return `the Slurm node is ${name}${reason === 'none' || reason === '' ? '' : `: ${reason}`}`
+  return `the Slurm node is ${describeState(state)}${reason === 'none' || reason === '' ? '' : `: ${reason}`}`
 }

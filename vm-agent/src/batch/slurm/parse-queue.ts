@@ -5,6 +5,7 @@ import { sumWaiting } from '../waiting-jobs.ts'
 import { decodeSlurmConstraint, hasMatchingOr } from './constraint.ts'
 import { decodeGres, decodeJobGpus, JOB_GPU_FIELDS, type JobGpus } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
+import { parseNodeState } from './node-state.ts'
 
 /**
  * Command that lists all unfinished jobs, with one line per pending array. This text format is stable across Slurm
@@ -39,8 +40,6 @@ const OTHER_REASONS =
 /** Pending reason of a job that no node could run, not even a placeholder. */
 const NO_NODE_FITS = 'BadConstraints'
 const NONE = '(null)'
-/** Node states that accept jobs. States with a trailing `*` (not responding) do not match. */
-const TAKING = /^(idle|mix|alloc|comp)[a-z]*$/
 
 /**
  * Parses the output of `SLURM_JOBS` and `SLURM_NODES`, run in that order. Malformed lines are skipped.
@@ -54,7 +53,25 @@ export function decodeSlurmQueue(
   const rows = linesOf(jobs).map((line) => line.split('|'))
   const listed = new Map(linesOf(nodes).flatMap(machineOf))
   const { machines, unexplained } = withUseOfJobs(listed, runningOf(rows, listed), before)
-  return { report: { ...pendingOf(rows), machines: [...machines.values()], totals: totalsOf(rows) }, unexplained }
+  const report = { ...pendingOf(rows), machines: [...machines.values()], totals: totalsOf(rows) }
+  const retained = retainedOf(rows, nodes)
+  return { report: retained.length === 0 ? report : { ...report, retained }, unexplained }
+}
+
+/** Lists the nodes that have a job according to either command, are paused, or are in an unrecognized state. */
+function retainedOf(rows: readonly Row[], nodes: string): NonNullable<QueueReport['retained']> {
+  // A completing job has ended, and can stay on a broken node forever.
+  const names = new Set(
+    rows.flatMap(([state, list = '']) => (state === 'PD' || state === 'CG' ? [] : decodeHostlist(list))),
+  )
+  const addresses = new Map<string, string>()
+  for (const line of linesOf(nodes)) {
+    const [name = '', state = '', cpus = '', address = ''] = line.split('|')
+    const { availability } = parseNodeState(state)
+    addresses.set(name, address)
+    if (availability === 'paused' || availability === 'unrecognized' || Number.parseInt(cpus, 10) > 0) names.add(name)
+  }
+  return Array.from(names, (name) => ({ name, address: addresses.get(name) ?? '' }))
 }
 
 /** The columns of one job. */
@@ -131,11 +148,12 @@ function machineOf(line: string) {
   const [counts = '', gres, usedGres] = cpus.split(';')
   const [used, , , slots] = counts.split('/').map(Number)
   const gpus = decodeGres(gres)
-  if (!TAKING.test(state) || used === undefined || !(slots !== undefined && slots >= 1)) return []
+  const { name: stateName, availability } = parseNodeState(state)
+  if (availability !== 'accepting' || used === undefined || !(slots !== undefined && slots >= 1)) return []
   const machine = {
     ...{ name, address, slots },
     // A node that is completing a job counts as busy.
-    usedSlots: state.startsWith('comp') ? Math.max(1, used) : used,
+    usedSlots: stateName === 'completing' ? Math.max(1, used) : used,
     ...(Number(memory) > 0 ? { memoryMiB: Number(memory), usedMemoryMiB: Number(usedMemory) || 0 } : {}),
     ...(gpus && { gpus, usedGpus: decodeGres(usedGres)?.count ?? 0 }),
     features: features === NONE || features === '' ? [] : features.split(','),

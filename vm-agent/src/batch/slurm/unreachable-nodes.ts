@@ -4,6 +4,7 @@ import type { QueueDeps } from '../batch-system.ts'
 import { QueueError } from '../queue-program.ts'
 import { createWorkerProbes, UNREACHABLE_FROM_HEAD, withProbeResults } from '../worker-probes.ts'
 import { formatNodeState } from './node.ts'
+import { parseNodeState } from './node-state.ts'
 
 interface Node extends TcpTarget {
   readonly name: string
@@ -13,8 +14,6 @@ interface Node extends TcpTarget {
   readonly reason: string
 }
 
-/** States of a node that is neither drained nor down. Other suffixes than `*` mean that it is not meant to be running. */
-const IN_SERVICE = /^(idle|mix|alloc|comp|plnd)[a-z]*[*-]?$/
 /** Each update starts a program, so hundreds would delay the queue report. The rest follow with the next poll. */
 const UPDATE_BUDGET_MS = 10_000
 
@@ -37,8 +36,9 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
 
   const reconcile = async (node: Node, failure: string | null, signal: AbortSignal) => {
     if (failure === null) return isDrainedAsUnreachable(node) ? update(node, 'RESUME', undefined, signal) : undefined
-    if (IN_SERVICE.test(node.state)) return update(node, 'DRAIN', failure, signal)
-    if (!node.state.startsWith('drng') || node.hasAllocatedCpus) return
+    const state = parseNodeState(node.state)
+    if (state.isInService) return update(node, 'DRAIN', failure, signal)
+    if (state.name !== 'draining' || node.hasAllocatedCpus) return
     // DOWN releases completing jobs, but it would also kill suspended ones.
     const states = await run(['squeue', '--noheader', '--all', `--nodelist=${node.name}`, '--format=%t'], signal)
     if (/^(CG\s+)+$/.test(states)) await update(node, 'DOWN', node.reason, signal)
@@ -46,11 +46,7 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
 
   return async (report: QueueReport, text: string, signal: AbortSignal): Promise<QueueReport> => {
     const nodes = new Map(text.split('\n').flatMap(decodeNode))
-    const probed = new Map(
-      [...nodes].filter(
-        ([, node]) => IN_SERVICE.test(node.state) || node.state.startsWith('drng') || isDrainedAsUnreachable(node),
-      ),
-    )
+    const probed = new Map([...nodes].filter(([, node]) => needsProbe(node)))
     const results = await probeWorkers(probed, signal)
     const deadline = clock.monotonic() + UPDATE_BUDGET_MS
     for (const node of probed.values()) {
@@ -63,10 +59,15 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
       })
     }
     const unavailable = [...nodes.values()]
-      .filter((node) => /^(drain|drng|down|inval|fail)|\*$/.test(node.state) && !isDrainedAsUnreachable(node))
+      .filter((node) => parseNodeState(node.state).availability !== 'accepting' && !isDrainedAsUnreachable(node))
       .map((node) => ({ name: node.name, address: node.address, reason: formatNodeState(node) }))
     return withProbeResults(unavailable.length === 0 ? report : { ...report, unavailable }, probed, results)
   }
+}
+
+function needsProbe(node: Node): boolean {
+  const { name, isInService } = parseNodeState(node.state)
+  return isInService || name === 'draining' || isDrainedAsUnreachable(node)
 }
 
 function isDrainedAsUnreachable({ reason }: Node): boolean {

@@ -33,6 +33,10 @@ const waitingOf = (jobs: string) => poll(jobs).report.waiting
 
 test('jobs are counted by processors, factories include their future jobs, and licenses are not counted', () => {
   expect(pollTwice(JOBS, MACHINES).report).toEqual({
+    retained: [
+      { name: 'w1', address: '10.99.0.2' },
+      { name: 'w2', address: '10.99.0.3' },
+    ],
     // Two of the parallel job, three of a factory that may have 42 more, two of the other.
     waiting: [
       { slots: 1, jobs: 2 + 3 + 42 + 2, memoryMiB: 128 },

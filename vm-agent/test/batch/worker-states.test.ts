@@ -1,0 +1,96 @@
+import { decideScaling, INITIAL_AUTOSCALER_STATE } from '@muster/clusters/autoscaler/autoscaler.ts'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { NO_MACHINES } from '@muster/clusters/autoscaler/scaling-view.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { expect, test } from 'vitest'
+import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../src/batch/htcondor/queue-report.ts'
+import { formatNodeState } from '../../src/batch/slurm/node.ts'
+import { decodeSlurmQueue } from '../../src/batch/slurm/parse-queue.ts'
+import { queueReading } from '../../src/demand/queue-workers.ts'
+
+const DEFINITION: ClusterDefinition = {
+  services: [{ name: 'worker', kind: 'scalable', max: 3 }],
+  clouds: [{ name: 'a' }],
+}
+const MEMBER = {
+  role: 'worker',
+  slot: { service: 'worker', cloud: 'a', slot: 0, generation: 1 },
+  address: '10.0.0.2',
+  status: 'alive',
+  isDraining: false,
+} as const
+
+/** Whether the autoscaler removes the only worker after an hour of this report. */
+function isRemoved(report: QueueReport, unusable: number[] = []): boolean {
+  const services = [{ service: 'worker', ...NO_MACHINES, live: 1, allowed: 1, unusable }]
+  const inputAt = (now: number) => ({
+    now,
+    startedAt: 0,
+    definition: DEFINITION,
+    queue: queueReading(report, [MEMBER], now),
+    clouds: new Map([['a', { at: now, response: { number: 0, isReady: true, machines: 1, services } }]]),
+  })
+  const { state } = decideScaling(inputAt(0), INITIAL_AUTOSCALER_STATE)
+  const [target] = decideScaling(inputAt(3_600_000), state).targets.get('a') ?? []
+  return target?.count === 0 || target?.idle.length !== 0
+}
+
+const slurmJob = (state: string) => `${state}|worker-a-0|7|1|1|None|1G|cpu=1,mem=1G,node=1|(null)\n`
+const slurm = (state: string, jobs = '', cpus = '0/2/0/2') =>
+  decodeSlurmQueue(jobs, `worker-a-0|${state}|${cpus}|10.0.0.2|4000|0|a|6818|none\n`).report
+
+test.each(['mix-', 'mixed-', 'alloc+', 'mix@', 'alloc!', 'plnd', 'resv', 'block'])(
+  'a Slurm node in the state %s accepts jobs',
+  (state) => {
+    expect(slurm(state).machines).toHaveLength(1)
+  },
+)
+
+test.each(['mix-', 'mix*', 'alloc$', 'drng', 'drng@', 'failg', 'inval'])(
+  'a Slurm node in the state %s is kept while either command shows a job',
+  (state) => {
+    expect(isRemoved(slurm(state, slurmJob('R')))).toBe(false)
+    expect(isRemoved(slurm(state, '', '1/1/0/2'))).toBe(false)
+  },
+)
+
+test.each(['maint', 'maint*', 'boot^', 'drain$', 'idle#', 'novel', 'novel*', 'idle&', '?', ''])(
+  'an empty Slurm node in the state "%s" is kept',
+  (state) => {
+    expect(isRemoved(slurm(state))).toBe(false)
+    expect(isRemoved(slurm(state), [0])).toBe(false)
+  },
+)
+
+test.each(['down', 'down*', 'drain', 'drng', 'idle*', 'inval', 'fail', 'unk'])(
+  'a Slurm node in the state %s is removed once its jobs have ended',
+  (state) => {
+    expect(isRemoved(slurm(state, slurmJob('CG')))).toBe(true)
+  },
+)
+
+test('a suspended job keeps its node, and so does a job on a node that sinfo omits', () => {
+  expect(isRemoved(slurm('idle'))).toBe(true)
+  expect(isRemoved(slurm('idle', slurmJob('S')))).toBe(false)
+  expect(isRemoved(decodeSlurmQueue(slurmJob('R'), '').report)).toBe(false)
+})
+
+test('an unrecognized state is quoted', () => {
+  expect(formatNodeState({ state: 'mix&', reason: 'none' })).toBe('the Slurm node is in the unrecognized state "mix&"')
+})
+
+test('a busy worker of any queue is kept although its agent reports it as unusable', () => {
+  expect(isRemoved({ waiting: [], machines: [{ name: 'worker-a-0', slots: 2, usedSlots: 1 }] }, [0])).toBe(false)
+})
+
+test.each([
+  ['Drained true 1 2 true', '', false],
+  ['Claimed true 2 2 false', '', false],
+  ['Novel false 2 2 true', '', false],
+  ['Owner false 2 2 true', '1 7 2 5 1 1 0 0 0 100/0 slot1_1@worker-a-0.lab - 0 -', false],
+  ['Owner false 2 2 true', '', true],
+  ['Drained true 2 2 true', '', true],
+])('an HTCondor slot "%s" with the jobs "%s" is removed: %s', (slot, jobs, expected) => {
+  const machines = `worker-a-0.lab <10.0.0.2:9618> ${slot} 4000 4000 0 0\n`
+  expect(isRemoved(decodeCondorQueue({ machines, jobs }, INITIAL_CONDOR_STATE, 0).report)).toBe(expected)
+})
