@@ -267,7 +267,7 @@ export function buildClusterReport(
     ...withoutUndefined({ upkeep: sources.upkeep?.report() }),
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(deployment.isTerminating ? { isEnding: true } : {}),
-    use: clusterUsage(deployment, records, latestTargets, sources.now()),
+    use: clusterUsage(deployment, records, latestTargets, sources.now(), sources.catalogPoller.current()?.flavors),
     ...withoutUndefined({ needed, phase, network, queue: reportedQueue(latestTargets, now) }),
   }
   return problem === undefined ? report : { ...report, problem: problem.slice(0, MAX_MESSAGE_LENGTH) }

@@ -1,8 +1,9 @@
+import type { Flavor } from '@muster/clouds/cloud/cloud.ts'
 import { sumCosts } from '@muster/clusters/costs/cost-sums.ts'
-import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
 import type { ReportedQueue } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive, mayExist, priceOf } from '../lifecycle/instance-record.ts'
 import { isAsleep } from '../lifecycle/power.ts'
@@ -16,12 +17,14 @@ const MAX_REPORT_AGE_MS = 120_000
  * Summarizes a cluster's demand, machine counts and hourly cost in this cloud.
  *
  * @param latestTargets - the head's latest targets, if the cluster has a queue
+ * @param flavors - the cloud's catalog, if it is known
  */
 export function clusterUsage(
   deployment: Deployment,
   records: readonly InstanceRecord[],
   latestTargets: StoredTargets | undefined,
   now: number,
+  flavors: readonly Pick<Flavor, 'id' | 'cpus'>[] = [],
 ): ClusterUse {
   const { definition, cloud, isTerminating } = deployment
   const planned = deploymentInPhase(deployment, latestTargets).machines.filter((item) => item.cloud === cloud)
@@ -32,7 +35,7 @@ export function clusterUsage(
   const demand =
     latestTargets === undefined || now - latestTargets.at > MAX_REPORT_AGE_MS
       ? undefined
-      : demandOf(definition.services, latestTargets)
+      : demandOf(deployment, latestTargets, flavors)
   const prices = records.filter(mayExist).flatMap((record) => {
     const price = priceOf(record)
     return price !== undefined && isAsleep(record) ? { ...price, amount: 0 } : (price ?? [])
@@ -53,9 +56,15 @@ export function reportedQueue(latestTargets: StoredTargets | undefined, now: num
   return at < latestTargets.at || now - at > MAX_REPORT_AGE_MS ? { ...activity, staleSince: isoTime(at) } : activity
 }
 
-function demandOf(services: Deployment['definition']['services'], { loads }: StoredTargets): number | undefined {
+function demandOf(
+  deployment: Deployment,
+  { loads }: StoredTargets,
+  flavors: readonly Pick<Flavor, 'id' | 'cpus'>[],
+): number | undefined {
   return loads?.reduce((sum, { service, waiting }) => {
-    const slots = scalableServices(services).find(({ name }) => name === service)?.slots ?? 1
+    const { slotsPerVm, flavor } = deployment.definition.services.find(({ name }) => name === service) ?? {}
+    const planned = flavors.find(({ id }) => id === machinesHere(deployment, service)?.flavor)
+    const slots = slotsPerVm ?? (planned?.cpus || flavor?.cpus || 1)
     return sum + Math.ceil(waiting / slots)
   }, 0)
 }

@@ -1,5 +1,5 @@
 import type { ScalableService } from '../definition/scalable-services.ts'
-import { bySize, serviceForJob } from '../definition/scalable-services.ts'
+import { bySize, serviceForJob, slotsIn } from '../definition/scalable-services.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
@@ -10,6 +10,8 @@ export interface AssignedJobs {
   readonly clouds?: readonly string[] | undefined
   /** Total job slots required. Includes slots that their memory or GPUs make unusable, so it may be fractional. */
   readonly slots: number
+  /** Total job slots that single-machine jobs have requested. Only set if the service's size differs between clouds. */
+  readonly requestedSlots?: number
   /** Memory required per job. */
   readonly memoryMiB: number
   /** GPUs that each job requires on a machine, and that all of them require together. */
@@ -32,7 +34,7 @@ export interface JobAssignment {
  * clouds is preferred even if its machines are larger. Otherwise the job would wait whenever the smaller service's few
  * clouds are full.
  *
- * @param shapes - only needed if `hasConstraints` is true for some job
+ * @param shapes - only needed if `dependsOnShape` is true for some job
  */
 export function assignJobs(
   waiting: readonly WaitingJobs[],
@@ -43,21 +45,26 @@ export function assignJobs(
   const unschedulable: WaitingJobs[] = []
   for (const jobs of waiting) {
     if (jobs.jobs === 0) continue
-    const assignment = hasConstraints(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
+    const assignment = dependsOnShape(jobs, services) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
     if (assignment === undefined) unschedulable.push(jobs)
     else assigned.push(assignment)
   }
   return { assigned, unschedulable }
 }
 
+/** Whether the choice of a service for these jobs depends on what its workers provide in each cloud. */
+export function dependsOnShape(jobs: WaitingJobs, services: readonly ScalableService[]): boolean {
+  return hasConstraints(jobs) || services.some(({ slotsByCloud }) => slotsByCloud !== undefined)
+}
+
 /** Whether the jobs require anything besides job slots: memory, GPUs, features or several machines. */
-export function hasConstraints({ machines, memoryMiB, gpus, needs }: WaitingJobs): boolean {
+function hasConstraints({ machines, memoryMiB, gpus, needs }: WaitingJobs): boolean {
   return machines !== undefined || gpus !== undefined || memoryMiB !== undefined || needs !== undefined
 }
 
 /** Whether an empty worker has enough job slots and memory for a job. Unknown memory is assumed to be enough. */
 export function isLargeEnough(shape: WorkerShape, { slots, memoryMiB = 0 }: WaitingJobs): boolean {
-  return shape.service.slots >= slots && (shape.memoryMiB ?? memoryMiB) >= memoryMiB
+  return slotsIn(shape.service, shape.cloud) >= slots && (shape.memoryMiB ?? memoryMiB) >= memoryMiB
 }
 
 /** Whether a worker has the GPUs that a job needs. A job without GPUs never starts a worker that is paid for them. */
@@ -138,6 +145,7 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
     service,
     clouds,
     slots: requiredSlots,
+    ...(service.slotsByCloud !== undefined && machines === 1 && { requestedSlots: slots * jobs }),
     memoryMiB,
     ...(gpus && { gpus: { each: gpus.count, total: gpus.count * machines * jobs } }),
     isParallel: machines > 1,

@@ -11,9 +11,8 @@ import {
 } from '@muster/protocol/wire/clusters/scaling.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
-import { scalableServices } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
-import { assignJobs, hasConstraints } from './assign-jobs.ts'
+import { assignJobs, dependsOnShape } from './assign-jobs.ts'
 import {
   type BlackHoleState,
   blackHolesAmong,
@@ -45,7 +44,7 @@ import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
 import { unlistedToRemove, withoutUnusableWorkers } from './unusable-workers.ts'
 import { findWarmWorker, formatWarmWorker } from './warm-worker.ts'
 import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
-import { nextObservedShapes, type ObservedShapes, workerShapes } from './worker-shapes.ts'
+import { nextObservedShapes, type ObservedShapes, sizedServices, workerShapes } from './worker-shapes.ts'
 
 /** A machine that is registered with the batch queue and accepts jobs. */
 export interface QueueWorker extends WorkerId {
@@ -172,7 +171,7 @@ const QUIET_INTERVAL_MS = 30_000
 export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState): ScalingDecision {
   const { input, unusable } = withoutUnusableWorkers(withUnreachedClouds(rawInput))
   const { now, definition, queue } = input
-  const services = scalableServices(definition.services)
+  const services = sizedServices(input)
   const { workers = [], unlisted = [] } = queue ?? {}
   const unlistedSince = trackSince(unlisted, state.unlistedSince, now)
   const unregistered = unlistedToRemove(input, unusable, unlistedSince)
@@ -362,7 +361,7 @@ function demandOf(
 ) {
   const { queue } = input
   if (queue === undefined) return { queues: new Map<string, QueueView>(), notes: [] }
-  const shapes = queue.waiting.some(hasConstraints)
+  const shapes = queue.waiting.some((jobs) => dependsOnShape(jobs, services))
     ? withCurrentCapacity(workerShapes(input, observed), input, ceilings)
     : []
   const { assigned, unschedulable } = assignJobs(queue.waiting, services, shapes)

@@ -1,10 +1,11 @@
 import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
-import { scalableServices, serviceForJob } from '../definition/scalable-services.ts'
+import { serviceForJob } from '../definition/scalable-services.ts'
 import type { AutoscalerInput, CloudSnapshot } from './autoscaler.ts'
 import { bootTimeoutMs as defaultBootTimeoutMs } from './boot-timeout.ts'
 import { type CloudView, NO_MACHINES, type OverflowCloud } from './scaling-view.ts'
 import { type WorkerId, workerKey } from './worker-id.ts'
+import { sizedServices } from './worker-shapes.ts'
 
 /** An agent that has not responded for this long gets no more launch requests. */
 const UNRESPONSIVE_AFTER_MS = 20_000
@@ -114,7 +115,7 @@ export function buildCloudView(
   })
   const freeCapacity = Math.max(0, Math.min(quota, max - machines))
   const overflow = overflowSettings(cloud, definition, snapshot.response)
-  const minimum = isLeaving ? undefined : minimumOf(cloud, definition)
+  const minimum = isLeaving ? undefined : minimumOf(cloud, { definition, clouds })
   return [
     {
       name,
@@ -131,8 +132,11 @@ export function buildCloudView(
   ]
 }
 
-function minimumOf({ min = 0 }: ClusterCloud, { services }: ClusterDefinition): CloudView['minimum'] {
-  const service = min === 0 ? undefined : serviceForJob(scalableServices(services), 1)
+function minimumOf(
+  { min = 0 }: ClusterCloud,
+  input: Pick<AutoscalerInput, 'definition' | 'clouds'>,
+): CloudView['minimum'] {
+  const service = min === 0 ? undefined : serviceForJob(sizedServices(input), 1)
   return service && { service: service.name, count: min }
 }
 

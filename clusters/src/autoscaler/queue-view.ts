@@ -1,3 +1,4 @@
+import { slotsIn } from '../definition/scalable-services.ts'
 import { type AssignedJobs, slotsOf } from './assign-jobs.ts'
 import type { QueueSnapshot, QueueWorker } from './autoscaler.ts'
 import type { QueueView, RestrictedJobs } from './scaling-view.ts'
@@ -30,7 +31,7 @@ export function buildQueueView(
       entry.free -= reservedSlots
       free += reservedSlots
     }
-    return { clouds, waiting, free }
+    return { clouds, waiting, free, ...requestedSlotsOf(jobs) }
   })
   const fits = hasResourcesFor(unrestrictedJobs)
   const free = availableWorkers.reduce((sum, entry) => sum + (fits(entry.worker) ? entry.free : 0), 0)
@@ -39,16 +40,30 @@ export function buildQueueView(
     readAt,
     ...(waitingGpus > 0 && { waitingGpus }),
     waiting: slotsOf(unrestrictedJobs),
+    ...requestedSlotsOf(unrestrictedJobs),
     free,
     restricted,
     hasParallelJobs: serviceJobs.some((jobs) => jobs.isParallel),
   }
 }
 
+function requestedSlotsOf(jobs: readonly AssignedJobs[]): Pick<QueueView, 'requestedSlots'> {
+  const requestedSlots = jobs.reduce((sum, group) => sum + (group.requestedSlots ?? 0), 0)
+  return requestedSlots === 0 ? {} : { requestedSlots }
+}
+
 /** Jobs with GPUs can use only the share of a worker's job slots that corresponds to its free GPUs. */
-function freeSlotsOf({ slots, usedSlots, gpus, usedGpus = 0 }: QueueWorker, [jobs]: readonly AssignedJobs[]): number {
-  if (jobs?.service.gpus === undefined || gpus === undefined) return slots - usedSlots
-  return Math.min(slots - usedSlots, Math.ceil(jobs.service.slots * Math.max(0, 1 - usedGpus / gpus.count)))
+function freeSlotsOf(
+  { cloud, slots, usedSlots, gpus, usedGpus = 0 }: QueueWorker,
+  jobs: readonly AssignedJobs[],
+): number {
+  const service = jobs[0]?.service
+  if (service === undefined) return slots - usedSlots
+  // Parallel jobs are counted in whole machines of the largest flavor, and a smaller worker is a whole machine too.
+  const scale = jobs.some(({ isParallel }) => isParallel) ? service.slots / slotsIn(service, cloud) : 1
+  const free = Math.round((slots - usedSlots) * scale)
+  if (service.gpus === undefined || gpus === undefined) return free
+  return Math.min(free, Math.ceil(service.slots * Math.max(0, 1 - usedGpus / gpus.count)))
 }
 
 /**

@@ -4,6 +4,7 @@ import { sumOf } from '../planning/spread-machines.ts'
 import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
 import {
+  countForSmallerFlavors,
   decideScaleUp,
   isFresh,
   MIN_BATCH_LIMIT,
@@ -75,7 +76,7 @@ function scaleUpForJobs(
     const count = Math.min(serviceIn(service, cloud).provisioning, needed - sumOf(alreadyProvisioning))
     alreadyProvisioning.push({ service: service.name, cloud: cloud.name, count })
   }
-  const desired = needed - sumOf(alreadyProvisioning)
+  const desired = Math.max(needed - sumOf(alreadyProvisioning), countForSmallerFlavors(service, clouds, jobs))
   const allowed = Math.max(0, service.max - countAcross(service, allClouds, 'allowed'))
   const count = Math.min(desired, allowed, limit)
   const capacities = new Map(clouds.map(({ name, quota }) => [name, quota]))

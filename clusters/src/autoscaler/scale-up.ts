@@ -1,6 +1,6 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
-import type { ScalableService } from '../definition/scalable-services.ts'
+import { type ScalableService, slotsIn } from '../definition/scalable-services.ts'
 import { maxSurge } from '../definition/surge.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import { cancelDrains, requestLaunches } from './choose-clouds.ts'
@@ -117,6 +117,25 @@ function scaleUpService(
   }
 }
 
+/**
+ * The number of machines to launch in addition to those that are starting, where flavors differ between clouds. Launches
+ * are planned with the largest flavor, so that there are never too many. Those that went to a cloud with a smaller one
+ * leave jobs unserved, which should not have to wait for that boot before more machines follow.
+ */
+export function countForSmallerFlavors(
+  service: ScalableService,
+  clouds: readonly CloudView[],
+  { requestedSlots, free }: Pick<QueueView, 'requestedSlots' | 'free'>,
+): number {
+  if (requestedSlots === undefined || clouds.length === 0) return 0
+  const starting = clouds.reduce(
+    (sum, cloud) => sum + serviceIn(service, cloud).provisioning * slotsIn(service, cloud.name),
+    0,
+  )
+  const largest = Math.max(...clouds.map(({ name }) => slotsIn(service, name)))
+  return Math.max(0, Math.ceil((requestedSlots - free - starting) / largest))
+}
+
 function computeDemand(
   service: ScalableService,
   clouds: readonly CloudView[],
@@ -145,7 +164,13 @@ function computeDemand(
   // Replace evicted machines while their jobs are still running. Otherwise the jobs would have to wait for a machine to
   // boot after they are requeued.
   const evictedCount = countAcross(service, clouds, 'unreplaced')
-  const desired = Math.max(minCount, firstMachineCount, Math.ceil(unservedSlots / slots) - provisioning, evictedCount)
+  const desired = Math.max(
+    minCount,
+    firstMachineCount,
+    Math.ceil(unservedSlots / slots) - provisioning,
+    countForSmallerFlavors(service, clouds, queue),
+    evictedCount,
+  )
   const { requested = 0 } = queue
   const limit = Math.max(MIN_BATCH_LIMIT, currentCount - requested, evictedCount)
   const batchHeadroom = Math.max(0, limit - requested)

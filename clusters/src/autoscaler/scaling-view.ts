@@ -10,6 +10,8 @@ export interface RestrictedJobs {
    */
   readonly waiting: number
   readonly free: number
+  /** See `AssignedJobs`. */
+  readonly requestedSlots?: number
 }
 
 /**
@@ -18,6 +20,8 @@ export interface RestrictedJobs {
 export interface QueueView {
   /** Job slots that pending jobs require. */
   readonly waiting: number
+  /** See `AssignedJobs`. */
+  readonly requestedSlots?: number
   /** GPUs that pending jobs require, including the restricted jobs. Absent if they require none. */
   readonly waitingGpus?: number
   /** Free job slots on registered workers. */

@@ -1,7 +1,7 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatGpus } from '../definition/gpus.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
-import { serviceForJob } from '../definition/scalable-services.ts'
+import { serviceForJob, slotsIn } from '../definition/scalable-services.ts'
 import { canRun, isLargeEnough, matchesGpus, maxConcurrentWorkers } from './assign-jobs.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
@@ -65,7 +65,7 @@ function findMismatch(jobs: WaitingJobs, services: readonly ScalableService[], s
   }
   const matching = shapes.filter((shape) => matchesGpus(shape, jobs))
   if (matching.length === 0) return 'gpus'
-  return matching.some(({ service }) => service.slots >= jobs.slots) ? undefined : 'slots'
+  return matching.some(({ service, cloud }) => slotsIn(service, cloud) >= jobs.slots) ? undefined : 'slots'
 }
 
 function formatMissingGpus(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
@@ -115,7 +115,7 @@ function formatTooMuchMemory(jobs: readonly WaitingJobs[], shapes: readonly Work
   const maxMemoryMiB = Math.max(
     0,
     ...shapes.map((shape) =>
-      shape.service.slots >= slots && matchesGpus(shape, largest) ? (shape.memoryMiB ?? 0) : 0,
+      slotsIn(shape.service, shape.cloud) >= slots && matchesGpus(shape, largest) ? (shape.memoryMiB ?? 0) : 0,
     ),
   )
   const sizes = `up to ${memoryMiB} MiB of memory; a worker with enough slots has ${maxMemoryMiB} MiB for jobs`

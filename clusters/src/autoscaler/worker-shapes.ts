@@ -52,12 +52,35 @@ const MEMORY_FOR_JOBS = 0.85
 const RETRY_AFTER_MS = 3_600_000
 
 /**
+ * The scalable services with the sizes of the flavors that their clouds launch. A flavor that was chosen by name, memory
+ * or GPUs can have many more CPUs than the definition requests. `slotsPerVm` takes priority.
+ */
+export function sizedServices(input: ShapeInput): readonly ScalableService[] {
+  const { services } = input.definition
+  const clouds = input.definition.clouds.filter(({ max }) => max !== 0).map(({ name }) => name)
+  return scalableServices(services).map((service) => {
+    if (clouds.length === 0) return service
+    const { slotsPerVm } = services.find(({ name }) => name === service.name) ?? {}
+    const flavorIn = (cloud: string) => reportedState(service.name, cloud, input)
+    const slotsByCloud = new Map(clouds.map((cloud) => [cloud, slotsPerVm ?? (flavorIn(cloud)?.cpus || service.slots)]))
+    const slotCounts = new Set(slotsByCloud.values())
+    const memories = clouds.flatMap((cloud) => flavorIn(cloud)?.memoryMiB ?? [])
+    return {
+      ...service,
+      slots: Math.max(...slotCounts),
+      ...(slotCounts.size > 1 && { slotsByCloud }),
+      ...(memories.length > 0 && { memoryMiB: Math.min(...memories) }),
+    }
+  })
+}
+
+/**
  * The shapes of the workers that a cluster can launch: as observed in the queue, or else as expected from their flavors
  * and parameters.
  */
 export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonly WorkerShape[] {
-  const { services, clouds } = input.definition
-  return scalableServices(services)
+  const { clouds } = input.definition
+  return sizedServices(input)
     .filter(({ max }) => max > 0)
     .flatMap((service) =>
       clouds

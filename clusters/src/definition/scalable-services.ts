@@ -6,8 +6,10 @@ export interface ScalableService {
   /** Cluster-wide lower and upper bounds on the machine count. */
   readonly min: number
   readonly max: number
-  /** Job slots per machine. A job occupies one or more. */
+  /** Job slots per machine, in the cloud with the largest flavor. A job occupies one or more. */
   readonly slots: number
+  /** Job slots per machine by cloud name; absent if they are the same in all clouds. */
+  readonly slotsByCloud?: ReadonlyMap<string, number>
   /** Minimum memory of the service's flavor. */
   readonly memoryMiB?: number | undefined
   /** Minimum number of GPUs. Only jobs that request GPUs start such a service. */
@@ -24,7 +26,7 @@ export interface ScalableService {
 /** Default for `idleSeconds`. */
 const DEFAULT_IDLE_SECONDS = 300
 
-/** The scalable services of a definition, with defaults applied. */
+/** The scalable services of a definition, with defaults applied. Their sizes are minimums; see `sizedServices`. */
 export function scalableServices(services: readonly ClusterService[]): readonly ScalableService[] {
   return services
     .filter(({ kind }) => kind === 'scalable')
@@ -41,6 +43,11 @@ export function scalableServices(services: readonly ClusterService[]): readonly 
         ...(moveForPrice === true && { movesForPrice: true }),
       }
     })
+}
+
+/** Job slots of one of the service's machines in a cloud. */
+export function slotsIn(service: ScalableService, cloud: string): number {
+  return service.slotsByCloud?.get(cloud) ?? service.slots
 }
 
 /** The smallest service without GPUs whose machines have at least this many job slots; undefined if there is none. */

@@ -1,4 +1,5 @@
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
+import { slotsIn } from '@muster/clusters/definition/scalable-services.ts'
 import { ANY_MEMORY_MIB, type BatchQueue, type QueueDeps } from '../batch-system.ts'
 import { createRunTracker, ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
 import { createJobDescriber } from '../job-details.ts'
@@ -56,8 +57,8 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
     async reconcilePlaceholders(shapes, signal) {
       const input = shapes
         .map(
-          ({ service, memoryMiB = ANY_MEMORY_MIB, gpus }) =>
-            `${service.slots}\t${memoryMiB}\tgpu:${gpus?.count ?? 0}\n`,
+          ({ service, cloud, memoryMiB = ANY_MEMORY_MIB, gpus }) =>
+            `${slotsIn(service, cloud)}\t${memoryMiB}\tgpu:${gpus?.count ?? 0}\n`,
         )
         .join('')
       try {

@@ -1,6 +1,7 @@
 import { maxConcurrentWorkers } from '@muster/clusters/autoscaler/assign-jobs.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { slotsIn } from '@muster/clusters/definition/scalable-services.ts'
 import { DEFAULTS_SCRIPT, MAX_WORKERS } from '@muster/contexts/plugins/slurm/layout.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { QueueDeps } from '../batch-system.ts'
@@ -75,7 +76,7 @@ function sizesOf({ machines, shapes }: KnownWorkers): readonly WorkerSize[] {
   const planned = shapes.map(({ service, cloud, cpus = 0, ...shape }) => ({
     ...shape,
     name: machineName({ service: service.name, cloud, slot: 0 }, 'scalable'),
-    slots: Math.max(service.slots, cpus),
+    slots: Math.max(slotsIn(service, cloud), cpus),
   }))
   return [...machines, ...planned].flatMap(({ name = '', slots: cpus, memoryMiB, gpus, features = [] }) => {
     if (memoryMiB === undefined) return []

@@ -1,4 +1,5 @@
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { slotsIn } from '@muster/clusters/definition/scalable-services.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { ANY_MEMORY_MIB, type QueueDeps } from '../batch-system.ts'
 import { QueueError, type RunQueueProgram } from '../queue-program.ts'
@@ -71,7 +72,7 @@ function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[
       const count = Math.min(most, MAX_PER_GROUP, share)
       const tokens = features.filter((token) => /^[\w.-]{1,64}$/.test(token))
       const options = [
-        ...[`CPUs=${service.slots}`, `RealMemory=${Math.max(1, memoryMiB)}`],
+        ...[`CPUs=${slotsIn(service, cloud)}`, `RealMemory=${Math.max(1, memoryMiB)}`],
         ...(gpus === undefined ? [] : [`Gres=${['gpu', gpus.model ?? [], gpus.count].flat().join(':')}`]),
         ...(tokens.length === 0 ? [] : [`Feature=${tokens.join(',')}`]),
       ]
