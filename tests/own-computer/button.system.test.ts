@@ -188,7 +188,6 @@ describe('Run on my computer', { tags: ['chromium', 'own-computer'], timeout: BO
 
     await link.click()
     await press('Undo last apply')
-    await page.getByRole('checkbox', { name: /^Restore these files too/ }).check()
     await press('Undo')
     await page.getByRole('region', { name: 'Context' }).getByText('notebook').first().waitFor()
     await page.goto('/machines')

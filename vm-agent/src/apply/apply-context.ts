@@ -19,7 +19,7 @@ import { createApplyMachine, createPreviewMachine, type RecordingMachine, runToo
 import { type ExecuteOptions, type Execution, executePlan, type IncompleteReason } from './executor.ts'
 import { createDiskTree } from './filesystem/disk-tree.ts'
 import { reportLines } from './format-report.ts'
-import { loadPriorState, removeUnneededContents } from './inventory/prior-state.ts'
+import { loadPriorState, recordLockedAccount, removeUnneededContents } from './inventory/prior-state.ts'
 import { createJournal } from './journal/journal.ts'
 import { recoverJournal } from './journal/recover-journal.ts'
 import { createTransaction, type Transaction, type TransactionDeps } from './journal/transaction.ts'
@@ -299,6 +299,7 @@ export function transactionDepsOf(deps: ApplyDeps, setting: Pick<ApplySetting, '
       return (await runTool(undoSetting, { argv: [program, ...rest] })).exitCode === 0
     },
     undoPackages: (record, isFinished) => undoPackages(packageHostOf(deps, undoSetting.signal), record, isFinished),
+    recordLocked: (account) => recordLockedAccount(deps, account),
     recoverPackages: (record, isFinished) => postponePackages(stateDirectory, record, isFinished),
     onStep: deps.onJournalStep,
   }

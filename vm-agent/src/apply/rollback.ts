@@ -1,15 +1,19 @@
+import { mkdir, mkdtemp } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { startReinstalledDaemons, transactionDepsOf } from './apply-context.ts'
-import { ApplyError } from './apply-error.ts'
+import { ApplyError, toApplyError } from './apply-error.ts'
 import type { ApplyDeps, Recovery } from './apply-report.ts'
 import { decodeInventory, INVENTORY_FILE } from './inventory/inventory.ts'
 import { readPresentContext } from './inventory/prior-state.ts'
+import { entryOf, keepContent } from './journal/before-state.ts'
 import { fingerprint } from './journal/fingerprint.ts'
 import { createJournal, type StoredTransaction } from './journal/journal.ts'
 import type { IntentRecord } from './journal/journal-record.ts'
 import { recoverJournal } from './journal/recover-journal.ts'
 import { type TransactionDeps, undoTransaction } from './journal/transaction.ts'
+import { formatKeptDirectory } from './journal/undo.ts'
 import { recordRecovery, recordUndo } from './state/apply-history.ts'
 import { takeApplyLock } from './state/apply-lock.ts'
 import { prepareStateDirectory } from './state/state-directory.ts'
@@ -18,7 +22,7 @@ import { writeUnfinishedApply } from './state/unfinished-apply.ts'
 /** Options of `rollbackApply`. */
 export interface RollbackRequest {
   readonly waitSeconds?: number
-  /** Also revert files that were modified after the apply. */
+  /** Also revert files that were modified after the apply, after saving a copy of each. */
   readonly isForced?: boolean
   readonly onWait?: (holder: string) => void
   readonly signal?: AbortSignal
@@ -38,6 +42,8 @@ export interface RollbackReport {
   readonly present: ContextReference | undefined
   /** Paths that were restored. */
   readonly paths: readonly string[]
+  /** Host paths of the copies of modified files that a forced rollback has made. */
+  readonly saved: readonly string[]
   readonly packages: RolledBackPackages
   /** Effects that cannot be undone, such as a script that ran on the live system. */
   readonly irreversible: readonly string[]
@@ -92,14 +98,23 @@ export async function rollbackApply(deps: ApplyDeps, request: RollbackRequest = 
     const last = (await transactionDeps.journal.list()).findLast(({ state }) => state === 'committed')
     if (last === undefined) throw nothingToRollBack()
     if (request.isForced !== true) await refuseChanged(deps.root, last)
+    const saved = request.isForced === true ? await saveChangedFiles(deps, last) : []
     const context = await contextOf(deps.stateDirectory, last)
     const { problems, irreversible } = await rollBack(deps, transactionDeps, last)
     const [finishedAt, durationMs] = [deps.clock.now(), Math.round(deps.clock.monotonic() - startedAt)]
-    const paths = pathsOf(last)
+    const paths = pathsOf(last).filter((path) => !irreversible.includes(formatKeptDirectory(path)))
     await recordUndo(deps.stateDirectory, { context, paths, problems, finishedAt, durationMs })
     if (problems.length > 0) throw rollbackFailed(problems)
     const present = await readPresentContext(deps.stateDirectory)
-    return { ...titleOf(last), present, paths, packages: packagesOf(last.records), irreversible, recovery: undefined }
+    return {
+      ...titleOf(last),
+      present,
+      paths,
+      saved,
+      packages: packagesOf(last.records),
+      irreversible,
+      recovery: undefined,
+    }
   } finally {
     await lock.release()
   }
@@ -160,11 +175,34 @@ export async function changedSince(root: string, transaction: StoredTransaction)
   for (const record of transaction.records) if (record.type === 'intent') last.set(record.path, record)
   const changed: string[] = []
   for (const [path, { index, isRecursive, before }] of last) {
+    // A new home that has been used is kept, so nothing in it is at risk.
+    if (isRecursive && before === null && (await entryOf(root, path))?.type === 'directory') continue
     const expected = after.get(index)
     if (expected !== undefined && expected !== (await fingerprint(root, path, isRecursive && before === null)))
       changed.push(path)
   }
   return changed.sort()
+}
+
+/** Saves the files that were modified after the transaction in the state directory. @returns the paths of the copies */
+async function saveChangedFiles(
+  { root, stateDirectory }: ApplyDeps,
+  transaction: StoredTransaction,
+): Promise<readonly string[]> {
+  const copies: string[] = []
+  let folder: string | undefined
+  for (const path of await changedSince(root, transaction)) {
+    if ((await entryOf(root, path))?.type !== 'file') continue
+    try {
+      folder ??= await mkdtemp(join(stateDirectory, 'before-undo-'))
+      await mkdir(join(folder, dirname(path)), { recursive: true })
+    } catch (error) {
+      throw toApplyError(error, stateDirectory, 'written')
+    }
+    await keepContent(root, path, join(folder, path), false)
+    copies.push(join(folder, path))
+  }
+  return copies
 }
 
 async function refuseChanged(root: string, transaction: StoredTransaction): Promise<void> {
@@ -173,7 +211,7 @@ async function refuseChanged(root: string, transaction: StoredTransaction): Prom
   const named = changed.slice(0, MAX_NAMED).join(', ')
   const more = changed.length > MAX_NAMED ? ` and ${changed.length - MAX_NAMED} more` : ''
   throw new ApplyError('changed-since', `changed since the apply: ${named}${more}`, {
-    hint: 'Check these files. --force restores them to their state before the apply and discards the later changes.',
+    hint: 'Check these files. --force restores them to their state before the apply, and saves a copy of each first.',
     details: { paths: changed },
   })
 }
@@ -197,7 +235,16 @@ function recoveredReport(recovery: Recovery, present: ContextReference | undefin
   if (!recovery.isComplete) throw rollbackFailed(recovery.problems)
   const { contextDigest, problems } = recovery
   const contextName = 'an interrupted apply'
-  return { contextDigest, contextName, present, paths: [], packages: packagesOf([]), irreversible: problems, recovery }
+  return {
+    contextDigest,
+    contextName,
+    present,
+    paths: [],
+    saved: [],
+    packages: packagesOf([]),
+    irreversible: problems,
+    recovery,
+  }
 }
 
 function rollbackFailed(problems: readonly string[]): ApplyError {

@@ -63,9 +63,10 @@ export async function undoApply(
   const end = startSummary(applyDeps)
   try {
     const request = { isForced, waitSeconds: LOCK_WAIT_SECONDS, signal }
-    const { paths, irreversible } = await gate.during(() => rollbackApply(applyDeps, request))
+    const { paths, saved, irreversible } = await gate.during(() => rollbackApply(applyDeps, request))
     const report = [
       ...paths.map((path) => `restored: ${path}`),
+      ...saved.map((copy) => `modified file saved as: ${copy}`),
       ...irreversible.map((what) => `cannot be undone: ${what}`),
     ]
     return { type: 'finished', summary: { ...end('undone'), changes: paths.length }, report: boundedReport(report) }
@@ -93,7 +94,11 @@ function startSummary({ clock }: ApplyDeps) {
 function refusedUndo({ code, message, hint }: CodedError<string>): Reply<'refused'> {
   if (code === 'nothing-to-roll-back') return refused('nothing-to-undo', 'There is no apply to undo')
   if (code === 'changed-since')
-    return refused('changed-since', message, 'Check these files first; a forced undo discards the later changes.')
+    return refused(
+      'changed-since',
+      message,
+      'Check these files first; a forced undo restores them, and saves a copy of each.',
+    )
   return refused('failed', message, hint)
 }
 

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { appendFileSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
@@ -104,15 +104,20 @@ describe('rollback', () => {
       details: { paths: ['/etc/hostname'] },
     })
     expect(readTree(root, 'etc/hostname')).toBe('mine\n')
-    await rollbackApply(deps, { isForced: true })
+    const { saved } = await rollbackApply(deps, { isForced: true })
+    expect(saved.map((copy) => readTree('/', copy))).toEqual(['mine\n'])
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
   test('that cannot restore something reports what, and sets the journal aside', async () => {
     const root = makeTree()
     const deps = depsFor(root)
-    await applyResources(deps, [{ kind: 'directory', path: '/srv/new', mode: 0o755, owner: {}, origin: ORIGIN }])
-    fillTree(root, { 'srv/new/mine': 'x' })
+    fillTree(root, { 'srv/old': 'x' })
+    await applyResources(deps, [
+      { kind: 'file', path: '/srv/old', content: new Uint8Array(), mode: 0o644, owner: {}, origin: ORIGIN },
+    ])
+    rmSync(join(root, 'srv/old'))
+    fillTree(root, { 'srv/old/mine': 'x' })
     await expect(rollbackApply(deps)).rejects.toMatchObject({ code: 'rollback-failed' })
     expect(readdirSync(join(deps.stateDirectory, 'journal'))[0]).toMatch(/^kept-/)
     await expect(rollbackApply(deps)).rejects.toMatchObject({ code: 'nothing-to-roll-back' })

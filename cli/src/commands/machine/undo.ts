@@ -45,7 +45,7 @@ async function undo(deps: CliDeps, reference: string, options: UndoOptions): Pro
   showUndo(deps, view.undo)
   if (view.undo.changedSince.length > 0 && options.force !== true) {
     throw new CliError('declined', `Files on ${name} have changed since the last apply`, {
-      hint: 'Review those files first. --force restores them to their state before the apply.',
+      hint: 'Review those files first. --force restores them to their state before the apply, and saves a copy of each.',
     })
   }
   if (options.yes !== true && !(await terminal.confirm(`Undo the last apply on ${name}?`, signal))) {

@@ -62,7 +62,7 @@ export function UndoApply({ connection, view, undo }: UndoApplyProps) {
                 {changedSince.join('\n')}
               </Code>
               <Checkbox
-                label="Restore these files too and discard their changes"
+                label="Restore these files too, and save a copy of each on the machine"
                 checked={isForced}
                 onChange={(event) => setForced(event.currentTarget.checked)}
               />

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import type { Account } from '../accounts/account-files.ts'
 import type { ApplyDeps } from '../apply-report.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type RunState, readRunState } from '../state/run-state.ts'
-import { readStateText } from '../state/state-text.ts'
-import { decodeInventory, INVENTORY_FILE, type Inventory } from './inventory.ts'
+import { readStateText, writeStateText } from '../state/state-text.ts'
+import { decodeInventory, encodeInventory, INVENTORY_FILE, type Inventory } from './inventory.ts'
 import { createInventoryDraft, type InventoryDraft } from './inventory-draft.ts'
 import { createOriginalsStore, createPreviewOriginals, removeUnnamedContents } from './originals-store.ts'
 
@@ -27,6 +28,23 @@ export async function loadPriorState(
 /** Reads the machine's current context. @throws {ApplyError} */
 export async function readPresentContext(stateDirectory: string): Promise<ContextReference | undefined> {
   return (await readInventory(stateDirectory))?.context ?? undefined
+}
+
+/** Adds an account that an undo has locked to the stored inventory, as a change of context would. @throws {ApplyError} */
+export async function recordLockedAccount(
+  deps: Pick<ApplyDeps, 'stateDirectory' | 'random'>,
+  { name, shell, gid }: Account,
+): Promise<void> {
+  const { inventory } = await loadPriorState(deps, { isPreview: false })
+  const address = `user:${name}`
+  inventory.resources.set(address, {
+    address,
+    kind: 'user',
+    summary: `user ${name}`,
+    specDigest: '',
+    traces: [{ of: 'account', name, before: null, after: { shell, gid }, joined: [], isLocked: true }],
+  })
+  await writeStateText(join(deps.stateDirectory, INVENTORY_FILE), encodeInventory(inventory.finish(inventory.context)))
 }
 
 /** Deletes saved originals that neither the inventory nor an undo of the last apply needs. @throws {ApplyError} */

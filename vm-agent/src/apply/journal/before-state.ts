@@ -65,7 +65,7 @@ export async function entryOf(root: string, path: string): Promise<Entry | undef
  * Saves a file's content. Files that tools modify in place (such as `passwd-`) are copied, since a hard link would
  * change too.
  */
-async function keepContent(root: string, path: string, blobPath: string, isCopied: boolean): Promise<Entry> {
+export async function keepContent(root: string, path: string, blobPath: string, isCopied: boolean): Promise<Entry> {
   try {
     return await withTreePath(root, path, async (hostPath) => {
       if (!isCopied && tryLink(hostPath, blobPath)) return keptEntry(blobPath, path)

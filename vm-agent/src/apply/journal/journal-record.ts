@@ -32,7 +32,7 @@ export interface IntentRecord {
   readonly parentMtimeMs: number | null
   /**
    * Whether everything under the path is new too (such as a home created by a tool), so that undo removes it
-   * recursively.
+   * recursively unless it has been used since.
    */
   readonly isRecursive: boolean
 }

@@ -9,7 +9,7 @@ import { fingerprint } from './fingerprint.ts'
 import type { Journal, JournalStep, OnJournalStep, TransactionLog } from './journal.ts'
 import type { EffectRecord, IntentRecord, JournalRecord, PackageChange, StateRecord } from './journal-record.ts'
 import { readAccountNames } from './keep-accounts.ts'
-import { type UndoPackages, type UndoResult, undoRecords } from './undo.ts'
+import { type UndoDeps, type UndoPackages, type UndoResult, undoRecords } from './undo.ts'
 
 /** Dependencies of a transaction. */
 export interface TransactionDeps {
@@ -21,6 +21,7 @@ export interface TransactionDeps {
   readonly undoPackages: UndoPackages
   /** Replaces `undoPackages` during recovery. */
   readonly recoverPackages: UndoPackages
+  readonly recordLocked: UndoDeps['recordLocked']
   readonly onStep?: OnJournalStep | undefined
 }
 
@@ -52,7 +53,7 @@ export interface Transaction {
   change(mutations: readonly Mutation[]): Promise<void>
   /**
    * Runs `work`, typically a system tool, that changes `paths` by itself. Undo restores each path, and removes it
-   * recursively if it did not exist before.
+   * recursively if it did not exist before and is still as `work` left it.
    */
   around<T>(paths: readonly string[], work: () => Promise<T>): Promise<T>
   /** Runs `work` that affects more than files, and records the commands that undo it. */
@@ -138,9 +139,11 @@ export function createTransaction(deps: TransactionDeps, title: TransactionTitle
         paths.map((path) => ({ do: 'remove', path })),
         true,
       )
-      const result = await around('change', work)
-      await finish(intents)
-      return result
+      try {
+        return await around('change', work)
+      } finally {
+        await finish(intents)
+      }
     },
     async effect({ what, undo }, work) {
       const index = nextIndex
@@ -206,6 +209,7 @@ function undoDepsOf(deps: TransactionDeps, directory: string) {
     runProgram: deps.runUndo,
     undoPackages: deps.undoPackages,
     restoreState: (name: string, text: string | null) => writeStateText(join(deps.stateDirectory, name), text),
+    recordLocked: deps.recordLocked,
     onStep: deps.onStep,
   }
 }

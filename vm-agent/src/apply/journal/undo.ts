@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { withEntry } from '@muster/runtime/files/tree/host-path.ts'
+import type { Account } from '../accounts/account-files.ts'
 import {
   makeDirectory,
   removeAll,
@@ -17,14 +18,18 @@ import {
 import { type Entry, type FileEntry, parentOf } from '../filesystem/entry.ts'
 import { withTreePath } from '../filesystem/mounts.ts'
 import { entryOf } from './before-state.ts'
+import { fingerprint } from './fingerprint.ts'
 import type { OnJournalStep } from './journal.ts'
 import type { IntentRecord, JournalRecord, PackagesRecord } from './journal-record.ts'
-import { keepPackageAccounts } from './keep-accounts.ts'
+import { keepHomeOwner, keepPackageAccounts } from './keep-accounts.ts'
 
 /** Reverts a change of packages. @param isFinished - whether the package manager had finished */
 export type UndoPackages = (record: PackagesRecord, isFinished: boolean) => Promise<UndoResult>
 
-const NOT_EMPTY = 'was kept because it contains other files'
+/** The entry of `UndoResult.irreversible` for a new directory that has been used since, and therefore stays. */
+export function formatKeptDirectory(path: string): string {
+  return `${path} was kept because it contains other files`
+}
 
 /** Dependencies of an undo. */
 export interface UndoDeps {
@@ -36,6 +41,8 @@ export interface UndoDeps {
   readonly undoPackages: UndoPackages
   /** Restores a state file; `null` deletes it. */
   readonly restoreState: (name: string, text: string | null) => Promise<void>
+  /** Records that an account stays, locked, so that a later context can unlock it. */
+  readonly recordLocked: (account: Account) => Promise<void>
   readonly onStep?: OnJournalStep | undefined
 }
 
@@ -54,8 +61,6 @@ export interface UndoResult {
 export async function undoRecords(deps: UndoDeps, records: readonly JournalRecord[]): Promise<UndoResult> {
   const problems: string[] = []
   const irreversible: string[] = []
-  const isRollback = records.some(({ type }) => type === 'rollback')
-  const hasPackages = records.some(({ type }) => type === 'packages')
   // A service must reread its configuration after that has been restored, not before.
   const rereads = (record: JournalRecord) => record.type === 'effect' && isRestart(record)
   for (const record of records.toReversed().toSorted((left, right) => Number(rereads(left)) - Number(rereads(right)))) {
@@ -67,9 +72,15 @@ export async function undoRecords(deps: UndoDeps, records: readonly JournalRecor
         problems.push(...result.problems)
         irreversible.push(...result.irreversible)
       }
-      const problem = await undoRecord(deps, record, isRollback)
-      // Packages leave their configuration behind, also in directories that this apply created.
-      if (problem !== undefined) (hasPackages && problem.endsWith(NOT_EMPTY) ? irreversible : problems).push(problem)
+      const problem = await undoRecord(deps, record, records)
+      if (record.type === 'intent' && record.before === null && problem === formatKeptDirectory(record.path)) {
+        irreversible.push(problem)
+        const owner = await keepHomeOwner(deps, record.path, records.slice(0, records.indexOf(record)))
+        if (owner !== undefined) {
+          await deps.recordLocked(owner)
+          irreversible.push(`user ${owner.name} was locked instead of removed, because its home was kept`)
+        }
+      } else if (problem !== undefined) problems.push(problem)
     } catch (error) {
       problems.push(messageOf(error))
     }
@@ -94,10 +105,14 @@ export function isRestart({ undo }: { readonly undo: readonly (readonly string[]
   return undo.some((argv) => argv.includes('try-restart') || argv.includes('try-reload-or-restart'))
 }
 
-async function undoRecord(deps: UndoDeps, record: JournalRecord, isRollback: boolean): Promise<string | undefined> {
+async function undoRecord(
+  deps: UndoDeps,
+  record: JournalRecord,
+  records: readonly JournalRecord[],
+): Promise<string | undefined> {
   switch (record.type) {
     case 'intent':
-      return undoIntent(deps, record)
+      return undoIntent(deps, { ...record, isRecursive: await isUntouchedTree(deps.root, record, records) })
     case 'effect': {
       let isUndone = true
       for (const argv of record.undo) isUndone = (await deps.runProgram(argv)) && isUndone
@@ -106,7 +121,9 @@ async function undoRecord(deps: UndoDeps, record: JournalRecord, isRollback: boo
     case 'state':
       await deps.restoreState(
         record.name,
-        isRollback && record.rolledBack !== undefined ? record.rolledBack : record.before,
+        record.rolledBack !== undefined && records.some(({ type }) => type === 'rollback')
+          ? record.rolledBack
+          : record.before,
       )
       return undefined
     case 'scratch':
@@ -115,6 +132,20 @@ async function undoRecord(deps: UndoDeps, record: JournalRecord, isRollback: boo
     default:
       return undefined
   }
+}
+
+/**
+ * Whether a tool created this path, and everything in it is still as the tool left it. Nothing else is ever removed
+ * recursively. Later steps have been undone by now, so the comparison is with the first fingerprint.
+ */
+async function isUntouchedTree(
+  root: string,
+  intent: IntentRecord,
+  records: readonly JournalRecord[],
+): Promise<boolean> {
+  if (!intent.isRecursive || intent.before !== null) return false
+  const done = records.find((record) => record.type === 'done' && record.index === intent.index)
+  return done?.type === 'done' && done.after !== 'none' && done.after === (await fingerprint(root, intent.path, true))
 }
 
 async function undoIntent(deps: UndoDeps, intent: IntentRecord): Promise<string | undefined> {
@@ -159,7 +190,7 @@ async function removeCurrent(root: string, intent: IntentRecord): Promise<string
   } catch (error) {
     const code = systemCode(error)
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    if (code === 'ENOTEMPTY') return `${intent.path} ${NOT_EMPTY}`
+    if (code === 'ENOTEMPTY') return formatKeptDirectory(intent.path)
     return `${intent.path} could not be removed (${code ?? 'unknown error'})`
   }
 }

@@ -76,6 +76,7 @@ async function rollback(io: CommandIo, flags: RollbackFlags) {
     for (const line of recoveryLines(report.recovery)) print(io, line)
     return EXIT.done
   }
+  for (const copy of report.saved) print(io, printable(`modified file saved as: ${copy}`))
   for (const line of report.irreversible) print(io, line)
   print(
     io,

@@ -137,8 +137,8 @@ describe('a directory', () => {
     const root = makeTree()
     const applied = await applyResources(depsFor(root), [directory('/srv/data')])
     fillTree(root, { 'srv/data/mine': 'x' })
-    const { problems } = await applied.transaction.rollback()
-    expect(problems[0]).toContain('/srv/data was kept')
+    const { irreversible } = await applied.transaction.rollback()
+    expect(irreversible[0]).toContain('/srv/data was kept')
     expect(readTree(root, 'srv/data/mine')).toBe('x')
   })
 
