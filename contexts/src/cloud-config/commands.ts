@@ -62,8 +62,6 @@ export function toScript(
     ...{ kind: 'script', name, phase, origin },
     text: new Secret(text),
     digest: digestText(text + inputs),
-    // Within one context, the digest changes only if a substituted value does.
-    hasPlaceholders: true,
     interpreter: { program, posix: false, ...(argument.trim() === '' ? {} : { flags: [argument.trim()] }) },
     timeoutSeconds: TIMEOUT_SECONDS[phase],
     onFailure: 'continue',

@@ -57,12 +57,14 @@ export function planScripts(
   }
   for (const { path, mode, origin } of [...files.values(), ...written].filter(({ path }) => scriptRankOf(path) >= 0)) {
     const isOnce = path.includes('/per-once/')
+    const content = files.get(path)?.content
+    const partText = content instanceof Secret ? content.reveal() : ''
     const script = toScript(
       path.slice(CLOUD.length),
       'after',
       `#!/bin/sh\n${quoteShell(path)}\n`,
       origin,
-      isOnce ? '' : inputs,
+      isOnce ? '' : inputs + partText,
     )
     if ((mode & 0o111) !== 0) byPath.set(path, { ...script, isOnce })
     else

@@ -161,8 +161,7 @@ function substituteScript(script: LeadingScript, work: Work): readonly LeadingSc
     problems.add('parameter-in-script', script.span, message, 'Use an sh or bash script.')
   }
   if (unresolved.length > 0 || !canAssign) return []
-  const hasPlaceholders = assignments !== '' || findPlaceholders(script.text).some(({ name }) => name !== undefined)
-  return [{ ...script, text: behindFirstLine(text, assignments), ...(hasPlaceholders ? { hasPlaceholders } : {}) }]
+  return [{ ...script, text: behindFirstLine(text, assignments) }]
 }
 
 interface SubstitutedText {

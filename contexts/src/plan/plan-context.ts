@@ -170,7 +170,6 @@ function scriptResource(script: LeadingScript, phase: ScriptResource['phase'], n
     ...(number === 1 ? {} : { number }),
     text: new Secret(script.text),
     digest: digestText(script.text),
-    ...(script.hasPlaceholders === true ? { hasPlaceholders: true } : {}),
     interpreter: script.interpreter,
     timeoutSeconds: SCRIPT_TIMEOUT_SECONDS,
     onFailure: 'continue',

@@ -243,7 +243,9 @@ function describeCommand(resource: CommandResource): string {
   const args = resource.argv.map((token) => (/[\s"']/.test(token) || token === '' ? JSON.stringify(token) : token))
   const account = resource.runAs === undefined ? '' : ` as ${resource.runAs}`
   const completion =
-    'creates' in resource.completion ? `unless ${resource.completion.creates} exists` : 'once for this context'
+    'creates' in resource.completion
+      ? `unless ${resource.completion.creates} exists`
+      : `once for this ${resource.completion.oncePer}`
   return `command ${shorten(args.join(' '), 2 * MAX_SHOWN)}${account}, ${completion}`
 }
 
@@ -252,7 +254,7 @@ function describeScript(resource: ScriptResource): string {
   const location = resource.phase === 'before' ? 'before everything else' : 'after everything else'
   const mode = resource.interpreter.posix ? ' (POSIX mode)' : ''
   const { program, flags = [] } = resource.interpreter
-  return `${resource.name === undefined ? '' : `${resource.name} `}script of ${lines} lines ${location}, run by ${[program, ...flags].join(' ')}${mode}, once${resource.isOnce === true ? '' : ' for this context'}`
+  return `${resource.name === undefined ? '' : `${resource.name} `}script of ${lines} lines ${location}, run by ${[program, ...flags].join(' ')}${mode}, once${resource.isOnce === true ? '' : ' unless it changes'}`
 }
 
 function restarts({ restartOn, reloadOn = [] }: ServiceResource): string {

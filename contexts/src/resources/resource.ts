@@ -322,14 +322,15 @@ export interface SysctlResource extends Common {
 
 /**
  * A program to run without a shell, as `runAs` or root. `completion` makes it idempotent: `creates` names a path that
- * exists afterward, and `oncePer: 'context'` runs it once per context digest.
+ * exists afterward, and `oncePer: 'context'` runs it once per context digest. With `oncePer: 'machine'`, another context
+ * runs it only if `argv` or `runAs` is new to the machine.
  */
 export interface CommandResource extends Common {
   readonly kind: 'command'
   readonly name: string
   readonly argv: readonly string[]
   readonly runAs?: string
-  readonly completion: { readonly creates: string } | { readonly oncePer: 'context' }
+  readonly completion: { readonly creates: string } | { readonly oncePer: 'context' | 'machine' }
   /** It also runs if one of these paths, or anything under them, changed in the same apply. @default none */
   readonly rerunOn?: readonly string[]
   readonly timeoutSeconds: number
@@ -337,7 +338,7 @@ export interface CommandResource extends Common {
   readonly onFailure: 'abort' | 'continue'
 }
 
-/** The leading script of a context. It is opaque, and runs once per context digest and set of substituted values. */
+/** The leading script of a context. It is opaque, and runs once per `digest`. */
 export interface ScriptResource extends Common {
   readonly kind: 'script'
   readonly phase: 'before' | 'after'
@@ -349,10 +350,8 @@ export interface ScriptResource extends Common {
   readonly number?: number
   /** Full text including the `#!` line. It is a Secret because scripts often contain tokens. */
   readonly text: Secret
-  /** SHA-256 of the text in hex, which identifies the run in the journal. */
+  /** SHA-256 of the text and its inputs in hex, which identifies the run. */
   readonly digest: string
-  /** Whether the text contains substituted values. If so, it runs again when they change. @default false */
-  readonly hasPlaceholders?: boolean
   readonly interpreter: Interpreter
   readonly timeoutSeconds: number
   readonly onFailure: 'abort' | 'continue'

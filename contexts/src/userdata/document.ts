@@ -38,8 +38,6 @@ export interface LeadingScript {
   /** The text to run, from its first line to its last `exit`, with LF line endings. */
   readonly text: string
   readonly span: Span
-  /** Whether values were substituted into the text. @default false */
-  readonly hasPlaceholders?: boolean
 }
 
 /** Interpreter of a script: an absolute path or the name of a program on the PATH, and its flags. */

@@ -154,9 +154,7 @@ test('a context waits for the cluster values in its cloud-config, also for a sec
     ({ kind: 'cluster', values: new Map(Object.entries(values)), known: [] }) as const
   expect(plan(text, {}, cluster({}))).toMatchObject({ resources: [], waitingFor: ['service head', 'cluster secret p'] })
   const values = { 'service.head.address': '10.0.0.1', 'cluster.secret.p': 'abc' }
-  expect(plan(text, {}, cluster(values)).resources).toMatchObject([
-    { text: '#!/bin/sh\njoin 10.0.0.1 abc\n', hasPlaceholders: true },
-  ])
+  expect(plan(text, {}, cluster(values)).resources).toMatchObject([{ text: '#!/bin/sh\njoin 10.0.0.1 abc\n' }])
 })
 
 describe('the review', () => {

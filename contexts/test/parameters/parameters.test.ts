@@ -159,7 +159,7 @@ users=pool:pool:it's $(secret)
 `)
     const bare = (resources: readonly Resource[]) =>
       resources.map(({ origin: _, secrets: __, ...rest }) => JSON.stringify(revealed(rest))).join('\n')
-    expect(bare(plan(text).resources)).toBe(bare(plan(POOL, values).resources).replace(',"hasPlaceholders":true', ''))
+    expect(bare(plan(text).resources)).toBe(bare(plan(POOL, values).resources))
   })
 
   test('keeps comments and everything else, wherever the section is', () => {

@@ -137,7 +137,6 @@ describe('a script', () => {
     const { resources, codes, diagnostics } = planWith(SCRIPT, cluster({ 'service.head.http': '10.1.2.3:80' }))
     const script = scriptOf(resources)
     expect(script?.text.reveal()).toBe(SCRIPT.replace('{{service.head.http}}', '10.1.2.3:80'))
-    expect(script?.hasPlaceholders).toBe(true)
     expect(codes).toEqual(['warning:placeholder-unknown', 'warning:placeholder-unknown'])
     expect(diagnostics.map(({ span }) => SCRIPT.slice(span.start.offset, span.end.offset))).toEqual([
       '{{self.py}}',
@@ -156,7 +155,7 @@ describe('a script', () => {
 
   test('without placeholders does not depend on the cluster', () => {
     const { resources } = planWith('#!/bin/bash\necho {{.Name}} {{ self.title() }}\nexit 0\n', { kind: 'no-cluster' })
-    expect(scriptOf(resources)).not.toHaveProperty('hasPlaceholders')
+    expect(scriptOf(resources)?.text.reveal()).toContain('echo {{.Name}} {{ self.title() }}')
   })
 })
 

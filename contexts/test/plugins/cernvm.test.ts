@@ -279,7 +279,7 @@ describe('services, command and swap', () => {
         kind: 'command',
         runAs: 'u',
         argv: ['/bin/bash', '-l', '-c', '/bin/echo hi | tee /tmp/x'],
-        completion: { oncePer: 'context' },
+        completion: { oncePer: 'machine' },
         onFailure: 'continue',
       },
     ])

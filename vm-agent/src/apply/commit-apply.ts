@@ -6,7 +6,7 @@ import type { RecordingMachine } from './create-machine.ts'
 import { encodeInventory, INVENTORY_FILE } from './inventory/inventory.ts'
 import type { StateText, Transaction } from './journal/transaction.ts'
 import { INTERRUPTED_FILE } from './packages/interrupted.ts'
-import { encodeRunState, RUN_STATE_FILE, type RunState } from './state/run-state.ts'
+import { encodeRunState, RUN_STATE_FILE, type RunState, withPastRuns } from './state/run-state.ts'
 import { encodeSavedContext, readSavedContext, SAVED_CONTEXT_FILE } from './state/saved-context.ts'
 import { encodeParameters, PARAMETERS_FILE } from './state/saved-parameters.ts'
 import { encodeUsage, USAGE_FILE } from './state/saved-usage.ts'
@@ -32,7 +32,10 @@ export async function commitApply(deps: ApplyDeps, transaction: Transaction, mad
   const context = planned.waitingFor.length > 0 ? before : request.context
   const texts: StateText[] = [{ name: INVENTORY_FILE, text: encodeInventory(machine.inventory.finish(context)) }]
   const runs = encodeRunState(machine.runState)
-  if (runs !== encodeRunState(runState)) texts.push({ name: RUN_STATE_FILE, text: runs })
+  const afterUndo = machine.setting.isLive
+    ? { rolledBack: encodeRunState(withPastRuns(runState, machine.runState)) }
+    : {}
+  if (runs !== encodeRunState(runState)) texts.push({ name: RUN_STATE_FILE, text: runs, ...afterUndo })
   texts.push(await savedContextText(deps.stateDirectory, made))
   texts.push({ name: PARAMETERS_FILE, text: encodeParameters(request.context, planned.origins) })
   // The inventory has adopted these packages.

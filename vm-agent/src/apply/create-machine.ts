@@ -7,7 +7,7 @@ import { createMemoryTree } from './filesystem/memory-tree.ts'
 import type { PriorState } from './inventory/prior-state.ts'
 import type { Transaction } from './journal/transaction.ts'
 import type { ApplySetting, TargetMachine, ToolCall } from './machine.ts'
-import { FAILED, type RunState } from './state/run-state.ts'
+import { FAILED, pastRunKey, type RunState, SUCCEEDED } from './state/run-state.ts'
 
 const TOOL_TIMEOUT_MS = 60_000
 
@@ -108,6 +108,7 @@ function createRecorder(before: RunState) {
     runs,
     report: () => undefined,
     noteChangedPath: (path: string) => void changedPaths.add(path),
+    rememberRun: (address: string, digest: string) => void runState.set(pastRunKey(address, digest), SUCCEEDED),
     forgetRun: (address: string) => void runState.delete(address),
     recordFailure: (address: string) => void runState.set(address, FAILED),
     recordRun(address: string, digest: string, run: ProgramRun) {

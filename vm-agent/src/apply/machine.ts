@@ -21,7 +21,7 @@ export interface ApplySetting {
   readonly stateDirectory: string
   readonly contextDigest: string
   readonly contextText: string
-  /** Whether to rerun scripts and commands that normally run once per context. */
+  /** Whether to rerun scripts and commands that normally run once. */
   readonly isForced: boolean
   readonly clock: Clock
   readonly random: Random
@@ -77,7 +77,9 @@ export interface TargetMachine {
   recordRun(address: string, digest: string, run: ProgramRun): void
   /** Records that a step has failed in a way that the next apply could not see otherwise. */
   recordFailure(address: string): void
-  /** Forgets a run, so that the script or command runs again if a later context declares it. */
+  /** Records a success that neither a change of context nor an undo forgets; see `pastRunKey`. */
+  rememberRun(address: string, digest: string): void
+  /** Forgets what `recordRun` or `recordFailure` has recorded. */
   forgetRun(address: string): void
 }
 

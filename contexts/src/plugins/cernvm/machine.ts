@@ -109,7 +109,7 @@ export function planUserCommand(spec: UserCommand | undefined): readonly Resourc
       name: 'contextualization-command',
       argv: ['/bin/bash', '-l', '-c', spec.command],
       runAs: spec.user,
-      completion: { oncePer: 'context' },
+      completion: { oncePer: 'machine' },
       timeoutSeconds: COMMAND_TIMEOUT_SECONDS,
       onFailure: 'continue',
       origin: { plugin: 'cernvm', span: spec.span },

@@ -168,7 +168,7 @@ const MACHINE: readonly KeySchema[] = [
     label: 'Final command',
     purpose: 'services',
     type: 'command',
-    description: 'Command to run as a user at the end, once per context version: USER:COMMAND.',
+    description: 'Command to run as a user at the end, once unless it changes: USER:COMMAND.',
     example: 'alice:/usr/bin/touch /tmp/ready',
   },
   {

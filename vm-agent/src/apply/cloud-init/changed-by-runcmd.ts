@@ -1,4 +1,5 @@
 import { CLOUD_CONFIG } from '@muster/contexts/cloud-config/read-values.ts'
+import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { addressOf, type Resource, type ScriptResource } from '@muster/contexts/resources/resource.ts'
 import { type Finding, UP_TO_DATE } from '../handlers/handler.ts'
 import { hasRun } from '../handlers/script.ts'
@@ -10,6 +11,7 @@ import type { TargetMachine } from '../machine.ts'
  * Keeps a file of a cloud-config as `runcmd` left it. Commands often edit, move or delete what `write_files` wrote, and
  * writing it again without running them again would undo their work. Later changes by anyone else are still corrected.
  * Appended text is not added again either, and an account whose password the commands may have set is not locked again.
+ * A resource that the context now declares differently is applied as usual.
  *
  * @returns undefined if the resource must be inspected as usual
  */
@@ -18,16 +20,16 @@ export async function keepAsRuncmdLeftIt(
   scripts: readonly ScriptResource[],
   machine: TargetMachine,
 ): Promise<Finding | undefined> {
-  if (resource.origin.plugin !== CLOUD_CONFIG || scripts.length === 0 || !scripts.every((one) => hasRun(one, machine)))
-    return undefined
-  if (resource.kind === 'password') return resource.password.form === 'locked' ? UP_TO_DATE : undefined
-  if (resource.kind === 'append') {
-    const known = machine.inventory.resources.get(addressOf(resource))
-    return known?.specDigest === specDigestOf(resource, machine.inventory) ? UP_TO_DATE : undefined
+  if (resource.origin.plugin !== CLOUD_CONFIG || !scripts.some((one) => hasRun(one, machine))) return undefined
+  const known = machine.inventory.resources.get(addressOf(resource))
+  if (resource.kind === 'password') {
+    const isUnchanged = known === undefined || known.summary === describeResource(resource)
+    return resource.password.form === 'locked' && isUnchanged ? UP_TO_DATE : undefined
   }
+  if (known?.specDigest !== specDigestOf(resource, machine.inventory)) return undefined
+  if (resource.kind === 'append') return UP_TO_DATE
   if (resource.kind !== 'file' || resource.effect !== undefined) return undefined
-  const traces = machine.inventory.resources.get(addressOf(resource))?.traces ?? []
-  const trace = traces.findLast((one) => one.of === 'entry')
+  const trace = known.traces.findLast((one) => one.of === 'entry')
   return trace !== undefined && trace.after === (await fingerprintEntry(machine, trace.path, 'file'))
     ? UP_TO_DATE
     : undefined

@@ -1,3 +1,4 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, type ProgramAccount, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
@@ -8,7 +9,7 @@ import { resolveOn, type TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
-import { FAILED } from '../state/run-state.ts'
+import { FAILED, pastRunKey } from '../state/run-state.ts'
 import {
   type HandlerWarning,
   notDoneHere,
@@ -20,7 +21,7 @@ import {
 
 type Command = ResourceOf<'command'>
 
-/** Runs a program on the machine, either once per context or until the path that it creates exists. */
+/** Runs a program on the machine, either once or until the path that it creates exists. */
 export const commandHandler: ResourceHandler<'command'> = {
   kind: 'command',
   async inspect(desired, machine) {
@@ -51,8 +52,15 @@ async function isComplete(desired: Command, machine: TargetMachine): Promise<boo
   const { contextDigest, isForced } = machine.setting
   // A command may create its path and then fail.
   if (machine.runState.get(addressOf(desired)) === FAILED) return false
-  if ('oncePer' in completion) return machine.runState.get(addressOf(desired)) === contextDigest && !isForced
+  if ('oncePer' in completion) {
+    const hasRunEarlier = machine.runState.has(pastRunKey(addressOf(desired), digestOf(desired)))
+    return (hasRunEarlier || machine.runState.get(addressOf(desired)) === contextDigest) && !isForced
+  }
   return (await machine.tree.entry(await resolveOn(machine, completion.creates))) !== undefined
+}
+
+function digestOf({ argv, runAs }: Command): string {
+  return digestText(JSON.stringify([argv, runAs]))
 }
 
 async function run(desired: Command, machine: TargetMachine): Promise<Performed> {
@@ -64,6 +72,8 @@ async function run(desired: Command, machine: TargetMachine): Promise<Performed>
   const kept = await keepOutput(machine, addressOf(desired), result)
   const hasSucceeded = result.exitCode === 0 && !result.isTimedOut
   machine.recordRun(addressOf(desired), hasSucceeded ? machine.setting.contextDigest : FAILED, kept)
+  if (hasSucceeded && 'oncePer' in desired.completion && desired.completion.oncePer === 'machine')
+    machine.rememberRun(addressOf(desired), digestOf(desired))
   if (hasSucceeded) return { warnings: [...warnings, ...(await missingResult(desired, machine))] }
   const message = `the command ${desired.name} ${describeRun(kept)}`
   if (desired.onFailure === 'continue') return { warnings: [...warnings, { code: 'command-failed', message }] }

@@ -166,7 +166,7 @@ function staysMember({ address }: ManagedResource): Finding {
   }
 }
 
-/** The effects of a program are unknown; it runs again if its context comes back. */
+/** The effects of a program are unknown, so they stay. */
 function forgetRun({ address }: ManagedResource): Finding {
   return {
     action: 'none',

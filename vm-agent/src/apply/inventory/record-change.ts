@@ -80,13 +80,19 @@ export async function recordResult(resources: readonly Resource[], machine: Targ
   }
 }
 
-/** Returns a digest of a resource's spec, for kinds where a changed spec requires cleaning up after the old one. */
+/** Returns a digest of a resource's spec, for kinds where a changed spec must be told from a change on the machine. */
 export function specDigestOf(resource: Resource, inventory: InventoryDraft): string {
   switch (resource.kind) {
     case 'edit':
       return inventory.digestBytes(JSON.stringify(resource.edits))
     case 'append':
       return inventory.digestBytes(resource.content instanceof Secret ? resource.content.reveal() : resource.content)
+    case 'file': {
+      const { content, mode, owner } = resource
+      const source =
+        'copyOf' in content ? content : inventory.digestBytes(content instanceof Secret ? content.reveal() : content)
+      return inventory.digestBytes(JSON.stringify([source, mode, owner]))
+    }
     case 'user': {
       const { updates, groups, groupsWhenCreated, group, leaves } = resource
       return updates === undefined

@@ -3,11 +3,27 @@ import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { readStateText } from './state-text.ts'
 
-/** Scripts and run-once commands that have run. Maps each address to the context or script digest it ran for. */
+/**
+ * Scripts and run-once commands that have run. Maps each address in the current context to the context or script digest
+ * it ran for. It also has a `pastRunKey` for each success that outlasts its context.
+ */
 export type RunState = ReadonlyMap<string, string>
 
 /** Takes the place of a digest after a step has failed, so that the next apply repeats the step. */
 export const FAILED = 'failed'
+
+/** The value of a `pastRunKey`. */
+export const SUCCEEDED = 'succeeded'
+
+/** The key under which a program's success is remembered for the life of the machine. */
+export function pastRunKey(address: string, digest: string): string {
+  return `${digest} ${address}`
+}
+
+/** The run state after an undo on a live system, which does not revert what programs have done. */
+export function withPastRuns(before: RunState, after: RunState): RunState {
+  return new Map([...before, ...[...after].filter(([, value]) => value === SUCCEEDED)])
+}
 
 const Stored = Type.Record(Type.String(), Type.String())
 

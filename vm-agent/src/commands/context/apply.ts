@@ -60,7 +60,7 @@ export function registerApply(program: Command, io: CommandIo): void {
     .option('--dry-run', 'show what would change without writing anything')
     .option('--strict', 'treat warnings as errors, and fail if anything cannot be done')
     .option('--wait <seconds>', 'how long to wait for another apply to finish', decodeSeconds, 0)
-    .option('--force', 'rerun scripts and run-once commands that already ran for this context')
+    .option('--force', 'rerun scripts and run-once commands that already ran on this machine')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: ApplyFlags) =>

@@ -141,7 +141,7 @@ describe('a script in a tree', { tags: ['root'] }, () => {
     expect(JSON.stringify([applied.changes, applied.warnings, applied.runs])).not.toContain('token-12345')
   })
 
-  test('runs once for each context, and again when forced', async () => {
+  test('runs once despite other edits, and again when forced', async () => {
     const root = makeShellTree()
     const deps = depsFor(root)
     const text = '#!/bin/sh.after\necho run >> /runs\nexit\n[amiconfig]\nplugins=cernvm\n'
@@ -152,7 +152,7 @@ describe('a script in a tree', { tags: ['root'] }, () => {
     await applyText(deps, text, { isForced: true })
     expect(readTree(root, 'runs')).toBe('run\nrun\n')
     await applyText(deps, `${text}# another version\n`)
-    expect(readTree(root, 'runs')).toBe('run\nrun\nrun\n')
+    expect(readTree(root, 'runs')).toBe('run\nrun\n')
   })
 
   test('runs directly on the tree if no overlay can be mounted, and reports that it cannot be undone', async () => {
