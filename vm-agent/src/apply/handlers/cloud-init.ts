@@ -5,6 +5,8 @@ import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { throwIfStopped, toApplyError } from '../apply-error.ts'
+import { MERGED_FILE } from '../cloud-init/instance-files.ts'
+import { protectDisks, recordDiskEntries } from '../cloud-init/protect-disks.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
@@ -31,7 +33,7 @@ type Step = ResourceOf<'cloud-init'>
  * disks, set its passwords or run its commands a second time.
  */
 const RUN_MODULES = `alone() {
-  unshare --mount --propagation slave sh -c '[ ! -e "$0" ] || mount --bind /dev/null "$0" && exec "$@"' /var/lib/cloud/instance/cloud-config.txt "$@"
+  unshare --mount --propagation slave sh -c '[ ! -e "$0" ] || mount --bind /dev/null "$0" && exec "$@"' ${MERGED_FILE} "$@"
 }
 code=0; for name; do
   case $name in disk_setup | set_passwords | snap | package_*) how=alone ;; *) how= ;; esac
@@ -55,9 +57,17 @@ export const cloudInitHandler: ResourceHandler<'cloud-init'> = {
       const hint = 'Use an image with cloud-init, or replace these keys with write_files and runcmd.'
       return notRun(`${start}: cloud-init is not installed`, { hint })
     }
+    const { step, warnings, notDone } = await protectDisks(desired, machine)
+    if (step.modules.length === 0) return { action: 'none', warnings, notDone }
+    const key = notDone.length === 0 ? runKey(desired, machine) : ''
     const isBeforeSshd = desired.modules.some((name) => name === 'ssh' || name === 'write_files')
-    const guarded = (target: TargetMachine) => guardSshd(target, desired, isBeforeSshd, () => run(desired, target))
-    return { action: 'run', perform: async (target) => (target.isPreview ? undefined : guarded(target)) }
+    const guarded = (target: TargetMachine) => guardSshd(target, desired, isBeforeSshd, () => run(step, key, target))
+    return {
+      action: 'run',
+      warnings,
+      notDone,
+      perform: async (target) => (target.isPreview ? undefined : guarded(target)),
+    }
   },
 }
 
@@ -69,7 +79,8 @@ function runKey({ modules, config }: Step, { inventory }: TargetMachine): string
   return inventory.digestBytes(`${modules.join(' ')}\n${config.reveal()}`)
 }
 
-async function run(desired: Step, machine: TargetMachine): Promise<Performed | undefined> {
+/** @param key - recorded if the step succeeds; empty if the next apply must try it again anyway */
+async function run(desired: Step, key: string, machine: TargetMachine): Promise<Performed | undefined> {
   const { setting } = machine
   const name = `muster-cloud-init-${randomBytes(8).toString('hex')}`
   const directory = join(setting.stateDirectory, 'run', name)
@@ -82,6 +93,7 @@ async function run(desired: Step, machine: TargetMachine): Promise<Performed | u
   } catch (error) {
     throw toApplyError(error, directory, 'written')
   }
+  await recordDiskEntries(desired, machine)
   const what = `cloud-init (${desired.modules.join(', ')})`
   const result = await machine.effect({ what, undo: [] }, () =>
     runProgram({
@@ -99,7 +111,7 @@ async function run(desired: Step, machine: TargetMachine): Promise<Performed | u
   throwIfStopped(setting.signal)
   if (result === undefined) return undefined
   const kept = await keepOutput(machine, addressOf(desired), result)
-  machine.recordRun(addressOf(desired), isDone ? runKey(desired, machine) : '', kept)
+  machine.recordRun(addressOf(desired), isDone ? key : '', kept)
   if (isDone) return undefined
   const hint = 'See /var/log/cloud-init.log for the reason, then apply again.'
   return { notDone: [{ reason: `${what} ${describeRun(kept)}`, needsRoot: false, hint }] }

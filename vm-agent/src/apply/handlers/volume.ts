@@ -107,7 +107,7 @@ async function locate(desired: Volume, machine: TargetMachine, waitedMs: number)
   const { serial, path } = source
   const links = serial === undefined ? [] : await machine.tree.names(BY_ID)
   const link = links.find((name) => name.includes(serial ?? '') && !/-part\d+$/.test(name))
-  if (link !== undefined) return probe(machine, await resolveOn(machine, `${BY_ID}/${link}`))
+  if (link !== undefined) return probeDevice(machine, await resolveOn(machine, `${BY_ID}/${link}`))
   const byUuid = [
     'blkid',
     '--cache-file=/dev/null',
@@ -115,15 +115,15 @@ async function locate(desired: Volume, machine: TargetMachine, waitedMs: number)
     `--match-token=UUID=${volumeUuid(desired.id)}`,
   ] as const
   const [known] = (await outputOf(machine, byUuid))?.split('\n') ?? []
-  if (known !== undefined) return probe(machine, known)
+  if (known !== undefined) return probeDevice(machine, known)
   // Device names change with the order of attachment, so a path is trusted only for a disk that looks like a new volume.
   if (!desired.isNew || path === undefined || (serial !== undefined && waitedMs < SERIAL_TIMEOUT_MS)) return undefined
-  const guessed = await probe(machine, path)
+  const guessed = await probeDevice(machine, path)
   return guessed?.signature.size === 0 && isLargeEnough(guessed, desired) ? guessed : undefined
 }
 
-/** @returns undefined if the device is missing or unreadable */
-async function probe(machine: TargetMachine, device: string): Promise<Device | undefined> {
+/** Reads a block device's size and signature. @returns undefined if the device is missing or unreadable */
+export async function probeDevice(machine: TargetMachine, device: string): Promise<Device | undefined> {
   const bytes = Number(await outputOf(machine, ['blockdev', '--getsize64', device]))
   // blkid ends the same way for a blank device as for one that it cannot read.
   const read = await outputOf(machine, ['dd', `if=${device}`, 'of=/dev/null', 'bs=1M', 'count=1', 'status=none'])
@@ -204,7 +204,7 @@ async function format(desired: Volume, { device }: Device, machine: TargetMachin
   const result = await machine.runTool({ argv, timeoutMs: WORK_TIMEOUT_MS })
   // systemd unmounts a device that udev has not announced.
   await machine.runTool({ argv: ['udevadm', 'trigger', '--settle', device] })
-  const formatted = result.exitCode === 0 ? await probe(machine, device) : undefined
+  const formatted = result.exitCode === 0 ? await probeDevice(machine, device) : undefined
   if (formatted === undefined || formatted.signature.size === 0)
     return failed({ reason: `the volume ${desired.name} could not be formatted: ${firstLineOf(result)}` })
   return carryOut(await inspectFound(desired, formatted, machine), machine)
@@ -225,7 +225,7 @@ async function grow({ name, sizeGiB }: Volume, device: string, machine: TargetMa
   const rescan = `/sys/class/block/${posix.basename(device)}/device/rescan`
   await machine.runTool({ argv: ['sh', '-c', '[ ! -e "$1" ] || echo 1 >"$1"', 'rescan', rescan] })
   const result = await machine.runTool({ argv: ['resize2fs', device], timeoutMs: WORK_TIMEOUT_MS })
-  const now = await probe(machine, device)
+  const now = await probeDevice(machine, device)
   if (result.exitCode === 0 && now !== undefined && isLargeEnough(now, { sizeGiB })) return undefined
   const why = result.exitCode === 0 ? 'its device has not grown yet' : `resize2fs ${device} failed`
   return { warnings: [{ code: 'not-grown', message: `the volume ${name} is smaller than ${sizeGiB} GiB: ${why}` }] }

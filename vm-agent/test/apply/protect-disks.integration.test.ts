@@ -1,0 +1,98 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
+import { expect, test } from 'vitest'
+import { rollbackApply } from '../../src/apply/rollback.ts'
+import { applyAs, depsFor, ORIGIN } from './apply-fixture.ts'
+import { fillTree, MINIMAL, makeTree, readTree } from './tree-fixture.ts'
+
+const FORMAT = 'fs_setup: [{ device: /dev/vdb, filesystem: ext4, partition: none, overwrite: true }]'
+
+/** Stand-ins for the system's tools. `/dev/vdc` and `/dev/vdb2` are blank, and all other devices hold data. */
+const TOOLS = {
+  'cloud-init': 'cat "$CLOUD_CFG" >"$0.config"',
+  unshare: 'while [ "$1" != cloud-init ]; do shift; done; exec "$@"',
+  blockdev: 'echo 1073741824',
+  dd: 'true',
+  blkid: 'case $3 in /dev/vdc) exit 2 ;; /dev/vdb2) echo PART_ENTRY_NUMBER=2 ;; *) echo TYPE=ext4 ;; esac',
+}
+
+function createMachine() {
+  const tools = Object.entries(TOOLS).map(([name, code]) => [
+    `usr/bin/${name}`,
+    { text: `#!/bin/sh\n${code}\n`, mode: 0o755 },
+  ])
+  const root = makeTree({ ...MINIMAL, ...Object.fromEntries(tools) })
+  const deps = depsFor(root)
+  /** `given` is the configuration that cloud-init got; empty if it did not run. */
+  const apply = async (text: string, isForced = false) => {
+    writeFileSync(join(root, 'usr/bin/cloud-init.config'), '')
+    const step: Resource = {
+      kind: 'cloud-init',
+      name: 'storage',
+      modules: ['disk_setup'],
+      config: new Secret(text),
+      timeoutSeconds: 60,
+      origin: ORIGIN,
+    }
+    const result = await applyAs(deps, text, [step], {
+      isLive: true,
+      isRoot: true,
+      isForced,
+      path: `${root}/usr/bin:${SYSTEM_PATH}`,
+    })
+    return { ...result, given: readTree(root, 'usr/bin/cloud-init.config') }
+  }
+  return { root, deps, apply }
+}
+
+test.each(['switch', 'undo', 'forced apply'])('a disk is not formatted again after one %s', async (event) => {
+  const { deps, apply } = createMachine()
+  expect((await apply(FORMAT)).given).toBe(FORMAT)
+  if (event === 'switch') await applyAs(deps, 'other', [])
+  if (event === 'undo') await rollbackApply(deps)
+  expect(await apply(FORMAT, event === 'forced apply')).toMatchObject({
+    given: '',
+    notDone: [],
+    warnings: [{ code: 'kept' }],
+  })
+})
+
+test('a disk that cloud-init has formatted at boot is not formatted again', async () => {
+  const { root, apply } = createMachine()
+  fillTree(root, {
+    'var/lib/cloud/instance/cloud-config.txt': `#cloud-config\n\n# from 1 files\n---\n${FORMAT}\n...\n`,
+  })
+  expect(await apply(FORMAT)).toMatchObject({ given: '', notDone: [] })
+})
+
+test.each([
+  'fs_setup: [{ device: /dev/vdb, filesystem: xfs, partition: none }]',
+  'fs_setup: [{ device: /dev/vdb, filesystem: xfs, partition: null }]',
+  'fs_setup: [{ device: /dev/vdb, filesystem: ext4, partition: 1, label: new }]',
+  'fs_setup: [{ device: /dev/vdb, filesystem: xfs, replace_fs: ext4 }]',
+  'fs_setup: [{ device: /dev/vdb, cmd: mkfs /dev/vdb }]',
+  'fs_setup: [{ device: ephemeral0.1, filesystem: xfs }]',
+  'disk_setup: { /dev/vdb: { layout: remove } }',
+  'device_aliases: { data: /dev/vdb }\ndisk_setup: { data: { layout: true, overwrite: true } }',
+])('a later %j is refused', async (text) => {
+  const { apply } = createMachine()
+  await apply(FORMAT)
+  expect(await apply(text)).toMatchObject({
+    given: '',
+    notDone: [{ reason: expect.stringContaining('may hold data') }],
+  })
+})
+
+test.each(['/dev/vdc, partition: none', '/dev/vdb, partition: 2', '/dev/vdb, partition: auto'])(
+  'an added entry for %s runs without the earlier one',
+  async (target) => {
+    const { apply } = createMachine()
+    await apply(FORMAT)
+    const { given } = await apply(FORMAT.replace(']', `, { device: ${target}, filesystem: xfs }]`))
+    expect(given).toContain('xfs')
+    expect(given).not.toContain('ext4')
+  },
+)
