@@ -31,8 +31,7 @@ for attempt in 1 2 3 4 5; do rm -rf "$0" && break; chmod -R u+rwx "$0"; sleep 1;
  *
  * @throws {DemoError} usage - no temporary folder is suitable
  */
-export async function createTemporaryFolder(): Promise<DemoFolder> {
-  const { TMPDIR, XDG_RUNTIME_DIR } = process.env
+export async function createTemporaryFolder({ TMPDIR, XDG_RUNTIME_DIR }: NodeJS.ProcessEnv): Promise<DemoFolder> {
   for (const candidate of [TMPDIR, '/var/tmp', '/tmp', XDG_RUNTIME_DIR, '/dev/shm']) {
     const parent = candidate ? await realpath(candidate).catch(() => '') : ''
     const path = PLAIN_PATH.test(parent) && (await mkdtemp(join(parent, 'muster-demo-')).catch(() => undefined))

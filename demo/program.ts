@@ -4,6 +4,8 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { TIMEOUT_MS } from './poll.ts'
 
 /** A running child process. */
 export interface RunningProgram {
@@ -89,15 +91,15 @@ export async function runToEnd(
     },
   })
   const kill = () => void program.kill()
-  const timer = options.timeoutMs === undefined ? undefined : setTimeout(kill, options.timeoutMs)
-  signal.addEventListener('abort', kill)
+  const limit = timeoutSignal(systemClock, options.timeoutMs ?? TIMEOUT_MS, signal)
+  limit.signal.addEventListener('abort', kill)
   try {
     const code = await program.ended
     signal.throwIfAborted()
     return { code, lines }
   } finally {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', kill)
+    limit.cancel()
+    limit.signal.removeEventListener('abort', kill)
   }
 }
 

@@ -25,9 +25,9 @@ const isLinux = process.platform === 'linux'
 const write = (line: string) => void process.stdout.write(`${line}\n`)
 
 /** `npm start`: runs the whole system on this computer. Its parts stop in the reverse order of their start. */
-async function runDemo(options: DemoOptions, stop: AbortSignal): Promise<number> {
+async function runDemo(options: DemoOptions, env: NodeJS.ProcessEnv, stop: AbortSignal): Promise<number> {
   await using parts = new AsyncDisposableStack()
-  const temporary = parts.use(await createTemporaryFolder()).path
+  const temporary = parts.use(await createTemporaryFolder(env)).path
   const folder = options.dataFolder === undefined ? temporary : parts.use(await openDataFolder(options.dataFolder)).path
   const ended = parts.adopt(new AbortController(), (controller) => controller.abort())
   const signal = AbortSignal.any([stop, ended.signal])
@@ -57,7 +57,7 @@ async function runDemo(options: DemoOptions, stop: AbortSignal): Promise<number>
   write('Starting a cluster on two clouds …')
   const machine = await startMachine({ folder: join(folder, 'machine'), coordinatorUrl: coordinator.url, previousUrl })
   parts.defer(machine.stop)
-  const cluster = parts.use(await startCluster({ account, folder, temporary, slurm: preparing, signal }))
+  const cluster = parts.use(await startCluster({ account, folder, temporary, slurm: preparing, env, signal }))
   const slurm = await preparing
   const cli = await createCli({ temporary, account, cluster, slurm, write, signal })
   const demo = { temporary, coordinator, account, machine, cluster, slurm, cli, write, signal }
@@ -127,7 +127,7 @@ now.addEventListener('abort', () => process.exit(EXIT.failed))
 try {
   const options = parseDemoOptions(process.argv.slice(2))
   if (options.isHelp) process.stdout.write(DEMO_HELP)
-  else process.exitCode = await runDemo(options, drain)
+  else process.exitCode = await runDemo(options, process.env, drain)
 } catch (error) {
   if (drain.aborted) process.exitCode = EXIT.done
   else if (!(error instanceof DemoError)) throw error

@@ -13,7 +13,7 @@ import { DemoError } from '../demo-error.ts'
 import { MACHINES_LOCK } from '../folder.ts'
 import { pollUntil } from '../poll.ts'
 import { formatExports, type RunningProgram, runToEnd, startProgram, writeScript } from '../program.ts'
-import { createClusterHome, locateCondaForge } from '../slurm/home.ts'
+import { createClusterHome } from '../slurm/home.ts'
 import type { DemoSlurm } from '../slurm/prepare.ts'
 import type { SlurmSite } from '../slurm/site.ts'
 import { enrollCloud, machinesFolderOf, startCloudAgent } from './cloud.ts'
@@ -35,6 +35,7 @@ export interface DemoClusterOptions {
   readonly temporary: string
   /** Slurm is downloaded while the clouds enroll. */
   readonly slurm: Promise<DemoSlurm>
+  readonly env: NodeJS.ProcessEnv
   readonly signal: AbortSignal
 }
 
@@ -83,10 +84,7 @@ export async function startCluster(options: DemoClusterOptions): Promise<DemoClu
 
   const machines = () => findMachines(clouds.map(machinesFolderOf))
   const hasHead = async () => (await machines()).some(({ service }) => service === 'head')
-  if (site !== undefined) {
-    await createClusterHome(site)
-    await locateCondaForge(site, signal)
-  }
+  if (site !== undefined) await createClusterHome(site, options.env, signal)
   await waitFor("The cluster's head", hasHead, agents, signal)
   if (site !== undefined) await waitFor('Slurm', () => acceptsJobs(site, signal), agents, signal)
   const running = parts.move()

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { appendFile, cp, writeFile } from 'node:fs/promises'
+import { cp, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
@@ -8,7 +8,7 @@ import type { SlurmSite } from './site.ts'
 
 const MIRRORS_FILE = '.config/muster/mirrors'
 /** The user's settings for downloads, which her jobs need because they run on her computer. */
-const DOWNLOAD_VARIABLES = /^((https?|all|no)_proxy|PIP_INDEX_URL|UV_(DEFAULT_INDEX|INDEX_URL)|CONDA_CHANNEL_ALIAS)$/i
+const DOWNLOAD_VARIABLES = /^((https?|all|no)_proxy|PIP_INDEX_URL|UV_(DEFAULT_INDEX|INDEX_URL))$/i
 const LOOKUP_TIMEOUT_MS = 60_000
 
 /** The file that sets up a login or a job on the cluster. Jobs read it again, because /etc/profile resets PATH. */
@@ -17,14 +17,15 @@ export function profileOf({ folder }: SlurmSite): string {
 }
 
 /** Creates the home that the head and the workers share, so that jobs write nothing to the user's own. */
-export async function createClusterHome(site: SlurmSite): Promise<void> {
+export async function createClusterHome(site: SlurmSite, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<void> {
   const home = join(site.folder, 'home')
   const certificates = join(site.folder, 'ca.pem')
   // Slim images have no certificates, but Node.js does.
   const system = existsSync('/etc/ssl/certs') ? getCACertificates('system') : []
   await writeFile(certificates, [...new Set([...getCACertificates('default'), ...system]), ''].join('\n'))
   const variables = {
-    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => DOWNLOAD_VARIABLES.test(name))),
+    ...Object.fromEntries(Object.entries(env).filter(([name]) => DOWNLOAD_VARIABLES.test(name))),
+    CONDA_CHANNEL_ALIAS: env['CONDA_CHANNEL_ALIAS'] || (await findCondaForge(signal)),
     HOME: home,
     PATH: site.path,
     SLURM_CONF: site.config,
@@ -37,11 +38,9 @@ export async function createClusterHome(site: SlurmSite): Promise<void> {
   if (existsSync(mirrors)) await cp(mirrors, join(home, MIRRORS_FILE), { dereference: true })
 }
 
-/** Adds conda-forge's address to the profile. If it is unreachable, the first job that needs it reports that. */
-export async function locateCondaForge(site: SlurmSite, signal: AbortSignal): Promise<void> {
-  if (process.env['CONDA_CHANNEL_ALIAS']) return
+/** Returns the base URL of conda-forge. If it is unreachable, the first job that needs it reports that. */
+async function findCondaForge(signal: AbortSignal): Promise<string | undefined> {
   const args = ['--use-env-proxy', '--use-system-ca', join(import.meta.dirname, 'find-conda-forge.ts')]
   const { lines } = await runToEnd({ program: process.execPath, args, timeoutMs: LOOKUP_TIMEOUT_MS }, signal)
-  const url = lines.find((line) => /^https:\S+$/.test(line))
-  await appendFile(profileOf(site), `${formatExports({ CONDA_CHANNEL_ALIAS: url }).join('\n')}\n`)
+  return lines.find((line) => /^https:\S+$/.test(line))
 }

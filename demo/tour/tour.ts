@@ -42,7 +42,9 @@ async function pair({ machine, account, cli, check, waitFor, write, signal }: To
   const pin = await machine.findPin(signal)
   if (pin === undefined)
     throw new DemoError('tour-failed', 'The machine is already paired', { hint: 'Use a new --data folder, or none.' })
-  const guess = await cli.run(`muster pair ${pin.slice(0, -1)}${pin.endsWith('B') ? 'C' : 'B'} --yes`)
+  const guess = await cli.run(
+    `muster pair ${pin.slice(0, -1)}${pin.endsWith('B') ? 'C' : 'B'} --context ${CONTEXT} --yes`,
+  )
   check('a PIN with one wrong letter is rejected', guess.code !== 0 && guess.lines.join().includes('pin-wrong'))
 
   const command = `muster pair ${pin} --context ${CONTEXT} --yes`
@@ -54,6 +56,6 @@ async function pair({ machine, account, cli, check, waitFor, write, signal }: To
   for (const { claim, passed } of await checkAliceTree(machine.root)) check(claim, passed)
   await waitFor('the coordinator lists the machine with its context', async () => {
     const { items } = await account.api.machines.list({ signal })
-    return items.some(({ status }) => status?.context?.name === CONTEXT)
+    return items.some(({ status }) => `muster/${status?.context?.name}` === CONTEXT)
   })
 }

@@ -23,7 +23,9 @@ describe('the demo', { tags: ['apt'], timeout: LONG.timeoutMs }, () => {
     const job = 'mkdir -p job && cd job && muster run -- printenv SLURMD_NODENAME </dev/null'
     await using first = startDemo(['--idle', '--data', data.path])
     await using other = startDemo(['--idle'])
-    await outputOf(await first.printed(SCREEN.pin).then((pin) => first.shell(`muster pair ${pin} --yes`)))
+    await outputOf(
+      await first.printed(SCREEN.pin).then((pin) => first.shell(`muster pair ${pin} --context muster/desktop --yes`)),
+    )
     await other.printed(SCREEN.path)
     for (const output of await Promise.all([first, other].map((demo) => outputOf(demo.shell(job)))))
       expect(output).toMatch(/^worker-/)

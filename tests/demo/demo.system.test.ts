@@ -25,7 +25,7 @@ function readExamples(page: string): readonly string[] {
   return blocks.map((block) => block.replaceAll(/^npm .*\n/gm, '')).filter((block) => block !== '')
 }
 
-describe("a newcomer's first quarter of an hour", {
+describe('a newcomer', {
   tags: ['apt', 'chromium', 'script'],
   timeout: LONG.timeoutMs,
 }, () => {
@@ -38,11 +38,11 @@ describe("a newcomer's first quarter of an hour", {
   /** Runs commands on a terminal, and confirms whatever they ask. */
   async function type(commands: string): Promise<string> {
     const shell = demo.shell(`script -qec ${quoteShell(`set -e\n${commands}`)} /dev/null`, work)
-    let answered = 0
+    let confirmed = 0
     shell.child.stdout?.on('data', () => {
-      const prompts = [...shell.stdout().matchAll(/\[y\/N\]|[Tt]ype "?(demo|head-0)/g)]
-      for (const [, name = 'y'] of prompts.slice(answered)) shell.child.stdin?.write(`${name}\n`)
-      answered = prompts.length
+      const prompts = shell.stdout().match(/\[y\/n\]/gi)?.length ?? 0
+      shell.child.stdin?.write('y\n'.repeat(prompts - confirmed))
+      confirmed = prompts
     })
     const { code, stdout } = await shell.ended
     expect(code, stdout).toBe(0)
@@ -155,7 +155,7 @@ describe("a newcomer's first quarter of an hour", {
   test('the commands of the README work as printed', async () => {
     const filter = (path: string) => !/\.png$|\/(fits|job-\d+)$/.test(path)
     cpSync(join(PROJECT_ROOT, 'examples'), join(work, 'examples'), { recursive: true, filter })
-    await run('muster machine unpair muster-vm --yes')
+    await run('muster machine delete muster-vm --yes')
     const pin = await demo.printed(/new PIN: (\S+)/)
     const output = await type(readExamples('README.md').join('').replace('WDJB-MJHT', pin))
     expect(read(work, 'examples/analysis/pendulum.png')).toContain('PNG')
