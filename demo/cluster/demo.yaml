@@ -17,5 +17,5 @@ services:
     dependsOn: [head]
 clouds:
   - { agent: meadow, weight: 2, max: 2 } # the head and one worker
-  - { agent: harbor, openAfterSeconds: 5, closeAfterSeconds: 10 } # typically 120 and 900
+  - { agent: harbor }
 budget: { amount: 50, currency: EUR, per: day } # the demo's prices are made up

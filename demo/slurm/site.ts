@@ -79,7 +79,7 @@ function formatConfig(folder: string, plugins: string): string {
     `SlurmdUser=${process.getuid?.()}`,
     `PluginDir=${plugins}`,
     // A requeued job waits until its credential has expired, which takes two minutes by default.
-    'AuthInfo=socket=@OWN@/munge,cred_expire=30',
+    'AuthInfo=socket=@OWN@/munge,cred_expire=15',
     'SlurmdSpoolDir=@OWN@',
     'SlurmdPidFile=@OWN@/slurmd.pid',
     'SlurmctldPidFile=@OWN@/slurmctld.pid',

@@ -8,6 +8,8 @@ export interface Checker {
   check(claim: string, passed: boolean): void
   /** Waits until a claim is true. @throws {DemoError} tour-failed - it timed out, and the next steps depend on it */
   waitFor(claim: string, isTrue: () => Promise<boolean>): Promise<void>
+  /** Prints and runs a command, whose long output appears only if it fails. @throws {DemoError} tour-failed */
+  perform(command: string, folder?: string): Promise<void>
   countFailures(): number
 }
 
@@ -15,7 +17,7 @@ export interface Checker {
 export type Tour = RunningDemo & Checker
 
 /** Creates a checker that prints to `write`. */
-export function createChecker({ write, signal }: Pick<RunningDemo, 'write' | 'signal'>): Checker {
+export function createChecker({ cli, write, signal }: RunningDemo): Checker {
   let failures = 0
   const check = (claim: string, passed: boolean) => {
     if (!passed) failures++
@@ -29,6 +31,11 @@ export function createChecker({ write, signal }: Pick<RunningDemo, 'write' | 'si
       check(`${claim} (${Math.round((systemClock.monotonic() - startedAt) / 1000)} s)`, passed)
       if (!passed)
         throw new DemoError('tour-failed', 'The tour cannot continue', { hint: 'To keep its logs, add --data DIR.' })
+    },
+    async perform(command, folder) {
+      write(`$ ${command}`)
+      const { code, lines } = await cli.run(command, folder)
+      if (code !== 0) throw new DemoError('tour-failed', [...lines, 'The tour cannot continue'].join('\n'))
     },
     countFailures: () => failures,
   }

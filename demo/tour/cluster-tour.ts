@@ -7,7 +7,7 @@ import type { Tour } from './checker.ts'
 
 /** The first cloud has capacity for one worker, so the second one overflows. */
 const WORKERS = 2
-const IDLE_SECONDS = 10
+const IDLE_SECONDS = 20
 
 /** Occupies a whole worker until the tour creates `finish`. It records each of its starts, and its end. */
 const JOB = `#!/bin/sh
@@ -21,12 +21,12 @@ touch "done-$SLURM_ARRAY_TASK_ID"
 export async function runClusterTour(tour: Tour): Promise<void> {
   await (tour.slurm.site === undefined ? scaleByHand(tour) : scaleWithQueue(tour))
   tour.write('\n# Delete the cluster')
-  tour.check('it is deleted', (await tour.cli.show('muster down demo --yes --delete-data')).code === 0)
+  await tour.perform('muster down demo --yes --delete-data')
   await tour.waitFor('no machine is running', async () => (await tour.cluster.machines()).length === 0)
 }
 
 async function scaleWithQueue(tour: Tour): Promise<void> {
-  const { cli, check, waitFor, write } = tour
+  const { cli, perform, waitFor, write } = tour
   const folder = join(tour.temporary, 'jobs')
   const readStarts = async () => (await readFile(join(folder, 'starts'), 'utf8').catch(() => '')).match(/\S+/g) ?? []
   await shortenIdleTimeout(tour)
@@ -35,7 +35,7 @@ async function scaleWithQueue(tour: Tour): Promise<void> {
   write('\n# Submit more jobs than the first cloud has capacity for')
   await mkdir(folder)
   await writeFile(join(folder, 'job.sh'), JOB)
-  check('Slurm accepted them', (await cli.show(`sbatch --array=1-${WORKERS} job.sh`, folder)).code === 0)
+  await perform(`sbatch --array=1-${WORKERS} job.sh`, folder)
   await waitForOverflow(tour)
   await waitFor('each worker runs a job', async () => new Set(await readStarts()).size >= WORKERS)
   await cli.show('squeue --format="%.6i %.9T %N"')
@@ -54,10 +54,7 @@ async function scaleWithQueue(tour: Tour): Promise<void> {
 }
 
 async function scaleByHand(tour: Tour): Promise<void> {
-  const scale = async (count: number) => {
-    const { code } = await tour.cli.show(`muster cluster scale demo worker=${count} --yes`)
-    if (code !== 0) throw new DemoError('tour-failed', 'The cluster could not be scaled')
-  }
+  const scale = (count: number) => tour.perform(`muster cluster scale demo worker=${count} --yes`)
   tour.write('\n# Request more workers than the first cloud has capacity for')
   await scale(WORKERS)
   await waitForOverflow(tour)
@@ -68,11 +65,11 @@ async function scaleByHand(tour: Tour): Promise<void> {
   await tour.waitFor('one worker remains', async () => (await listWorkers(tour)).length === 1)
 }
 
-async function shortenIdleTimeout({ cluster, cli, check, write }: Tour): Promise<void> {
+async function shortenIdleTimeout({ cluster, perform, write }: Tour): Promise<void> {
   write(`\n# Change the definition, so that idle workers are deleted after ${IDLE_SECONDS} s`)
   const text = await readFile(cluster.definitionFile, 'utf8')
   await writeFile(cluster.definitionFile, text.replace(/idleSeconds: \d+/, `idleSeconds: ${IDLE_SECONDS}`))
-  check('the change is applied', (await cli.show('muster up --yes')).code === 0)
+  await perform('muster up --yes')
 }
 
 async function killCoordinator({ coordinator, write }: Tour): Promise<void> {
@@ -112,11 +109,11 @@ async function killWorker(tour: Tour): Promise<void> {
 async function showScalingEvents({ account, cluster, waitFor, write, signal }: Tour): Promise<void> {
   const read = () => account.api.clusters.log(cluster.id, { after: 0, signal })
   await waitFor('it has the events that it missed', async () => {
-    const events = await read()
-    return ['opened harbor', 'closed harbor'].every((start) => events.some(({ text }) => text.startsWith(start)))
+    const emptied = (await read()).filter(({ text }) => /^Scaling worker \d+ → 0/.test(text))
+    return ['meadow', 'harbor'].every((name) => emptied.some(({ cloud }) => cloud === name))
   })
   for (const { cloud, text } of (await read()).toSorted((one, other) => compareStrings(one.at, other.at)))
-    if (/^(opened|closed|Scaling) /.test(text)) write(`  ${cloud}  ${text}`)
+    if (text.startsWith('Scaling ')) write(`  ${cloud}  ${text}`)
 }
 
 async function listWorkers({ cluster }: Tour): Promise<readonly ClusterMachine[]> {

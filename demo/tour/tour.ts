@@ -37,7 +37,7 @@ async function runJobs({ slurm, cli, temporary, check, write }: Tour): Promise<v
   check(hasPlot ? `the plot came back from Slurm: ${PLOT}` : 'there is no plot', hasPlot)
 }
 
-async function pair({ machine, account, cli, check, waitFor, write, signal }: Tour): Promise<void> {
+async function pair({ machine, account, cli, check, perform, waitFor, write, signal }: Tour): Promise<void> {
   write('\n# Pair a machine with the PIN on its console')
   const pin = await machine.findPin(signal)
   if (pin === undefined)
@@ -47,12 +47,7 @@ async function pair({ machine, account, cli, check, waitFor, write, signal }: To
   )
   check('a PIN with one wrong letter is rejected', guess.code !== 0 && guess.lines.join().includes('pin-wrong'))
 
-  const command = `muster pair ${pin} --context ${CONTEXT} --yes`
-  write(`$ ${command}`)
-  const { code, lines } = await cli.run(command)
-  // The plan and its steps fill several screens.
-  if (code !== 0) write(lines.join('\n'))
-  check('the machine applied the context', code === 0)
+  await perform(`muster pair ${pin} --context ${CONTEXT} --yes`)
   for (const { claim, passed } of await checkAliceTree(machine.root)) check(claim, passed)
   await waitFor('the coordinator lists the machine with its context', async () => {
     const { items } = await account.api.machines.list({ signal })

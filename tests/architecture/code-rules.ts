@@ -2,7 +2,7 @@ import type { Rule } from './import-rules.ts'
 import { type Finding, lineAt, visit } from './source.ts'
 import { isTest } from './workspaces.ts'
 
-const ENTRY_FILE = /(^|\/)src\/main\.tsx?$|^bin\/|(^|\/)vite(st)?\.config\.ts$/
+const ENTRY_FILE = /(^|\/)src\/main\.tsx?$|^bin\/|^demo\/start\.ts$|(^|\/)vite(st)?\.config\.ts$/
 
 /** `process.env` is read only in entry files, in tests, and for the proxy, which no request may forget. */
 export const environmentIsReadInEntryFiles: Rule = (file) => {

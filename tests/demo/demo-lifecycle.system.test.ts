@@ -56,7 +56,7 @@ describe('the demo', { tags: ['apt'], timeout: LONG.timeoutMs }, () => {
     const { code, stdout, stderr } = await demo.program.ended
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' })
     expect(stdout).toMatch(
-      /applied the context.*overflowed to harbor.*replacement has joined.*one worker remains.*ran no jobs/s,
+      /lists the machine.*overflowed to harbor.*replacement has joined.*one worker remains.*ran no jobs/s,
     )
   })
 })
