@@ -6,7 +6,6 @@ import { StoreError, type StoreErrorCode } from './store/store-error.ts'
 
 const STORE_EXITS: Readonly<Record<StoreErrorCode, ExitCode>> = {
   'too-new': EXIT.badConfig,
-  'too-old': EXIT.badConfig,
   'not-migrated': EXIT.badConfig,
   unusable: EXIT.internal,
   'not-empty': EXIT.notPermitted,

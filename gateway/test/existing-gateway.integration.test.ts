@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
-import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
@@ -13,7 +12,6 @@ import { runOnGateway } from '../src/access/gateway-ssh.ts'
 import type { GatewayDeps } from '../src/deps.ts'
 import { ensureGateway } from '../src/ensure-gateway.ts'
 import type { GatewayJob } from '../src/gateway-job.ts'
-import { saveLocalGateway } from '../src/local/layout.ts'
 import { inspectGateway } from '../src/remote/inspect-gateway.ts'
 
 const ID = 'gw0123456789'
@@ -133,16 +131,6 @@ test('a passing error does not end the setup', async () => {
 
 test('a state volume that a list omits does not count as gone', async () => {
   await expect(createGateway().ensure()).rejects.toThrow('the cloud does not list its state volume')
-})
-
-test('state in an older format is refused, in a cloud and on this computer', async () => {
-  const { deps, addVolume, inspect, ensure } = createGateway()
-  await addVolume({ ...STATE, name: volumeName(ID, 'state', 1) })
-  await expect(inspect()).rejects.toThrow('older Muster')
-  await expect(ensure(true)).rejects.toThrow('older Muster')
-  await saveLocalGateway(deps, { id: ID, hasCoordinator: true, ports: { agent: 1, pages: 2, api: 3, mesh: 4 } })
-  const local = { id: ID, coordinator: { type: 'own', login: 'ada' }, driverSettings: {}, isEmulated: false } as const
-  await expect(ensureGateway(deps, local)).rejects.toThrow('older Muster')
 })
 
 test('an instance that never came up is replaced once the user adds the setting in the hint', async () => {

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
@@ -156,21 +156,6 @@ test('a clouds.yaml in the folder cannot redirect the password of a known cloud'
   expect(requests).toBe(0)
   await muster(`volume list --accept-endpoint ${thief.url}/identity/v3`)
   expect(requests).toBeGreaterThan(0)
-})
-
-test('the state of an earlier version is refused and left untouched, and its gateway can be removed by ID', async () => {
-  const { server, cli, muster, addGateway } = await startProject()
-  await addGateway()
-  const text = JSON.stringify({ version: 1, clouds: { site: { gateway: GATEWAY } } })
-  const file = cli.file('config/muster/up.json', text)
-  for (const args of ['up --yes', 'down --yes'])
-    expect(await muster(args)).toMatchObject({ code: 78, stderr: expect.stringContaining('from an earlier version') })
-  expect(await muster(`down --gateway ${GATEWAY} --yes`)).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining(`muster up --gateway ${GATEWAY}`),
-  })
-  expect([server.machines().length, server.volumes.all().length]).toEqual([0, 1])
-  expect(readFileSync(file, 'utf8')).toBe(text)
 })
 
 test("a community's image can be named by a user who reads the plan, and otherwise needs the ID in the error", async () => {

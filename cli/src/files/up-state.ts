@@ -1,12 +1,9 @@
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { isLocked, withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
@@ -91,21 +88,6 @@ export function updateSavedCluster(
     ...state,
     clusters: { ...state.clusters, [name]: change(entryOf(state.clusters, name)) },
   }))
-}
-
-/**
- * Refuses to work beside the state of an earlier Muster, whose gateways would go on running unnoticed.
- *
- * @param gateway - the value of `--gateway`, which needs no state
- * @throws {CliError} bad-credentials-file
- */
-export async function refuseOldState(deps: CliDeps, gateway: string | undefined): Promise<void> {
-  const old = join(deps.environment.configFolder, 'up.json')
-  if (gateway !== undefined || !existsSync(old) || existsSync(pathOf(deps))) return
-  const ids = (await readIfPresent(old)).match(/gw[0-9a-f]{10}/g) ?? []
-  throw new CliError('bad-credentials-file', `${old} is from an earlier version of Muster, and was left untouched`, {
-    hint: `Remove its gateways (${ids.join(', ') || 'none'}) with "muster down --gateway ID", which keeps their volumes. Then adopt those with "muster up --gateway ID", or delete the file.`,
-  })
 }
 
 /** Runs `work` while no other `up` or `down` runs on this computer. Two at once would each create a gateway. */

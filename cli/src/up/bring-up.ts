@@ -17,7 +17,7 @@ import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { reportStarted, type StartedDeployment, signDraft } from '../clusters/deploy.ts'
 import { draftJson } from '../clusters/format-deployment.ts'
 import type { CliDeps } from '../deps.ts'
-import { refuseOldState, updateSavedCluster, withUpLock } from '../files/up-state.ts'
+import { updateSavedCluster, withUpLock } from '../files/up-state.ts'
 import { htcondor } from '../jobs/cluster/htcondor.ts'
 import { slurm } from '../jobs/cluster/slurm.ts'
 import { isKeyOf } from '../ssh/own-user.ts'
@@ -53,7 +53,6 @@ interface SignedRun extends UpRun {
 
 /** `muster up`: plans, asks, sets up the gateways, signs what was confirmed, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
-  await refuseOldState(deps, flags.gateway)
   if (flags.printRole === true) return await printRole(deps, flags)
   if (flags.dryRun === true) return await preview(deps, await propose(deps, argument, flags), flags)
   const run = await withUpLock(deps, async () => {

@@ -4,7 +4,7 @@ import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { Infrastructure, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { findQemu } from '@muster/clouds/drivers/local/machines.ts'
 import { SMALLEST_MACHINE } from '@muster/clouds/drivers/local/sizes.ts'
-import { filesOf, readLocalGateway, readUsableLocalGateway, recordPath } from '@muster/gateway/local/layout.ts'
+import { filesOf, readLocalGateway, recordPath } from '@muster/gateway/local/layout.ts'
 import { findExecutable, findProcess, isCurrent, stopProcess } from '@muster/gateway/local/processes.ts'
 import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -34,7 +34,6 @@ export function requireLinux({ environment: { platform } }: Pick<CliDeps, 'envir
 
 /** Checks QEMU and the background processes. @throws {VmError} no-hypervisor; {CliError} not-found */
 export async function surveyComputer(deps: CliDeps, hasCoordinator: boolean): Promise<LocalSurvey> {
-  await readUsableLocalGateway(deps)
   const qemu = await findQemu(hostOf(deps), deps.signal)
   const processes: LocalSurvey['processes'][number][] = []
   for (const name of programsOf(hasCoordinator)) {

@@ -16,7 +16,7 @@ import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { loadUpState, refuseOldState, type SavedCloud, updateUpState, withUpLock } from '../files/up-state.ts'
+import { loadUpState, type SavedCloud, updateUpState, withUpLock } from '../files/up-state.ts'
 import { isInvited } from '../ssh/invitation.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
@@ -33,7 +33,6 @@ type Kept = Pick<KeptVolume, 'name' | 'cloud' | 'sizeGiB'> & Partial<Pick<KeptVo
 
 /** `muster down`: deletes a cluster, and the gateways that nothing else uses. @throws {CliError}; {CloudError} */
 export async function takeDown(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
-  await refuseOldState(deps, flags.gateway)
   const work = async () => await carryOut(deps, await planDown(deps, name, flags), flags)
   // Draining can take hours, and without gateways there is nothing for the lock to protect.
   const hasGateways = Object.keys((await loadUpState(deps)).clouds).length > 0

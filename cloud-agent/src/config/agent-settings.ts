@@ -24,7 +24,6 @@ import {
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { PriceTable } from '../catalog/catalog-poller.ts'
-import { refuseOldState } from '../journal/state-format.ts'
 import type { Allowance } from '../lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
@@ -181,13 +180,11 @@ const FIELDS = {
  * Loads the configuration file and applies command-line overrides.
  *
  * @throws {ConfigError} unreadable - the given file cannot be read; invalid - a bad value or unknown key; missing
- * @throws {JournalError} older - checked here, so that no command touches such a state folder
  */
 export async function loadAgentSettings(flags: AgentFlags): Promise<AgentSettings> {
   const path = flags.config ?? DEFAULT_CONFIG_PATH
   const settings = decodeAgentSettings(await readConfigText(path, flags.config === undefined), path)
   const stateFolder = flags.state === undefined ? settings.stateFolder : resolve(flags.state)
-  await refuseOldState(stateFolder)
   return { ...settings, stateFolder }
 }
 

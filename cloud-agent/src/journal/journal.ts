@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, statSync } from 'node:fs'
+import { chmodSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -9,7 +9,9 @@ import type { Backoff, BackoffScope } from '../lifecycle/backoffs.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { Spending } from '../lifecycle/monthly-spending.ts'
 import { JournalError } from './journal-error.ts'
-import { JOURNAL_APPLICATION_ID } from './state-format.ts'
+
+/** Name of the journal in a cloud's folder. */
+export const JOURNAL_FILE = 'journal.db'
 
 /** Schema version. */
 const VERSION = 1
@@ -95,8 +97,6 @@ function openDatabase(path: string, timeout: number): DatabaseSync {
 
 function prepareDatabase(database: DatabaseSync, path: string): void {
   try {
-    // Before the switch to WAL, so that the ID reaches the file's header at once.
-    if (statSync(path).size === 0) database.exec(`PRAGMA application_id = ${JOURNAL_APPLICATION_ID}`)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
     database.exec('BEGIN IMMEDIATE; COMMIT')
     const [check] = database.prepare('PRAGMA quick_check(1)').all()

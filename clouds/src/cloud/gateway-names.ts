@@ -8,7 +8,7 @@ const OWN_SUFFIX = 'own'
 /** The part of a state volume's name that tells its generations apart. */
 const GENERATION_CHARS = 9
 
-/** The format of a gateway's state. Gateways and backups with another one are refused. */
+/** The format of a gateway's state. Its backups and the name of its state volume record it. */
 export const GATEWAY_FORMAT = 2
 
 /**
@@ -61,11 +61,6 @@ export function stateVolumeTags(gateway: string, owner: string, generation: numb
     agent: ownTag(gateway),
     label,
   }
-}
-
-/** Whether a state volume has `GATEWAY_FORMAT`. Its name shows that, so it need not be attached to anything. */
-export function hasCurrentFormat(gateway: string, { name }: VolumeTags): boolean {
-  return name.startsWith(stateVolumePrefix(gateway))
 }
 
 function stateVolumePrefix(gateway: string): string {

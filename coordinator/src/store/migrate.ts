@@ -7,14 +7,6 @@ import { StoreError } from './store-error.ts'
 /** All migrations in order. The store records their names, so a name must never change. */
 const MIGRATIONS: Readonly<Record<string, Migration>> = { '0001-schema': schema }
 
-/** The first migration of the preview versions, whose stores cannot be upgraded. */
-const PREVIEW_MIGRATION = '0001-initial'
-
-/** Whether a preview version wrote the store; changes nothing. */
-export async function isPreviewStore(db: Kysely<Tables>): Promise<boolean> {
-  return (await readApplied(db)).includes(PREVIEW_MIGRATION)
-}
-
 async function readApplied(db: Kysely<Tables>): Promise<readonly string[]> {
   const tables = await db.introspection.getTables({ withInternalKyselyTables: true })
   if (!tables.some((table) => table.name === 'kysely_migration')) return []

@@ -2,14 +2,13 @@ import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
-import { readSqliteApplicationId } from '@muster/runtime/files/sqlite-header.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type SqliteDatabase from 'better-sqlite3'
 import { Kysely, sql } from 'kysely'
 import { createDiskReserve, type DiskSpace } from './database/disk-reserve.ts'
 import { createPrivateFile } from './database/private-file.ts'
 import { createSqliteDialect, openSqlite, SqliteReads } from './database/sqlite-dialect.ts'
-import { isPreviewStore, type MigrationState, migrate, readMigrations } from './migrate.ts'
+import { type MigrationState, migrate, readMigrations } from './migrate.ts'
 import { createRepositories, type Repositories } from './repositories.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
@@ -75,7 +74,7 @@ export const SQLITE_FILE = 'muster.sqlite'
  * Opens a store without migrating it.
  *
  * @param options - with `mustExist`, a missing SQLite database is an error instead of being created
- * @throws {StoreError} unusable - the folder or file cannot be opened; too-old - a preview version wrote it
+ * @throws {StoreError} unusable - the folder or file cannot be opened
  */
 export async function openStore(
   location: StoreLocation,
@@ -88,7 +87,6 @@ export async function openStore(
       hint: 'Specify its folder with --data, or create one with `muster-coordinator migrate`.',
     })
   }
-  if ((await readSqliteApplicationId(file)) === 0) throw tooOld(file)
   try {
     await mkdir(location.folder, { recursive: true, mode: 0o700 })
     const reserve = createDiskReserve(location.folder)
@@ -122,12 +120,6 @@ export async function openStore(
   }
 }
 
-function tooOld(where: string): StoreError {
-  return new StoreError('too-old', `the store ${where} is from an older version of Muster, and cannot be upgraded`, {
-    hint: 'Save your contexts and definitions with that version, then start this one with an empty folder or database.',
-  })
-}
-
 /** Adds the database's free pages, which are reusable although the file does not shrink. */
 function withFreePages(space: DiskSpace, database: SqliteDatabase.Database): DiskSpace {
   const pages = Number(database.pragma('freelist_count', { simple: true }))
@@ -145,16 +137,13 @@ async function openOnServer(url: string): Promise<Store> {
     // Queue this process's transactions here rather than in the server, where each would occupy a connection.
     const mutex = createMutex()
     const { write, onCommit, emit } = createWrites(db, { announce: notices.announce })
-    if (await isPreviewStore(db)) {
-      await db.destroy()
-      throw tooOld('in DATABASE_URL')
-    }
+    // The pool connects lazily, and a wrong URL must be reported here.
+    await sql`select 1`.execute(db)
     return {
       ...createStore('postgres', db, { write: (task) => mutex(() => write(task)), onCommit }),
       follow: (signal) => notices.follow(emit, () => emit(EVERY_TOPIC), signal),
     }
   } catch (cause) {
-    if (cause instanceof StoreError) throw cause
     throw new StoreError('unusable', `the PostgreSQL server in DATABASE_URL cannot be used: ${messageOf(cause)}`, {
       cause,
       hint: 'Check the host, user and database in DATABASE_URL, and that the server is reachable from this machine.',

@@ -1,15 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import SqliteDatabase from 'better-sqlite3'
-import { Kysely, sql } from 'kysely'
-import { Migrator } from 'kysely/migration'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createPostgresDialect } from '../../src/store/database/postgres-dialect.ts'
-import { createSqliteDialect } from '../../src/store/database/sqlite-dialect.ts'
-import type { Tables } from '../../src/store/schema/tables.ts'
-import { openStore, SQLITE_FILE, type Store } from '../../src/store/store.ts'
+import { openStore, type Store } from '../../src/store/store.ts'
 import { createEmptyDatabase, createMigratedDatabase, runSql, STORE_KIND } from './test-database.ts'
 
 async function folder(): Promise<string> {
@@ -58,30 +51,6 @@ describe('the store', () => {
     const applied = await Promise.all(stores.map((store) => store.migrate()))
     expect(applied.flat()).toEqual(NAMES)
     expect((await stores[0].migrations()).pending).toEqual([])
-  })
-
-  test('of a preview version is refused, and its files and tables are left untouched', async () => {
-    const path = await folder()
-    const { location, remove } = await createEmptyDatabase(path)
-    onTestFinished(remove)
-    const connect = () =>
-      new Kysely<Tables>({
-        dialect:
-          location.kind === 'postgres'
-            ? createPostgresDialect(location.url)
-            : createSqliteDialect(new SqliteDatabase(join(path, SQLITE_FILE))),
-      })
-    const old = connect()
-    if (location.kind === 'sqlite') await sql`pragma journal_mode = WAL`.execute(old)
-    const migrations = { '0001-initial': { up: async () => undefined } }
-    await new Migrator({ db: old, provider: { getMigrations: async () => migrations } }).migrateToLatest()
-    await old.destroy()
-    const snapshot = () => readdirSync(path).map((name) => [name, readFileSync(join(path, name), 'hex')])
-    const before = snapshot()
-    await expect(openStore(location)).rejects.toMatchObject({ code: 'too-old' })
-    expect(snapshot()).toEqual(before)
-    await using after = connect()
-    expect(await after.introspection.getTables()).toEqual([])
   })
 
   test('of a newer version is rejected and left alone', async () => {

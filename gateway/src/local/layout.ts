@@ -1,7 +1,5 @@
 import { join } from 'node:path'
-import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
-import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
 import type { Computer } from '../deps.ts'
@@ -10,8 +8,6 @@ import type { Computer } from '../deps.ts'
 export const LOCAL = 'local'
 
 const LocalGateway = Type.Object({
-  /** Optional, so that `muster down` can still remove an older one. */
-  format: Type.Optional(Type.Integer()),
   /** The agent's tag, in the format of a gateway's ID. */
   id: Type.String(),
   hasCoordinator: Type.Boolean(),
@@ -44,15 +40,6 @@ export function recordPath(deps: Deps): string {
 /** Undefined before `muster up --cloud local`, and after `muster down`. @throws {OperationError} bad-credentials-file */
 export function readLocalGateway(deps: Deps): Promise<LocalGateway | undefined> {
   return readPrivateFile(recordPath(deps), LocalGateway, 'Delete the file, and run "muster up" again.')
-}
-
-/** Like `readLocalGateway`, but refuses an older format. @throws {OperationError} usage */
-export async function readUsableLocalGateway(deps: Deps): Promise<LocalGateway | undefined> {
-  const record = await readLocalGateway(deps)
-  if (record === undefined || record.format === GATEWAY_FORMAT) return record
-  throw new OperationError('usage', 'The local cloud is from an older Muster, whose state this version cannot read', {
-    hint: 'Nothing was changed. Remove it with "muster down", which keeps your volumes.',
-  })
 }
 
 /** Replaces the record atomically. */

@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import { ConnectResult, type GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
@@ -18,7 +17,7 @@ import type { GatewayDeps } from '../deps.ts'
 import type { GatewayCoordinator } from '../gateway-job.ts'
 import type { GatewayHost, OwnCoordinator } from '../host.ts'
 import { waitFor } from '../retries.ts'
-import { filesOf, LOCAL, type LocalGateway, readUsableLocalGateway, saveLocalGateway } from './layout.ts'
+import { filesOf, LOCAL, type LocalGateway, readLocalGateway, saveLocalGateway } from './layout.ts'
 import {
   decodeOutput,
   findExecutable,
@@ -58,7 +57,7 @@ const HEADER = '# Written by "muster up", which overwrites any changes.\n'
 /** Runs the cloud agent and the coordinator on this computer, as the user, and again after a reboot or an upgrade. */
 export async function openLocalHost(deps: GatewayDeps, job: LocalGatewayJob): Promise<GatewayHost> {
   const { coordinator } = job
-  const record = (await readUsableLocalGateway(deps)) ?? (await createRecord(deps, job))
+  const record = (await readLocalGateway(deps)) ?? (await createRecord(deps, job))
   const server = coordinator.type === 'own' ? undefined : coordinator.server
   if (
     !record.hasCoordinator &&
@@ -127,7 +126,7 @@ async function createRecord(deps: GatewayDeps, { id, coordinator }: LocalGateway
     api: await findFreePort(first + 2),
     mesh: await findFreePort(first + 3),
   }
-  const record = { format: GATEWAY_FORMAT, id, hasCoordinator: coordinator.type === 'own', ports }
+  const record = { id, hasCoordinator: coordinator.type === 'own', ports }
   await saveLocalGateway(deps, record)
   return record
 }

@@ -73,7 +73,7 @@ export async function readBackup(deps: GatewayDeps, gateway: string): Promise<Ga
   }
   throw new OperationError(
     'bad-credentials-file',
-    `${path} is damaged, is from an older Muster, or is not sealed to this CLI`,
+    `${path} is damaged, is from a newer Muster, or is not sealed to this CLI`,
     {
       hint: 'Run "muster up" on another linked computer, or delete the file.',
     },

@@ -1,7 +1,6 @@
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
-import { gatewayInstanceTags, hasCurrentFormat, ownTag } from '@muster/clouds/cloud/gateway-names.ts'
+import { gatewayInstanceTags, ownTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
-import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import type { GatewayRecord } from '../access/gateway-records.ts'
 
 /** A gateway's own resources, as its cloud reports them. */
@@ -25,11 +24,7 @@ export type InstanceDecision =
 /** The reason for `locked-out` if this computer cannot sign in. */
 export const NO_ACCESS = 'this computer has no ssh access to it'
 
-/**
- * Finds a gateway's resources by their tags. Lists may be incomplete, so it also gets those that it knows of.
- *
- * @throws {OperationError} usage - its state volume has an older format
- */
+/** Finds a gateway's resources by their tags. Lists may be incomplete, so it also gets those that it knows of. */
 export async function surveyGateway(
   cloud: Cloud,
   gateway: string,
@@ -43,15 +38,6 @@ export async function surveyGateway(
   const isVolumeListed = volumeId === undefined || listedVolumes.some(({ id }) => id === volumeId)
   const volumes = isVolumeListed ? listedVolumes : [...listedVolumes, await cloud.volumes.get(volumeId, signal)]
   const volume = chooseVolume(volumes.filter(isOwn), volumeId)
-  if (volume?.tags !== undefined && !hasCurrentFormat(gateway, volume.tags)) {
-    throw new OperationError(
-      'usage',
-      `The gateway ${gateway} is from an older Muster, whose state this version cannot read`,
-      {
-        hint: `Nothing was changed. Remove it with "muster down --gateway ${gateway}", which keeps your volumes.`,
-      },
-    )
-  }
   const known = new Set([record?.launch?.id ?? '', ...(volume?.attachments ?? []).map(({ instance }) => instance)])
   const unlisted = [...known].filter((id) => id !== '' && !listed.some((instance) => instance.id === id))
   const instances = [...listed, ...(await Promise.all(unlisted.map((id) => cloud.get(id, signal))))].filter(isOwn)

@@ -11,9 +11,6 @@ import {
   SqliteDriver,
 } from 'kysely'
 
-/** "MuS2" in the header of a store. Those of the preview versions have none. */
-const APPLICATION_ID = 0x4d755332
-
 /** How long a statement waits for another process (backup, `user add`) before it fails, in milliseconds. */
 const SQLITE_BUSY_TIMEOUT_MS = 5000
 
@@ -30,8 +27,6 @@ const MAX_KEPT_STATEMENTS = 500
  */
 export function openSqlite(file: string): SqliteDatabase.Database {
   const database = new SqliteDatabase(file, { timeout: SQLITE_BUSY_TIMEOUT_MS })
-  // Before the switch to WAL, so that the ID reaches the file's header at once.
-  if (database.pragma('page_count', { simple: true }) === 0) database.pragma(`application_id = ${APPLICATION_ID}`)
   database.pragma('journal_mode = WAL')
   database.pragma('synchronous = FULL')
   database.pragma('foreign_keys = ON')
