@@ -257,7 +257,7 @@ sw_explain() {
   if sw_is_disk_full; then
     next="The disk is full. Free some space in $cache or $runs, or use workers with a larger disk."
   elif [[ $1 == 137 ]]; then
-    next='The installation was killed, probably for lack of memory. Request more with --mem.'
+    next='The installation was killed, probably for lack of memory. Request more with --memory.'
   elif [[ $sw_next ]]; then
     next=$sw_next
   elif [[ $text =~ [\ \(]40[13]([\ :\)]|$|$'\n')|unauthorized|could\ not\ read\ username|permission\ denied\ \(public|host\ key ]]; then

@@ -61,3 +61,11 @@ test('the help lists every command under a task', () => {
   expect(PROGRAM.helpInformation()).toMatch(/^Run a cluster:\n {2}up /m)
   expect(PROGRAM.helpInformation()).not.toMatch(/^Commands:/m)
 })
+
+test.each(['up', 'run', 'notebook', 'vm run', 'vm register'])('%s takes --memory as a size with a unit', (name) => {
+  const command = leafCommands().find((leaf) => commandPath(leaf) === `muster ${name}`)
+  const parse = (text: string) => command?.options.find(({ long }) => long === '--memory')?.parseArg?.(text, 0)
+  expect(['600M', '1.5g', '2GiB'].map(parse)).toEqual([600, 1536, 2048])
+  for (const text of ['16', '4096', '']) expect(() => parse(text)).toThrow('with a unit')
+  for (const text of ['0G', '17T']) expect(() => parse(text)).toThrow('a size from')
+})

@@ -81,7 +81,7 @@ test('a cloud is shared with a user, the limits are changed one at a time, and a
   expect((await as('bob', ['unshare', 'cloud', 'alice/north'])).stdout).toContain('no longer shared with bob')
   expect((await share()).stdout).toMatch(/bob .* declined/)
   expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
-  expect((await share('bob', '--machines', 'none', '--memory', '8')).stdout).toContain(
+  expect((await share('bob', '--machines', 'none', '--memory', '8G')).stdout).toContain(
     'bob can use north, 8 GiB of memory, 20.00 EUR a month.',
   )
   expect((await share()).stdout).toMatch(/bob +8 GiB of memory, 20\.00 EUR a month/)

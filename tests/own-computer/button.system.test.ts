@@ -126,7 +126,7 @@ describe('Run on my computer', { tags: ['chromium', 'own-computer'], timeout: BO
 
   test('a link fills in values and starts nothing', async () => {
     await laptop.write('thesis/notes', 'chapter one')
-    await muster('vm register --cpus 1 --memory 1024 --folder thesis')
+    await muster('vm register --cpus 1 --memory 1G --folder thesis')
     await page.goto(`/market/teacher/notebook#course=${COURSE}`)
     await press('Run on my computer')
     expect(await page.getByRole('textbox', { name: 'course' }).inputValue()).toBe(COURSE)

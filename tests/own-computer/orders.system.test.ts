@@ -70,7 +70,7 @@ describe('a registered computer', { tags: ['qemu-system-x86_64', 'qemu-img', 'ss
     home = await createHome(coordinator.url)
     thesis = join(home.env.HOME, 'thesis')
     mkdirSync(thesis)
-    const registered = await home.register(owner, '--cpus=2', '--memory=2048', '--disk=30', `--folder=${thesis}`)
+    const registered = await home.register(owner, '--cpus=2', '--memory=2G', '--disk=30', `--folder=${thesis}`)
     keys = registered.keys
     computer = registered.computer
   })

@@ -67,7 +67,7 @@ function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
 mkdir .git; touch .git/hook lab.yaml; ln -s ../job up; exit 7`,
     })
     const args = ['a b', `'"$HOME\`x\``, '', '--json', '*\n']
-    const ended = await laptop.muster(folder, ['run', '--cpus', '2', '--mem', '0.5G', '--', 'sh', 'job.sh', ...args])
+    const ended = await laptop.muster(folder, ['run', '--cpus', '2', '--memory', '0.5G', '--', 'sh', 'job.sh', ...args])
       .ended
     expect(ended.stdout, ended.stderr).toBe([...args, '2', '512'].map((arg) => `[${arg}]`).join(''))
     expect(ended.code).toBe(7)
@@ -181,7 +181,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     const stdin = 'line\n'.repeat(5_000_000)
     expect(await outputOf(laptop.muster(folder, ['run', '--', 'uniq', '-c'], {}, { stdin }))).toBe('5000000 line\n')
 
-    const args = ['run', '--mem', '512M', '--time', '1h', '--', 'python', 'wait.py']
+    const args = ['run', '--memory', '512M', '--time', '1h', '--', 'python', 'wait.py']
     const run = laptop.muster(folder, args, {}, { isStdinOpen: true })
     await printed(run, /is running/)
     run.child.stdin?.write('late\n')
@@ -354,13 +354,20 @@ ${disguise}`)
 
   test('a timeout, a lack of memory and a lost worker are explained', async () => {
     const start = (...args: readonly string[]) => laptop.muster(laptop.project({}), ['run', ...args])
-    const hungry = start('--mem', '20M', '--', 'python', '-c', 'import time; x = b"x" * 199_000_000; time.sleep(600)')
+    const hungry = start(
+      '--memory',
+      '20M',
+      '--',
+      'python',
+      '-c',
+      'import time; x = b"x" * 199_000_000; time.sleep(600)',
+    )
     const slow = start('--time', isSlurm ? '1h' : '1m', '--', 'sleep', '600')
     const [, job] = await printed(slow, /Job (\d+) is running/)
     if (isSlurm) await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
     expect(await hungry.ended).toMatchObject({
       code: 137,
-      stderr: expect.stringMatching(/ran out of memory.*--mem \d+M/s),
+      stderr: expect.stringMatching(/ran out of memory.*--memory \d+M/s),
     })
     expect(await slow.ended).toMatchObject({ code: 124, stderr: expect.stringContaining('reached its time limit') })
 
@@ -399,7 +406,7 @@ ${disguise}`)
     const folder = laptop.project({ 'data.txt': 'input' })
     const browser = join(laptop.project({}), 'browser')
     writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })
-    const first = laptop.muster(folder, ['notebook', '--mem', '1G'], { BROWSER: browser })
+    const first = laptop.muster(folder, ['notebook', '--memory', '1G'], { BROWSER: browser })
     const [url = '', token = ''] = await printed(first, /http:\S+token=(\w+)/)
     expect(first.stderr()).toContain('Installing JupyterLab')
     const opened = await until('the browser', () => (existsSync(`${browser}.url`) ? read(`${browser}.url`) : undefined))

@@ -120,7 +120,7 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
 #SBATCH --mem-per-cpu=50M -J fit --output=logs/%x-%2a.out --chdir=/nowhere
 cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 'echo $SLURM_ARRAY_TASK_ID >id.csv'`,
     })
-    const run = laptop.muster(folder, ['run', '--mem', '300M', '--', 'bash', 'job.sh'])
+    const run = laptop.muster(folder, ['run', '--memory', '300M', '--', 'bash', 'job.sh'])
     if (!isSlurm) return expect((await run.ended).stderr).toMatch(/only Slurm has #SBATCH --cpus-per-task, .*--array/)
     await outputOf(run)
     expect(run.stderr()).toContain('#SBATCH --chdir=/nowhere does not apply')

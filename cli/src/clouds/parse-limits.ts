@@ -3,6 +3,7 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
+import { parseMemory } from '../option-parsers.ts'
 
 /** Raw values of the limit flags of `share cloud`. */
 export interface LimitOptions {
@@ -13,7 +14,6 @@ export interface LimitOptions {
   readonly money?: string
 }
 
-const MIB_PER_GIB = 1024
 /** Flag value that removes a limit. */
 const NONE = 'none'
 
@@ -26,17 +26,25 @@ export function readLimits(
     ...present,
     ...(machines === undefined ? {} : { machines: readCount('machines', machines) }),
     ...(cpus === undefined ? {} : { cpus: readCount('cpus', cpus) }),
-    ...(memory === undefined ? {} : { memoryMiB: readCount('memory', memory, MIB_PER_GIB) }),
+    ...(memory === undefined ? {} : { memoryMiB: readMemory(memory) }),
     ...(storage === undefined ? {} : { storageGiB: readCount('storage', storage) }),
     ...(money === undefined ? {} : { moneyPerMonth: readMoney(money) }),
   })
 }
 
-function readCount(option: string, text: string, factor = 1): number | undefined {
+function readCount(option: string, text: string): number | undefined {
   if (text === NONE) return undefined
-  if (/^\d{1,7}$/.test(text)) return Number(text) * factor
+  if (/^\d{1,7}$/.test(text)) return Number(text)
   throw new CliError('usage', `"${printable(text)}" is not a whole number`, {
     hint: `Use --${option} 10, or --${option} ${NONE} for no limit.`,
+  })
+}
+
+function readMemory(text: string): number | undefined {
+  const mib = parseMemory(text)
+  if (text === NONE || mib !== undefined) return mib
+  throw new CliError('usage', `"${printable(text)}" is not a size with a unit`, {
+    hint: `Use --memory 64G, or --memory ${NONE} for no limit.`,
   })
 }
 

@@ -56,7 +56,7 @@ export function addShare(parent: Command, host: CommandHost): void {
     .optionsGroup('Options for clouds:')
     .option('--machines <number>', 'Maximum number of machines')
     .option('--cpus <number>', 'Maximum total number of CPUs')
-    .option('--memory <gib>', 'Maximum total memory, in GiB')
+    .option('--memory <size>', 'Maximum total memory, such as 64G')
     .option('--storage <gib>', 'Maximum total size of volumes, in GiB')
     .option('--money <amount>', 'Maximum monthly cost, such as "200 EUR"')
     .option('--renew', 'Re-sign the access list if it is no longer valid')

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { addDeleteData } from '../clusters/confirm-data-loss.ts'
 import type { CommandHost } from '../command-host.ts'
 import { withTranscript } from '../files/transcript.ts'
-import { collect, integerOption, ownedName, serviceNames } from '../option-parsers.ts'
+import { collect, integerOption, memoryOption, ownedName, serviceNames } from '../option-parsers.ts'
 import type { DownFlags } from '../up/plan-down.ts'
 import type { UpFlags } from '../up/propose.ts'
 
@@ -50,7 +50,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .optionsGroup('Machines:')
     .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
     .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
-    .option('--memory <GiB>', 'Minimum memory of each worker', parseGiB)
+    .addOption(memoryOption('Minimum memory of each worker, such as 16G'))
     .option('--gpus <count>', 'GPUs of each worker', integerOption(1, 64))
     .option('--flavor <name>', 'Flavor of the workers (default: the cheapest that is large enough)')
     .option('--head-flavor <name>', 'Flavor of the head')

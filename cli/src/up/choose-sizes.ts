@@ -15,16 +15,18 @@ import type {
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
 
-/** The flags that change a definition. Sizes are in GiB. */
+/** The flags that change a definition. */
 export interface SizeFlags {
   readonly image?: string
   readonly cpus?: number
+  /** In MiB. */
   readonly memory?: number
   readonly gpus?: number
   readonly flavor?: string
   readonly headFlavor?: string
   readonly maxWorkers?: number
   readonly spot?: boolean
+  /** In GiB. */
   readonly homeSize?: number
   readonly sleepAfter?: string
 }
@@ -69,7 +71,7 @@ export function chooseServiceEdits(
     const isWorker = service.kind === 'scalable'
     const name = isWorker ? flags.flavor : service.access === 'public' ? flags.headFlavor : undefined
     const requested: FlavorSpec = {
-      ...(isWorker ? withoutUndefined({ cpus, memoryMiB: memory && memory * 1024, gpus }) : {}),
+      ...(isWorker ? withoutUndefined({ cpus, memoryMiB: memory, gpus }) : {}),
       ...(name === undefined ? {} : { names: { ...service.flavor?.names, [cloud]: name } }),
     }
     const image = flags.image === undefined ? undefined : imageSpecOf(flags.image, cloud, service.image)
@@ -87,7 +89,7 @@ export function chooseServiceEdits(
 
 /** Formats sizes as options of `muster up`. */
 export function formatSizeFlags({ cpus, memory, homeSize }: SmallerSizes): string {
-  const flags = withoutUndefined({ '--cpus': cpus, '--memory': memory, '--home-size': homeSize })
+  const flags = withoutUndefined({ '--cpus': cpus, '--memory': memory && `${memory / 1024}G`, '--home-size': homeSize })
   return Object.entries(flags).flat().join(' ')
 }
 

@@ -51,8 +51,7 @@ export function defaultWorkers(
   if (flavor !== undefined) return { cpus, maxWorkers: DEFAULT_MAX_WORKERS }
   const head = SMALLEST_MACHINE
   const byCpus = ((quota.cpus ?? 0) - head.cpus) / cpus
-  const byMemory =
-    ((quota.memoryMiB ?? 0) - head.memoryMiB) / Math.max((memory ?? 0) * 1024, SMALLEST_MACHINE.memoryMiB)
+  const byMemory = ((quota.memoryMiB ?? 0) - head.memoryMiB) / Math.max(memory ?? 0, SMALLEST_MACHINE.memoryMiB)
   return { cpus, maxWorkers: Math.max(1, Math.floor(Math.min(DEFAULT_MAX_WORKERS, byCpus, byMemory))) }
 }
 

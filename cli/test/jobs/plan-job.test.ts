@@ -69,7 +69,7 @@ test('directives are read as sbatch reads them, and options override them', () =
 date
 #SBATCH --time=5`)
   expect(directives).toMatchObject({ array: '1-3', outputFile: 'a.log', ignored: ['-W'] })
-  const options = slurm.submitOptions({ name: 'folder', mem: 512 }, directives)
+  const options = slurm.submitOptions({ name: 'folder', memory: 512 }, directives)
   expect(options).toEqual(['--job-name=my #1', '--nodes=2', '--exclusive', '--mem=512M'])
 })
 
@@ -87,7 +87,7 @@ test('hints fit the cluster', () => {
   const workers = [{ cpus: 2, memoryMiB: 850, gpus: 0, gpuModel: undefined }]
   const after = (memoryMiB: number) =>
     memoryHint({ workers, usage: { seconds: 1, used: undefined, requested: { cpus: 1, memoryMiB } } })
-  expect(after(500)).toContain('--mem 850M')
+  expect(after(500)).toContain('--memory 850M')
   expect(after(850)).toContain('larger flavor')
   const choices = new Map(Object.entries({ accounts: 'a b', 'array-size': '1001' }))
   const hint = (message: string) => slurm.explainRejection(message, choices, undefined).hint

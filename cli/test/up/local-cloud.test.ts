@@ -9,7 +9,7 @@ test.each([
   [{ cpus: 2, memoryMiB: 15_600 }, {}, 2],
   [{ cpus: 8, memoryMiB: 15_600 }, {}, 4],
   [{ cpus: 8, memoryMiB: 15_600 }, { cpus: 4 }, 2],
-  [{ cpus: 8, memoryMiB: 15_600 }, { memory: 8 }, 1],
+  [{ cpus: 8, memoryMiB: 15_600 }, { memory: 8192 }, 1],
 ])('a computer with %j and the flags %j gets %i workers', (computer, flags, count) => {
   expect(defaultWorkers(totalQuota(computer, { cpus: undefined, memory_gib: undefined }), flags).maxWorkers).toBe(count)
 })

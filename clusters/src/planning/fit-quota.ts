@@ -6,10 +6,12 @@ import { isDeployable } from './plan-deployment.ts'
 import type { CloudSurvey } from './plan-gateways.ts'
 import { findServiceSoftware } from './service-software.ts'
 
-/** Changes to a cluster's workers and its home. Sizes are in GiB. */
+/** Changes to a cluster's workers and its home. */
 export interface SmallerSizes {
   readonly cpus?: number
+  /** In MiB. */
   readonly memory?: number
+  /** In GiB. */
   readonly homeSize?: number
 }
 
@@ -30,7 +32,7 @@ export function fitQuota(name: string, definition: ClusterDefinition, survey: Cl
     if (service === worker)
       return {
         ...service,
-        flavor: { ...service.flavor, ...withoutUndefined({ cpus, memoryMiB: memory && memory * 1024 }) },
+        flavor: { ...service.flavor, ...withoutUndefined({ cpus, memoryMiB: memory }) },
       }
     const volumes = service.volumes?.map((one) => (one === home && homeSize ? { ...one, sizeGiB: homeSize } : one))
     return { ...service, ...withoutUndefined({ volumes }) }
@@ -47,7 +49,7 @@ export function fitQuota(name: string, definition: ClusterDefinition, survey: Cl
   }
   const { flavors } = survey.catalog
   const { cpus: requested = 1, memoryMiB } = worker.flavor ?? {}
-  const floor = memoryMiB === undefined && flavors.some((one) => one.memoryMiB < MIN_WORKER_MIB) ? { memory: 1 } : {}
+  const floor = memoryMiB === undefined && flavors.some((one) => one.memoryMiB < MIN_WORKER_MIB) ? { memory: 1024 } : {}
   const counts = [...new Set(flavors.map(({ cpus }) => cpus))].filter((cpus) => cpus < requested)
   const workers = counts.toSorted((left, right) => right - left).map((cpus) => ({ cpus, ...floor }))
   const homes = HOME_SIZES_GIB.filter((size) => size < (home?.sizeGiB ?? 0)).map((homeSize) => ({ homeSize }))

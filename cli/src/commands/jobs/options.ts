@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseGpus, parseMemory, parseTime } from '../../jobs/cluster/resources.ts'
-import { collect, integerOption } from '../../option-parsers.ts'
+import { parseGpus, parseTime } from '../../jobs/cluster/resources.ts'
+import { collect, integerOption, memoryOption } from '../../option-parsers.ts'
 
 /** Adds `--cluster`. */
 export function addClusterOption(command: Command): Command {
@@ -18,7 +18,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--yes', 'Copy a large folder and large results without confirmation')
     .optionsGroup('Resources:')
     .option('--cpus <count>', 'CPUs, all on one worker (default: 1)', integerOption(1, 4096))
-    .option('--mem <size>', "Memory, such as 16G (default: the CPUs' share of the worker)", parseMemory)
+    .addOption(memoryOption("Memory, such as 16G (default: the CPUs' share of the worker)"))
     .option('--gpus <count>', 'GPUs, such as 1 or a100:2', parseGpus)
     .option('--time <duration>', `Time limit, such as 30m or 1d12h (default: ${defaultTime})`, parseTime)
     .optionsGroup('Software, data and variables:')

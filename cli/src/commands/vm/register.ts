@@ -2,7 +2,7 @@ import { computerPath } from '@muster/local-vm/computer/registration.ts'
 import { MIN_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
-import { collect, integerOption } from '../../option-parsers.ts'
+import { collect, integerOption, memoryOption } from '../../option-parsers.ts'
 import type { RegisterOptions } from '../../vm/register.ts'
 import { vmDeps } from '../../vm/vm-deps.ts'
 
@@ -20,11 +20,7 @@ export function addVmRegister(parent: Command, host: CommandHost): void {
     .command('register')
     .description('Let "Run on my computer" in the browser start VMs here')
     .option('--cpus <count>', 'Total CPUs of running VMs (default: half)', integerOption(MIN_VM_SIZE.cpus, 1024))
-    .option(
-      '--memory <MiB>',
-      'Total memory of running VMs (default: half)',
-      integerOption(MIN_VM_SIZE.memoryMiB, 2 ** 24),
-    )
+    .addOption(memoryOption('Total memory of running VMs, such as 12G (default: half)', MIN_VM_SIZE.memoryMiB))
     .option('--disk <GiB>', 'Total disk size of all VMs (default: 100)', integerOption(MIN_VM_SIZE.diskGiB, 2 ** 20))
     .option('--folder <dir>', 'A folder that VMs may share; repeatable', (path, others: RegisterOptions['folder']) =>
       collect(path, others || []),

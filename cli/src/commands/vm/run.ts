@@ -7,7 +7,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import { type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
 import type { CliDeps } from '../../deps.ts'
-import { integerOption } from '../../option-parsers.ts'
+import { integerOption, memoryOption } from '../../option-parsers.ts'
 import { findVmContext } from '../../vm/find-context.ts'
 import { runVmInteractively } from '../../vm/interactive-run.ts'
 import { presentVm } from '../../vm/present-vm.ts'
@@ -29,7 +29,7 @@ interface RunOptions extends ParameterOptions {
 const EXAMPLES = `
 Examples:
   muster vm run muster/jupyter --folder ~/thesis   # Open a notebook that can read and write this folder
-  muster vm run muster/desktop --memory 4096       # Open a desktop
+  muster vm run muster/desktop --memory 4G         # Open a desktop
   muster vm run web.context --port 8080:80         # Try a file, with no account and no coordinator
 
 The VM keeps running after this command exits. Run the command again to continue after an interruption, to apply a
@@ -47,7 +47,7 @@ export function addVmRun(parent: Command, host: CommandHost): void {
     .option('--no-port', 'Remove the ports that were added with --port')
     .option('--image <name>', `${STOCK_IMAGE_NAMES.join(', ')}, or a file (default: ${DEFAULT_IMAGE})`)
     .option('--cpus <number>', `Number of CPUs (default: ${DEFAULT_VM_SIZE.cpus})`, integerOption(1, 256))
-    .option('--memory <MiB>', `Memory size (default: ${DEFAULT_VM_SIZE.memoryMiB})`, integerOption(512, 1_048_576))
+    .addOption(memoryOption(`Memory, such as 4G (default: ${DEFAULT_VM_SIZE.memoryMiB / 1024}G)`, 512))
     .option('--disk <GiB>', `Maximum disk size (default: ${DEFAULT_VM_SIZE.diskGiB})`, integerOption(1, 65_536))
     .addOption(new Option('--hypervisor <name>', 'Hypervisor, if both are installed').choices(HYPERVISOR_NAMES))
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')

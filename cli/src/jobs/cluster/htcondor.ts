@@ -11,7 +11,7 @@ export const htcondor: BatchSystem = {
   statusCommand: 'condor_q',
   submitOptions(request, directives) {
     refuseSlurmOptions(request, directives)
-    const { name, cpus = 1, mem, gpus, time, account, array, isInteractive } = request
+    const { name, cpus = 1, memory, gpus, time, account, array, isInteractive } = request
     // The only free text. It could add lines, or expand macros.
     if (!/^[\w.-]{0,200}$/.test(account ?? ''))
       throw new CliError('usage', '--account is not the name of an accounting group', {
@@ -21,7 +21,7 @@ export const htcondor: BatchSystem = {
     const commands = {
       batch_name: name,
       request_cpus: cpus,
-      request_memory: mem,
+      request_memory: memory,
       request_gpus: count,
       require_gpus: model && `regexp("${model.replaceAll(/[_-]/g, '.')}([^0-9]|$)", DeviceName, "i")`,
       // Without file transfer, HTCondor 23 never enforces allowed_execute_duration.
@@ -35,7 +35,7 @@ export const htcondor: BatchSystem = {
   explainRejection(message) {
     const reason = printable(message.replaceAll('ERROR: ', '').trim())
     const isDown = /find address|connect to/i.test(reason)
-    return { reason, hint: isDown ? undefined : `The pool may require --account, --mem or --time. ${OWN_LINES}` }
+    return { reason, hint: isDown ? undefined : `The pool may require --account, --memory or --time. ${OWN_LINES}` }
   },
 }
 
@@ -47,6 +47,6 @@ function refuseSlurmOptions({ nodes = 1, partition }: BatchRequest, directives: 
   const names = [...given({ '--nodes': nodes > 1, '--partition': partition }), ...lines]
   if (names.length === 0) return
   throw new CliError('usage', `This cluster runs HTCondor, and only Slurm has ${names.join(', ')}`, {
-    hint: `Leave that out. A job gets one worker, and takes --cpus, --mem, --gpus, --time and --array. ${OWN_LINES}`,
+    hint: `Leave that out. A job gets one worker, and takes --cpus, --memory, --gpus, --time and --array. ${OWN_LINES}`,
   })
 }

@@ -5,7 +5,7 @@ import { InvalidArgumentError } from 'commander'
 export interface Resources {
   readonly cpus?: number
   /** In MiB. */
-  readonly mem?: number
+  readonly memory?: number
   /** `COUNT` or `MODEL:COUNT`. */
   readonly gpus?: string
   /** In minutes. */
@@ -20,14 +20,6 @@ export interface WorkerSize {
   readonly memoryMiB: number
   readonly gpus: number
   readonly gpuModel: string | undefined
-}
-
-/** Parses `--mem` into MiB. A unit is required, because Slurm would take 16 as megabytes. */
-export function parseMemory(text: string): number {
-  const [, amount, unit = ''] = /^(\d{1,7}(?:\.\d{1,3})?)([MGT])(?:i?B)?$/i.exec(text) ?? []
-  const mib = Math.ceil(Number(amount) * 1024 ** 'MGT'.indexOf(unit.toUpperCase()))
-  if (mib > 0) return mib
-  throw new InvalidArgumentError('Expected a size with a unit, such as 500M or 16G.')
 }
 
 /** Parses `--time` into minutes. Slurm's `A:B` is refused, because it means minutes and seconds. */
@@ -47,7 +39,7 @@ export function parseGpus(text: string): string {
   throw new InvalidArgumentError('Expected a count, or a model and a count such as a100:2.')
 }
 
-/** Formats MiB as `--mem` takes them, rounded down. */
+/** Formats MiB as `--memory` takes them, rounded down. */
 export function formatMemory(mib: number): string {
   return mib < 1024 ? `${Math.floor(mib)}M` : `${Math.floor((mib * 10) / 1024) / 10}G`
 }
@@ -59,11 +51,11 @@ export function parseWorkerSize([cpus, memory, gres = '']: readonly string[]): W
 }
 
 /** Whether a worker is large enough. GPU models are left to the batch system. */
-export function fits({ cpus = 1, mem = 0, gpus = '0' }: Resources, worker: WorkerSize): boolean {
-  return cpus <= worker.cpus && mem <= worker.memoryMiB && Number(gpus.split(':').at(-1)) <= worker.gpus
+export function fits({ cpus = 1, memory = 0, gpus = '0' }: Resources, worker: WorkerSize): boolean {
+  return cpus <= worker.cpus && memory <= worker.memoryMiB && Number(gpus.split(':').at(-1)) <= worker.gpus
 }
 
-/** Formats the distinct sizes, largest first. Memory is rounded down, so that it can be passed to `--mem`. */
+/** Formats the distinct sizes, largest first. Memory is rounded down, so that it can be passed to `--memory`. */
 export function formatWorkerSizes(workers: readonly WorkerSize[]): string {
   const texts = workers
     .toSorted((left, right) => right.cpus - left.cpus || right.memoryMiB - left.memoryMiB)

@@ -86,5 +86,5 @@ export function memoryHint({ usage, workers }: Pick<Summary, 'usage' | 'workers'
   if (had > 0.9 * largest)
     return `No worker has more than ${formatMemory(largest)}. Add a larger flavor to the cluster's definition, and run "muster up".`
   const more = Math.min(largest, 2 * Math.max(had, usage?.used?.peakMiB ?? 0) || largest)
-  return `Run it again with more memory${Number.isFinite(more) ? `, such as --mem ${formatMemory(more)}` : ': see --mem'}.`
+  return `Run it again with more memory${Number.isFinite(more) ? `, such as --memory ${formatMemory(more)}` : ': see --memory'}.`
 }

@@ -17,7 +17,7 @@ const Texts = Type.Immutable(Type.Array(Type.String()))
 export const JobOptions = Type.Partial(
   Type.Object({
     cpus: Type.Integer(),
-    mem: Type.Integer(),
+    memory: Type.Integer(),
     gpus: Type.String(),
     time: Type.Integer(),
     nodes: Type.Integer(),
