@@ -158,6 +158,16 @@ test('a clouds.yaml in the folder cannot redirect the password of a known cloud'
   expect(requests).toBeGreaterThan(0)
 })
 
+test('a gateway that this computer does not know can be removed by its ID', async () => {
+  const { server, muster, addGateway } = await startProject()
+  await addGateway()
+  expect(await muster(`down --gateway ${GATEWAY} --yes`)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`muster up --gateway ${GATEWAY}`),
+  })
+  expect([server.machines().length, server.volumes.all().length]).toEqual([0, 1])
+})
+
 test("a community's image can be named by a user who reads the plan, and otherwise needs the ID in the error", async () => {
   const { server, muster } = await startProject()
   server.images.push({ id: 'c0ffee', name: 'genomics', visibility: 'community' })
