@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, Help, type Option } from 'commander'
 import type { CommandHost } from './command-host.ts'
 import { addApi } from './commands/api.ts'
 import { addCloudAdd } from './commands/cloud/add.ts'
@@ -88,8 +88,10 @@ Getting started:
   muster down                                        # Remove the cluster; your files are kept
   muster pair WDJB-MJHT --context muster/desktop     # Configure the machine that shows this PIN
 
-Exit codes: 0 success · 1 failure · 2 differences found · 64 usage error · 65 bad input · 69 service unavailable ·
-70 internal error · 75 try again · 77 not permitted · 78 bad configuration`
+Exit codes:
+  0 success · 1 failure · 2 differences found · 64 usage error · 65 bad input
+  69 service unavailable · 70 internal error · 75 try again · 77 not permitted
+  78 bad configuration`
 
 /** Builds the `muster` command tree. Parsing runs the selected command through `host`. */
 export function createProgram(host: CommandHost): Command {
@@ -102,13 +104,24 @@ export function createProgram(host: CommandHost): Command {
     .option('--quiet', 'Print only results and errors')
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError()
-    .configureHelp({ showGlobalOptions: true })
+    // `wrapHelp` lays out the text, because commander would break commands and leave the examples too wide.
+    .configureHelp({
+      showGlobalOptions: true,
+      helpWidth: Number.POSITIVE_INFINITY,
+      subcommandTerm: (command) => command.name(),
+      optionDescription,
+    })
   for (const [heading, commands] of Object.entries(COMMANDS_BY_TASK)) {
     program.commandsGroup(`${heading}:`)
     for (const add of commands) add(program, host)
   }
   program.helpCommand('help [command]', 'Show help for a command')
   return program
+}
+
+/** Omits the empty list that a repeatable option starts with. */
+function optionDescription(option: Option): string {
+  return new Help().optionDescription(option).replace(' (default: [])', '')
 }
 
 type AddCommand = (parent: Command, host: CommandHost) => void

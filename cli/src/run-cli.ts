@@ -15,8 +15,19 @@ import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
 import { printAlerts, renewSignIn } from './gateway/upkeep.ts'
 import { createProgram } from './program.ts'
+import { suggestCommands } from './suggest-commands.ts'
 import { reportError } from './terminal/report-error.ts'
-import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
+import {
+  columnsOf,
+  createTerminal,
+  type ScreenOrFile,
+  type Terminal,
+  type TerminalStreams,
+} from './terminal/terminal.ts'
+import { wrapHelp, wrapText } from './terminal/wrap.ts'
+
+/** The width of help that goes to a file or a pager. */
+const DEFAULT_HELP_COLUMNS = 80
 
 /** Process-level inputs, supplied by the entry point. */
 export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server' | 'fetch'> {
@@ -98,12 +109,25 @@ function reportUsage(terminal: Terminal, error: CommanderError, output: string):
 
 /** Makes commander write to our streams and throw instead of exiting the process. */
 function withoutExit(command: Command, streams: TerminalStreams, listen?: (text: string) => void): Command {
+  const writeHelp = (stream: ScreenOrFile) => (text: string) =>
+    stream.write(wrapHelp(text, columnsOf(stream) ?? DEFAULT_HELP_COLUMNS))
+  const writeError = listen ?? ((text: string) => streams.errors.write(wrapText(text, columnsOf(streams.errors))))
   command.exitOverride().configureOutput({
-    writeOut: listen ?? ((text) => streams.output.write(text)),
-    writeErr: listen ?? ((text) => streams.errors.write(text)),
+    writeOut: listen ?? writeHelp(streams.output),
+    writeErr: listen ?? writeHelp(streams.errors),
+    outputError: (text) => writeError(withSuggestions(command, text)),
   })
   for (const child of command.commands) withoutExit(child, streams, listen)
   return command
+}
+
+/** Replaces commander's guess at an unknown command, which goes by spelling alone, if there is a better one. */
+function withSuggestions(command: Command, error: string): string {
+  const [message, name] = /^error: unknown command '(.*)'/.exec(error) ?? []
+  const suggestions = name === undefined ? [] : suggestCommands(command, name)
+  if (suggestions.length === 0) return error
+  const choices = new Intl.ListFormat('en', { type: 'disjunction' }).format(suggestions.map((line) => `"${line}"`))
+  return `${message}\n(Did you mean ${choices}?)\n`
 }
 
 function withTimeoutFactor({ clock, environment }: CliInputs, terminal: Terminal): CliInputs['clock'] {

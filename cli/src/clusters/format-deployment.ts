@@ -22,7 +22,7 @@ import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { Style, Terminal } from '../terminal/terminal.ts'
-import { wrapLine } from '../terminal/wrap.ts'
+import { wrapText } from '../terminal/wrap.ts'
 import { differenceText } from './format-difference.ts'
 
 /** Formats a plan: first what changes in a running cluster, then the details, and the costs next to the prompt. */
@@ -46,7 +46,7 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
       ? []
       : [`Ends: ${formatTime(plan.endsAt)}. ${formatEnd(definition, deleteDataAtEnd)}${choice}`]
   const paragraph = (lines: readonly string[]) =>
-    lines.map((line) => wrapLine(printable(line), terminal.columns)).join('\n')
+    lines.map((line) => wrapText(printable(line), terminal.columns)).join('\n')
   return [
     deployment?.state === 'running' ? changeText(terminal, draft) : '',
     formatTable(terminal, ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR'], rows),

@@ -91,7 +91,10 @@ async function writeReport(deps: CliDeps, subject: Subject, checks: readonly Tim
   const { terminal, environment, clock } = deps
   const name = `muster-report-${isoTime(clock.now()).slice(0, 19).replaceAll(/[-:]/g, '')}.txt`
   const lines = checks.map((check) =>
-    formatCheck(terminal, { ...check, message: `${check.message} (${check.seconds} s)` }),
+    formatCheck(
+      { paint: terminal.paint, columns: undefined },
+      { ...check, message: `${check.message} (${check.seconds} s)` },
+    ),
   )
   terminal.note('Collecting events, consoles and logs…')
   await writeNewFile(join(environment.workingFolder, name), await collectReport(deps, subject, lines.join('\n')))

@@ -1,5 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Terminal } from './terminal.ts'
+import { wrapText } from './wrap.ts'
 
 /** One finding of a `doctor` command. */
 export interface Check {
@@ -13,9 +14,13 @@ const STYLES = { ok: 'green', info: 'dim', warning: 'yellow', failed: 'red' } as
 const STATUS_WIDTH = 9
 const NAME_WIDTH = 14
 
-/** Formats a finding as one line, and its hint as another. */
-export function formatCheck({ paint }: Pick<Terminal, 'paint'>, { name, status, message, hint }: Check): string {
+/** Formats a finding with its hint below it. */
+export function formatCheck(
+  { paint, columns }: Pick<Terminal, 'paint' | 'columns'>,
+  { name, status, message, hint }: Check,
+): string {
   const label = paint(STYLES[status], status.padEnd(STATUS_WIDTH))
   const line = `${label}${name.padEnd(NAME_WIDTH)}${printable(message.replaceAll('\n', ' '))}`
-  return hint === undefined ? line : `${line}\n${' '.repeat(STATUS_WIDTH + NAME_WIDTH)}${printable(hint)}`
+  const text = hint === undefined ? line : `${line}\n${' '.repeat(STATUS_WIDTH + NAME_WIDTH)}${printable(hint)}`
+  return wrapText(text, columns, 0)
 }

@@ -5,6 +5,7 @@ import { styleText } from 'node:util'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
 import { createEscapeFilter } from './escape-filter.ts'
+import { wrapText } from './wrap.ts'
 
 /** Text styles. A style must never be the only carrier of meaning. */
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
@@ -50,7 +51,7 @@ export interface Terminal {
   printJson(value: unknown): void
   /** Prints progress; silent with --quiet and --json. */
   note(text: string): void
-  /** Prints to standard error even with --quiet: `text` normally, or `value` as one line with --json. */
+  /** Prints to standard error even with --quiet: `text`, wrapped on a terminal, or `value` as one line with --json. */
   report(text: string, value: Readonly<Record<string, unknown>>): void
   /** One sentence: `warning: …`, or with --json `{"warning": …}`. */
   warn(sentence: string): void
@@ -75,6 +76,11 @@ function isSameDestination(one: ScreenOrFile, other: ScreenOrFile): boolean {
   if (one === other || one.fd === undefined || other.fd === undefined) return one === other
   const [left, right] = [fstatSync(one.fd), fstatSync(other.fd)]
   return left.dev === right.dev && left.ino === right.ino
+}
+
+/** The width of a terminal. Undefined for a file, a pipe, or a terminal that reports no size. */
+export function columnsOf(stream: ScreenOrFile): number | undefined {
+  return stream.isTTY === true ? stream.columns || undefined : undefined
 }
 
 /** Creates a terminal on the given streams. */
@@ -109,7 +115,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
 
   function report(text: string, value: Readonly<Record<string, unknown>>): void {
     finishLine()
-    write(errors, `${options.isJson ? formatJson(value) : text}\n`)
+    write(errors, `${options.isJson ? formatJson(value) : wrapText(text, columnsOf(errors))}\n`)
   }
 
   async function prompt(
@@ -146,8 +152,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
     input,
     canRedraw,
     redraw,
-    // Terminals without a size report 0.
-    columns: output.isTTY === true ? output.columns || undefined : undefined,
+    columns: columnsOf(output),
     print(text) {
       if (!options.isJson) write(output, `${text}\n`)
     },
@@ -165,7 +170,9 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
       if (options.isJson) output.write(`${formatJson(value, 2)}\n`)
     },
     note(text) {
-      if (!isSilent) report(text, {})
+      if (isSilent) return
+      finishLine()
+      write(errors, `${text}\n`)
     },
     report,
     warn: (sentence) =>

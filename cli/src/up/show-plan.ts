@@ -17,7 +17,7 @@ import type { CliDeps } from '../deps.ts'
 import { newKeyPath } from '../ssh/ssh-login.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { wrapLine } from '../terminal/wrap.ts'
+import { wrapText } from '../terminal/wrap.ts'
 import { type LocalDeployer, warnAboutDeployerFlags } from './deployer.ts'
 import type { UpPlan } from './plan.ts'
 import type { Proposal, UpFlags } from './propose.ts'
@@ -54,7 +54,7 @@ export function showPlan(
     formatGateways(terminal, proposal, flags.sshFrom !== undefined),
     planText(terminal, draft, flags.deleteData === true),
     code ?? '',
-    notes.map((note) => wrapLine(printable(note), terminal.columns)).join('\n'),
+    notes.map((note) => wrapText(printable(note), terminal.columns)).join('\n'),
   ]
   const text = `${parts.filter((part) => part !== '').join('\n\n')}\n`
   if (flags.dryRun === true) terminal.print(text)

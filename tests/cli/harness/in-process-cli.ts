@@ -28,7 +28,7 @@ export interface EndedHere {
 /** Runs `muster` as its entry point does, but in this process, which takes milliseconds even on a busy machine. */
 export async function runHere(args: readonly string[], options: HereOptions = {}): Promise<EndedHere> {
   const output = collect(options.columns)
-  const errors = collect(undefined)
+  const errors = collect(options.columns)
   const code = await runCli({
     args,
     environment: readEnvironment(options.env ?? {}, {
