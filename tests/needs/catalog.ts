@@ -59,6 +59,7 @@ const PROGRAMS = {
   grub: ['grub-pc-bin', '/usr/lib/grub/i386-pc'],
   guestfish: ['guestfish'],
   ip: ['iproute2'],
+  jq: ['jq'],
   lxc: ['lxd-client'],
   lxd: ['lxd'],
   mcopy: ['mtools'],

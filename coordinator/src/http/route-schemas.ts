@@ -64,6 +64,6 @@ export const IfMatch = Type.Object({
 /** The header that makes a create request safe to retry. Optional for the same reason. */
 export const IdempotencyKey = Type.Object({
   'idempotency-key': Type.Optional(
-    Type.String({ maxLength: 200, description: 'a required unique value, such as a UUID, that a retry repeats' }),
+    Type.String({ maxLength: 200, description: 'a unique value, such as a UUID, that a retry repeats' }),
   ),
 })
