@@ -13,7 +13,7 @@ const BROTLI_QUALITY = 9
 /** Writes `NAME.br` and `NAME.gz` next to each text file in a folder. */
 export async function compressFiles(folder: string): Promise<void> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
-  const texts = entries.filter((entry) => entry.isFile() && /\.(js|css|html|svg)$/.test(entry.name))
+  const texts = entries.filter((entry) => entry.isFile() && /\.(js|json|css|html|svg)$/.test(entry.name))
   const paths = texts.map(({ parentPath, name }) => join(parentPath, name)).values()
   const work = async () => {
     for (const path of paths) await compressFile(path)

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { escapeHtml, renderMarkdown } from './markdown.ts'
+import { escapeHtml, type Heading, renderMarkdown } from './markdown.ts'
 
 /** A help file, with its path relative to `/help/`. */
 export interface HelpFile {
@@ -19,6 +19,7 @@ interface Page {
   readonly source: string
   readonly title: string
   readonly html: string
+  readonly headings: readonly Heading[]
 }
 
 interface Section {
@@ -42,13 +43,26 @@ export function renderHelp(root: string): readonly HelpFile[] {
   const others = files.filter((path) => path.endsWith('.png') || path.endsWith('.schema.json'))
   return [
     ...pages.map((page) => ({ path: pathOf(page.source), content: frame(page, sections) })),
+    { path: 'search.json', content: renderSearchIndex(pages.filter(({ source }) => source !== INDEX)) },
     ...others.map((path) => ({ path, content: readFileSync(join(docs, path)) })),
   ]
 }
 
+/** Renders the JSON that `public/help-search.js` reads: one entry for each heading. */
+function renderSearchIndex(pages: readonly Page[]): string {
+  const entries = pages.flatMap(({ source, title, headings }) =>
+    headings.map(({ level, text, anchor, body }) => ({
+      url: `/help/${pathOf(source)}#${anchor}`,
+      title: level === 1 ? title : `${title} › ${text}`,
+      text: body,
+    })),
+  )
+  return JSON.stringify(entries)
+}
+
 function readPage(docs: string, source: string): Page {
   const { html, headings } = renderMarkdown(readFileSync(join(docs, source), 'utf8'), toPage)
-  return { source, html, title: headings[0]?.text ?? source }
+  return { source, html, headings, title: headings[0]?.text ?? source }
 }
 
 /** Reads the index's headings, each with the first page that its list items link to. */
@@ -85,10 +99,13 @@ function frame({ source: current, title, html }: Page, sections: readonly Sectio
 <link rel="icon" href="/favicon.svg" type="image/svg+xml">
 <link rel="stylesheet" href="/help.css">
 <script src="/color-scheme.js"></script>
+<script type="module" src="/help-search.js"></script>
 </head>
 <body>
-<header><a href="/"><img src="/favicon.svg" alt="" width="28" height="28"><b>Muster</b></a><a href="/help/">Help</a></header>
-<main id="main">${html}</main>
+<header><a href="/"><img src="/favicon.svg" alt="" width="28" height="28"><b>Muster</b></a><a href="/help/">Help</a>
+<input id="help-search" type="search" placeholder="Search" aria-label="Search the help" autocomplete="off"></header>
+<main id="main"><h1 id="help-title" hidden>Search</h1><div id="help-status" role="status"></div>
+<ol id="help-results" aria-label="Search results"></ol><article>${html}</article></main>
 <nav aria-label="Documents">${lists.join('')}<h2>For developers</h2><ul>${link('/docs', 'API explorer', false)}</ul></nav>
 </body>
 </html>

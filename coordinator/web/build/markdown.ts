@@ -1,10 +1,12 @@
 import MarkdownIt, { type Token } from 'markdown-it'
 
 /** A heading and its anchor. */
-interface Heading {
+export interface Heading {
   readonly level: number
   readonly text: string
   readonly anchor: string
+  /** The plain text between this heading and the next. */
+  readonly body: string
 }
 
 /** A document rendered as HTML. Raw HTML in the source is escaped. */
@@ -46,9 +48,20 @@ function anchorHeadings(tokens: readonly Token[]): readonly Heading[] {
     seen.set(name, count + 1)
     const anchor = count === 0 ? name : `${name}-${count}`
     token.attrSet('id', anchor)
-    headings.push({ level: Number(token.tag.slice(1)), text, anchor })
+    headings.push({ level: Number(token.tag.slice(1)), text, anchor, body: readBody(tokens, index) })
   }
   return headings
+}
+
+function readBody(tokens: readonly Token[], headingIndex: number): string {
+  // A heading has three tokens: open, text and close.
+  const rest = tokens.slice(headingIndex + 3)
+  const end = rest.findIndex(({ type }) => type === 'heading_open')
+  return (end === -1 ? rest : rest.slice(0, end)).map(plainText).join(' ').replaceAll(/\s+/g, ' ').trim()
+}
+
+function plainText({ type, children, content }: Token): string {
+  return type === 'softbreak' ? ' ' : (children?.map(plainText).join('') ?? content)
 }
 
 /** Escapes text for use in HTML content and attributes. */
