@@ -19,6 +19,7 @@ import { architectureOf } from './architecture.ts'
 import type { BuiltProgram } from './build-program.ts'
 import { type BundleInput, bundleModules } from './bundle.ts'
 import { cachedBuild } from './cached-build.ts'
+import { copyExamples } from './examples.ts'
 import { filesOf, writeDelta } from './executable.ts'
 import { runTool } from './run-tool.ts'
 import { shippedProgram } from './shipped-program.ts'
@@ -66,6 +67,8 @@ async function layCliPackage(input: CliInput, folder: string): Promise<string> {
   const program = shippedProgram('muster')
   const version = await bundleModules({ ...input, program }, join(folder, CODE_FOLDER))
   for (const path of [...program.assets, 'LICENSE']) cpSync(join(root, path), join(folder, path), { recursive: true })
+  cpSync(join(root, 'packaging/npm/README.md'), join(folder, 'README.md'))
+  copyExamples(root, folder)
   writeFileSync(join(folder, 'muster.js'), LAUNCHER, { mode: 0o755 })
   writeManifest(folder, {
     name: CLI_PACKAGE,

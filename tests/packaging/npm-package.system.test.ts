@@ -23,7 +23,9 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 test('the package has no dependencies and no executables, and its deltas are small', () => {
   const files = readdirSync(join(folder, 'lib/node_modules'), { recursive: true, withFileTypes: true })
-  const others = files.filter((file) => file.isFile() && !/\.(js|yaml|context|sh|py|md|delta)$/.test(file.name))
+  const others = files
+    .filter(({ parentPath }) => !parentPath.includes('muster-cli/examples'))
+    .filter((file) => file.isFile() && !/\.(js|yaml|context|sh|py|md|delta)$/.test(file.name))
   expect(others.map(({ name }) => name).toSorted()).toEqual(['LICENSE', 'package.json'])
   const deltas = files.filter(({ name }) => name.endsWith('.delta'))
   expect(deltas).toHaveLength(3)
@@ -33,6 +35,16 @@ test('the package has no dependencies and no executables, and its deltas are sma
 test('the installed CLI runs, and has its templates', async () => {
   expect(await outputOf(muster(['--version']))).toBe(`${version}\n`)
   expect(await outputOf(muster(['cluster', 'new']))).toContain('slurm')
+})
+
+test('the tutorial and the README copy all examples out of the package', { tags: ['git'] }, async () => {
+  const root = join(import.meta.dirname, '../..')
+  const [copy = 'false'] = /^cp .*/m.exec(readFileSync(join(root, 'docs/first-cluster.md'), 'utf8')) ?? []
+  expect(readFileSync(join(folder, 'lib/node_modules/muster-cli/README.md'), 'utf8')).toContain(copy)
+  const options = { cwd: folder, env: { ...env, npm_config_prefix: folder } }
+  const copied = await outputOf(startProgram('sh', ['-ec', `${copy}; find examples -type f`], options))
+  const tracked = await outputOf(startProgram('git', ['ls-files', 'examples', ':!*.gitignore'], { cwd: root }))
+  expect(copied.split('\n').toSorted()).toEqual(tracked.split('\n').toSorted())
 })
 
 test('on Windows, commands that need a Unix shell point to WSL', async () => {
