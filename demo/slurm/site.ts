@@ -84,7 +84,8 @@ function formatConfig(folder: string, plugins: string): string {
     'SlurmdPidFile=@OWN@/slurmd.pid',
     'SlurmctldPidFile=@OWN@/slurmctld.pid',
     `StateSaveLocation=${folder}/queue`,
-    'CommunicationParameters=NoCtldInAddrAny,NoInAddrAny',
+    // On a computer that is offline, glibc refuses lookups that are limited to IPv4, even of numeric addresses.
+    'CommunicationParameters=NoCtldInAddrAny,NoInAddrAny,EnableIPv6',
     'MailProg=/bin/true',
     'ProctrackType=proctrack/linuxproc',
     'SlurmdParameters=config_overrides',

@@ -111,11 +111,16 @@ describe('a newcomer', {
     expect(read(home, 'project/node')).toMatch(/^worker-/)
   })
 
-  test('every port is on loopback', () => {
+  test('every port is on loopback, also those of srun', async () => {
+    const task = demo.shell(`cd ${demo.temporary} && exec srun sh -c 'echo started; cat'`)
+    await until('the task', () => task.stdout() || undefined, LONG)
     const pids = demo.listProcesses().map((line) => `pid=${Number.parseInt(line, 10)},`)
     const sockets = execFileSync('ss', ['-Hltunp'], { encoding: 'utf8' }).split('\n')
     const own = sockets.filter((line) => pids.some((pid) => line.includes(pid)))
+    task.child.stdin?.end()
+    await task.ended
     expect(own.join()).toContain(':6818')
+    expect(own.join()).toContain(`pid=${task.pid},`)
     expect(own.filter((line) => !/^(127\.|\[::1\])/.test(line.split(/\s+/)[4] ?? ''))).toEqual([])
   })
 
