@@ -147,7 +147,7 @@ function fishScript(name: string, entries: readonly CompletionEntry[]): string {
   const lines = entries.flatMap((entry) => [
     ...entry.commands.map((command) => line(entry.path, `-f -a ${command}`)),
     ...entry.options.map((option) => {
-      const flags = [option.short && `-s ${option.short.slice(1)}`, option.long && `-l ${option.long.slice(2)}`]
+      const flags = [option.short, option.long].map((flag) => flag?.replace(/^-(?!-)/, '-s ').replace(/^--/, '-l '))
       const value = takesValue(option) ? ` -r ${values(kindOf(option))}` : ''
       return line(entry.path, `${flags.filter(Boolean).join(' ')}${value}`)
     }),
