@@ -6,10 +6,11 @@ import { RouterProvider } from '@tanstack/react-router'
 import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
 import { takeReplyFromUrl } from './accounts/provider-redirect.ts'
+import { sessionQuery } from './api/queries.ts'
 import { createQueryClient } from './api/query-client.ts'
 import { takeInvitationFromUrl } from './groups/linked-invitation.ts'
 import { takeValuesFromUrl } from './market/linked-url.ts'
-import { takeClientFromUrl } from './orders/linked-client.ts'
+import { hasClientKey, takeClientFromUrl } from './orders/linked-client.ts'
 import { takePinFromUrl } from './pairing/linked-pin.ts'
 import { createAppRouter, pageFetches } from './router.tsx'
 import { fetchSealer } from './sealing/sealer.ts'
@@ -35,5 +36,15 @@ createRoot(element).render(
     </MantineProvider>
   </StrictMode>,
 )
+
+/** Uses the URL's client key at once, because another tab would not have it. */
+async function linkBrowser(): Promise<void> {
+  if (!hasClientKey() || !(await client.ensureQueryData(sessionQuery))) return
+  const { ensureOwner } = await import('./orders/owner-query.ts')
+  await ensureOwner(client)
+}
+
+// The first page that needs this browser's keys reports a failure.
+linkBrowser().catch(() => undefined)
 
 window.addEventListener('load', () => void fetchWhenIdle([...pageFetches, fetchSealer]), { once: true })

@@ -7,6 +7,7 @@ import {
   formatSums,
 } from '@muster/clusters/overview/format-overview.ts'
 import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
+import { SIMULATED_MACHINES } from '@muster/clusters/status/logins.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Link } from '@tanstack/react-router'
@@ -33,12 +34,14 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
           ) : (
             <Login name={cluster.name} login={login} isFromUp={gateways.length > 0} />
           )}
-          <Anchor
-            size="xs"
-            renderRoot={(props) => <Link from="/clusters/$id" to="." search={{ tab: 'users' }} {...props} />}
-          >
-            Manage users and keys
-          </Anchor>
+          {login?.caveat !== SIMULATED_MACHINES && (
+            <Anchor
+              size="xs"
+              renderRoot={(props) => <Link from="/clusters/$id" to="." search={{ tab: 'users' }} {...props} />}
+            >
+              Manage users and keys
+            </Anchor>
+          )}
         </StatCard>
         <StatCard title="Jobs" staleSince={jobs?.staleSince}>
           {jobs?.running !== undefined && <Figure value={jobs.running} unit="running" />}

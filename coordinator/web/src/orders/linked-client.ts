@@ -43,6 +43,11 @@ export function forgetLinkedClient(): void {
   linked = ''
 }
 
+/** Whether the URL had a client key that has not been used yet. */
+export function hasClientKey(): boolean {
+  return sessionStorage.getItem(STORED_KEY) !== null
+}
+
 /** Returns the client key from the URL, once. */
 export function takeClientKey(): Secret | undefined {
   const key = sessionStorage.getItem(STORED_KEY)
