@@ -4,11 +4,12 @@ import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { DemoAccount } from './account.ts'
 import { launcherOf } from './checkout.ts'
 import { CLUSTER_NAME, type DemoCluster } from './cluster/demo-cluster.ts'
+import type { RunningMachine } from './machine.ts'
 import { formatExports, type ProgramResult, runToEnd, writeScript } from './program.ts'
 import { profileOf } from './slurm/home.ts'
 import type { DemoSlurm } from './slurm/prepare.ts'
 
-/** The commands that the user gets: a `muster` that is signed in to the demo, and Slurm's. */
+/** The commands that the user gets: a `muster` that is signed in to the demo, the machine's agent, and Slurm's. */
 export interface DemoCli {
   /** The folder to put on PATH. */
   readonly folder: string
@@ -24,6 +25,7 @@ export interface CliOptions {
   readonly temporary: string
   readonly account: DemoAccount
   readonly cluster: DemoCluster
+  readonly machine: RunningMachine
   readonly slurm: DemoSlurm
   readonly write: (line: string) => void
   readonly signal: AbortSignal
@@ -40,6 +42,10 @@ export async function createCli(options: CliOptions): Promise<DemoCli> {
   const home = join(temporary, 'cli')
   await mkdir(home)
   await writeScript(join(bin, 'muster'), formatLauncher(options, home))
+  // The pages advise commands to run on the paired machine, such as `muster-agent pair --yes`.
+  await writeScript(join(bin, 'muster-agent'), [
+    `exec ${quoteShell(launcherOf('muster-agent'))} "$@" --root ${quoteShell(options.machine.root)}`,
+  ])
   if (site !== undefined) {
     await writeScript(join(home, 'config/muster/logins', CLUSTER_NAME), [`. ${profileOf(site)}`])
     for (const name of await readdir(site.commands)) await symlink(join(site.commands, name), join(bin, name))

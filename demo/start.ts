@@ -59,7 +59,7 @@ async function runDemo(options: DemoOptions, env: NodeJS.ProcessEnv, stop: Abort
   parts.defer(machine.stop)
   const cluster = parts.use(await startCluster({ account, folder, temporary, slurm: preparing, env, signal }))
   const slurm = await preparing
-  const cli = await createCli({ temporary, account, cluster, slurm, write, signal })
+  const cli = await createCli({ temporary, account, cluster, machine, slurm, write, signal })
   const demo = { temporary, coordinator, account, machine, cluster, slurm, cli, write, signal }
   if (options.isTour) return await runTour(demo)
 

@@ -1,5 +1,5 @@
 import { createWriteStream } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { findFreePort } from '@muster/runtime/http/free-port.ts'
@@ -65,9 +65,11 @@ export function startCloudAgent(cloud: DemoCloud): RunningProgram {
 }
 
 async function formatConfig(cloud: DemoCloud): Promise<string> {
+  // Machines from a previous run know only its port.
+  const previous = /\/tcp\/(\d+)$/m.exec(await readFile(configOf(cloud), 'utf8').catch(() => ''))?.[1]
   return `driver = process
 state = ${join(cloud.folder, 'state')}
-listen = /ip4/127.0.0.1/tcp/${await findFreePort()}
+listen = /ip4/127.0.0.1/tcp/${await findFreePort(Number(previous ?? 0))}
 relay = off
 # Shortened, so that a killed machine is replaced while the user watches.
 silent_seconds = 45

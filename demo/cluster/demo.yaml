@@ -5,6 +5,7 @@ metadata: { name: demo, description: A cluster whose machines are processes on t
 services:
   - name: head
     type: fixed
+    stateful: false # the queue and the home outlive it, as they would on a volume
     context: demo-node
     demand: { source: slurm }
   - name: worker

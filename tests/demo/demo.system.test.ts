@@ -11,6 +11,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { launchChromium, openPage } from '../browser/chromium.ts'
 import { pairInPage, passProvider } from '../browser/page-actions.ts'
+import { saveScreenshot } from '../browser/screenshots.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { LONG, SCREEN, startDemo, type TestDemo } from './running-demo.ts'
@@ -25,6 +26,18 @@ function readExamples(page: string): readonly string[] {
   return blocks.map((block) => block.replaceAll(/^npm .*\n/gm, '')).filter((block) => block !== '')
 }
 
+/** Saves the README's picture: the demo's output from its first job on, and the plot that came back. */
+async function saveTerminalPicture(browser: Browser, output: string): Promise<void> {
+  const text = output.slice(output.indexOf('$ muster run'), output.indexOf('\n1. ')).replaceAll('&', '&amp;')
+  const plot = readFileSync(join(PROJECT_ROOT, 'examples/analysis/pendulum.png'), 'base64')
+  const { page, context } = await openPage(browser)
+  await page.setContent(`<body style="margin: 0 32px; height: 100vh; display: flex; align-items: center; background: #16181d">
+    <pre style="flex: 1; font: 16px/22px monospace; color: #d5d9e0">${text.replaceAll(/^\$.*/gm, '<b style="color: #7ee0a3">$&</b>')}</pre>
+    <img width="460" style="border-radius: 8px" src="data:image/png;base64,${plot}">`)
+  await saveScreenshot(page, 'demo', 590)
+  await context.close()
+}
+
 describe('a newcomer', {
   tags: ['apt', 'chromium', 'script'],
   timeout: LONG.timeoutMs,
@@ -33,7 +46,7 @@ describe('a newcomer', {
   let browser: Browser
   let url: string
   let work: string
-  const run = (commands: string) => outputOf(demo.shell(`exec </dev/null 2>&1\n${commands}`, work))
+  const run = (commands: string) => outputOf(demo.shell(`exec </dev/null\n${commands}`, work))
 
   /** Runs commands on a terminal, and confirms whatever they ask. */
   async function type(commands: string): Promise<string> {
@@ -51,10 +64,11 @@ describe('a newcomer', {
 
   beforeAll(async () => {
     work = mkdtempSync(join(tmpdir(), 'my work-'))
-    demo = startDemo(['--idle'])
+    demo = startDemo([])
     browser = await launchChromium()
     url = new URL((await fetch(await demo.printed(SCREEN.link))).url).origin
-    expect(demo.program.stdout()).toContain('The cluster is ready for jobs')
+    expect(demo.program.stdout()).toContain('the plot came back')
+    await saveTerminalPicture(browser, demo.program.stdout())
   })
   afterAll(async () => {
     await browser.close()
@@ -66,16 +80,16 @@ describe('a newcomer', {
     const { page, context, consoleErrors } = await openPage(browser, url)
     const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
     await page.goto(await demo.printed(SCREEN.link))
+    await until('the linked browser', async () => /Chrom/.exec(await run('muster device list'))?.[0], LONG)
     await page.getByRole('link', { name: 'Pair a machine' }).first().click()
     await pairInPage(page, await demo.printed(SCREEN.pin))
     await page.getByRole('combobox', { name: 'Context' }).fill('muster/desktop')
     await page.getByRole('option').first().click()
     await button('Preview changes').click()
+    await button('Choose another context').waitFor()
+    await button('Preview changes').click()
     await button('Apply').click()
-    await page
-      .getByText(/^Applied/)
-      .first()
-      .waitFor()
+    await page.getByText('Applied', { exact: true }).first().waitFor()
 
     await page.goto('/clusters/new')
     await button('Review plan').click()
@@ -160,7 +174,7 @@ describe('a newcomer', {
   test('the commands of the README work as printed', async () => {
     const filter = (path: string) => !/\.png$|\/(fits|job-\d+)$/.test(path)
     cpSync(join(PROJECT_ROOT, 'examples'), join(work, 'examples'), { recursive: true, filter })
-    await run('muster machine delete muster-vm --yes')
+    await run('muster machine delete muster-vm --yes && muster-agent pair --yes')
     const pin = await demo.printed(/new PIN: (\S+)/)
     const output = await type(readExamples('README.md').join('').replace('WDJB-MJHT', pin))
     expect(read(work, 'examples/analysis/pendulum.png')).toContain('PNG')

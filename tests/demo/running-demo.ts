@@ -25,7 +25,7 @@ export const SCREEN = {
   coordinatorPid: /kill -9 (\d+)\n/,
 } as const
 
-export const LONG = { timeoutMs: 900_000 } as const
+export const LONG = { timeoutMs: 600_000 } as const
 
 /** Starts the demo. @param command - what precedes the options */
 export function startDemo(
