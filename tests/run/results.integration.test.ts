@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { hasProgram } from '../needs/probes.ts'
+import { hasProgram, hasRoot } from '../needs/probes.ts'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
 import { startProgram } from '../program.ts'
 import { appendResult, readResults } from './results.ts'
@@ -33,6 +33,28 @@ test('tests are counted by outcome, and a file that cannot be loaded or set up i
     'broken.test.js': { failed: ['no'] },
     'setup.test.js': { failed: ['its setup or teardown'] },
   })
+})
+
+test('an unmet need skips a test and its setup, and is recorded as the reason', async () => {
+  const folder = createFolder()
+  const config = `import { defineTags } from '${import.meta.resolve('../needs/tags.ts')}'
+    export default { test: { globals: true, tags: defineTags() } }`
+  const tests = `test('met', { tags: ['bash'] }, () => {})
+    test('slow', { tags: ['slow'] }, () => {})
+    describe('unmet', { tags: ['root', 'ordinary-user', 'bash'] }, () => {
+      beforeAll(() => { throw 1 })
+      test('a', () => {})
+    })`
+  writeFileSync(join(folder, 'vitest.config.mjs'), config)
+  writeFileSync(join(folder, 'needs.test.js'), tests)
+  const env = { MUSTER_TEST_RESULTS: join(folder, 'results') }
+  const reporter = `--reporter=${join(import.meta.dirname, 'reporter.ts')}`
+  const options = ['--root', folder, '--configLoader=native', '--tagsFilter=!slow', reporter]
+  await startProgram(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...options], { env }).ended
+  const missing = expect.arrayContaining([hasRoot() ? 'ordinary-user' : 'root'])
+  expect(readResults(env.MUSTER_TEST_RESULTS)).toMatchObject([
+    { passed: 1, failed: [], skipped: 1, skips: [{ isSlow: true }, { isSlow: false, missing }] },
+  ])
 })
 
 test('a resumed run repeats nothing that has passed, and an incomplete one is no success', async () => {

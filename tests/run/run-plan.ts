@@ -1,3 +1,4 @@
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { Result } from './results.ts'
 
 /** The packages whose unit tests need nothing of Linux. */
@@ -55,10 +56,11 @@ export function planRun([tier = '', ...argv]: readonly string[], host: Host): Ru
     args.push(`--tagsFilter=${WITHOUT_SLOW}`)
   }
 
-  const repeated = own.length > 3 ? [] : own.map((arg) => (/^[\w./=-]+$/.test(arg) ? arg : JSON.stringify(arg)))
+  const repeated = [...argv.filter((arg) => arg === '--slow'), ...own].map(quoteForDisplay)
   return {
     args,
-    command: [COMMANDS[tier] ?? 'npm test', '--', ...repeated].join(' '),
+    // The runner of the system tests has replaced the names that were typed by a long list of files.
+    command: [COMMANDS[tier] ?? 'npm test', '--', ...(isSystem ? ['NAME…'] : repeated)].join(' '),
     isSystem,
     installs: argv.includes('--install'),
     isStrict: argv.includes('--strict') || (isSystem && host.isCi),
