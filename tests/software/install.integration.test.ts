@@ -8,7 +8,7 @@ import { type Mirror, startMirror, writeFiles } from './mirror.ts'
 
 const needs = (list: string) => ({ 'environment.yml': `dependencies: [${list}]` })
 
-describe("installing a job's software", { tags: ['conda'] }, () => {
+describe("installing a job's software", { tags: ['conda', 'slow'] }, () => {
   let mirror: Mirror
   let account: Account
   beforeAll(async () => {
@@ -171,7 +171,7 @@ describe("installing a job's software", { tags: ['conda'] }, () => {
     expect([idle, busy.stdout()].map(existsSync)).toEqual([false, true])
   })
 
-  test('a small disk makes room, and a full one is reported and left clean', { tags: ['root'] }, async () => {
+  test('a small disk makes room, and a full one is reported and left clean', { tags: ['namespaces'] }, async () => {
     const disk = join(account.root, 'small')
     mkdirSync(disk)
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', disk])

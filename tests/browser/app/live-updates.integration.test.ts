@@ -3,7 +3,7 @@ import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { launchChromium, type MonitoredPage, openPageOf } from '../chromium.ts'
 
-describe('a page that shows a list', { tags: ['chromium'] }, () => {
+describe('a page that shows a list', { tags: ['chromium', 'slow'] }, () => {
   let coordinator: Coordinator
   let person: Person
   let opened: MonitoredPage

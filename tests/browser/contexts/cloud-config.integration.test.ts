@@ -27,7 +27,7 @@ user = text
 user.default = ada
 `
 
-test('the editor checks, plans and completes a cloud-config', { tags: ['chromium'] }, async () => {
+test('the editor checks, plans and completes a cloud-config', { tags: ['chromium', 'slow'] }, async () => {
   await using started = new AsyncDisposableStack()
   const coordinator = await startCoordinator({})
   started.defer(() => coordinator.stop())

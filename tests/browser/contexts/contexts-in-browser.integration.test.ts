@@ -11,7 +11,7 @@ const entry = fileURLToPath(new URL('./contexts-entry.ts', import.meta.url))
 const BROKEN =
   '#!/bin/sh.after\necho no exit\n\n[amiconfig]\nplugins=cernvm sqiud\n[cernvm]\nusers=a:b\nedition\nshel=/bin/zsh\n'
 
-test('bundles for the browser without Node.js dependencies', async () => {
+test('bundles for the browser without Node.js dependencies', { tags: ['slow'] }, async () => {
   const { errors, warnings, metafile } = await bundle()
   expect([...errors, ...warnings]).toEqual([])
   expect(
@@ -19,7 +19,7 @@ test('bundles for the browser without Node.js dependencies', async () => {
   ).toEqual([])
 })
 
-describe('contexts in Chromium', { tags: ['chromium'] }, () => {
+describe('contexts in Chromium', { tags: ['chromium', 'slow'] }, () => {
   let opened: MonitoredPage
   let close: () => Promise<void>
   beforeAll(async () => {

@@ -6,7 +6,7 @@ import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-describe('a new user with an empty account', { tags: ['chromium'] }, () => {
+describe('a new user with an empty account', { tags: ['chromium', 'slow'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let page: Page

@@ -8,7 +8,7 @@ import { launchChromium, openPageOf } from '../chromium.ts'
 
 const CONTEXT = '[cernvm]\nusers=physicist:physicist:secretword\n'
 
-describe('the pages for stock images', { tags: ['chromium'] }, () => {
+describe('the pages for stock images', { tags: ['chromium', 'slow'] }, () => {
   let machine: ShellWorld
   let coordinator: Coordinator
   let person: Person

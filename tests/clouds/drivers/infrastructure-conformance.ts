@@ -60,7 +60,9 @@ export function describeInfrastructure(
       expect(await inventory()).toEqual(empty)
     })
 
-    test('setup and removal resume after each step, with no duplicate and no leftover', async () => {
+    test('setup and removal resume after each step, with no duplicate and no leftover', {
+      tags: ['slow'],
+    }, async () => {
       const { inventory, up, down, list } = await open()
       const empty = await inventory()
       await up()
@@ -83,7 +85,7 @@ export function describeInfrastructure(
     })
 
     if (server === 'real') return
-    test('a setup that is abandoned at any step can be removed', async () => {
+    test('a setup that is abandoned at any step can be removed', { tags: ['slow'] }, async () => {
       const { inventory, up, down } = await open()
       const empty = await inventory()
       await forEachRequest(async (step) => {
