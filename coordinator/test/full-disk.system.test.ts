@@ -110,7 +110,7 @@ async function deployWorker(server: ServingChild, cookie: string) {
   return { alice, cluster: id, cloudId: String(agent.body['cloudId']), sendReport, machines }
 }
 
-describe('a full disk', { tags: ['root'] }, () => {
+describe('a full disk', { tags: ['namespaces'] }, () => {
   test('does not block responses to agents, and machine status stays available', async () => {
     const folder = await testFolder()
     const disk = await makeSmallDisk(folder, 32)

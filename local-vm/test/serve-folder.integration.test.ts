@@ -19,7 +19,7 @@ afterEach(() => fs.rmSync(home, { recursive: true }))
 
 /** Runs commands in OpenSSH's client. */
 function sftp(...commands: readonly string[]): string {
-  const server = `${process.execPath} ${join(import.meta.dirname, 'sftp-server.ts')} ${at('shared')}`
+  const server = `"${process.execPath}" "${join(import.meta.dirname, 'sftp-server.ts')}" ${at('shared')}`
   return execFileSync('sftp', ['-b', '-', '-D', server], { cwd: home, input: commands.join('\n'), encoding: 'utf8' })
 }
 

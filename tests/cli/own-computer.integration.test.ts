@@ -92,7 +92,7 @@ describe('with QEMU', { tags: ['x64', 'qemu-system-x86_64'] }, () => {
     )
   }, 120_000)
 
-  test('a full disk is named as the cause', { tags: ['root'] }, async () => {
+  test('a full disk is named as the cause', { tags: ['namespaces'] }, async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', at('state')])
     using _ = { [Symbol.dispose]: () => void execFileSync('umount', ['-l', at('state')]) }
     expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')])).toMatch(

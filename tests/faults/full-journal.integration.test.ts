@@ -19,7 +19,7 @@ function stateOf(count: number): AgentState {
 }
 
 test("a cloud agent's journal reports a full disk, loses nothing and resumes when space is available", {
-  tags: ['root'],
+  tags: ['namespaces'],
 }, () => {
   const disk = mkdtempSync(join(tmpdir(), 'muster-full-'))
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk], { encoding: 'utf8' })

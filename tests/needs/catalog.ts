@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { findPostgresPrograms } from '../postgres/program-folders.ts'
-import { hasProgram, hasRoot, succeeds } from './probes.ts'
+import { hasProgram, hasRoot, isOpenToOthers, succeeds } from './probes.ts'
 
 /**
  * Everything that a test can need beyond Node.js, npm and Debian's essential packages. A test declares its needs as
@@ -112,6 +112,11 @@ const CONDITIONS = {
     isMet: () => hasRoot() && succeeds('chroot', '--userspec=65534:65534', '/', 'true'),
   },
   'ordinary-user': { isMet: () => !hasRoot(), description: 'a user other than root', isOptional: true },
+  'public-checkout': {
+    isMet: () => isOpenToOthers(import.meta.dirname) && isOpenToOthers(process.execPath),
+    description: 'a checkout that other users can read',
+    isOptional: true,
+  },
   namespaces: {
     isMet: () =>
       succeeds('unshare', '--net', '--pid', '--fork', '--mount-proc', 'mount', '-t', 'tmpfs', 'none', '/tmp'),

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readEnvironment } from '@muster/cli/environment.ts'
@@ -8,6 +8,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startProgram } from '../program.ts'
+import { PRIVATE_SSHD } from './private-sshd.ts'
 
 /** A laptop with a space in its home, and a gateway behind a proxy that logs a line for each login. */
 async function createSite(variables: NodeJS.ProcessEnv = {}) {
@@ -26,18 +27,16 @@ async function createSite(variables: NodeJS.ProcessEnv = {}) {
     authorized: await ensureLoginKey(computer),
     sshd_config: `HostKey "${home}/host_key"\nAuthorizedKeysFile "${home}/authorized"\nStrictModes no\n`,
     config: 'ProxyCommand proxy\nAddKeysToAgent yes\n',
-    proxy:
-      '#!/bin/sh\ncd\necho login $KRB5CCNAME $https_proxy $OS_PASSWORD >>logins\nexec /usr/sbin/sshd -if sshd_config\n',
+    proxy: `#!/bin/sh\ncd\necho login $KRB5CCNAME $https_proxy $OS_PASSWORD >>logins\nexec ${PRIVATE_SSHD} -if sshd_config\n`,
     ssh: '#!/bin/sh\nexec /usr/bin/ssh -F "$HOME/config" "$@"\n',
   }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text, { mode: 0o700 })
-  mkdirSync('/run/sshd', { recursive: true })
   const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
   const gateway = { id: 'gw0123456789', hostKeys: [hostKey.publicKey], addresses }
   return { env, computer, gateway, logins: () => readFileSync(join(home, 'logins'), 'utf8').trim().split('\n') }
 }
 
-describe('the login to a gateway', { tags: ['root', 'sshd'] }, () => {
+describe('the login to a gateway', { tags: ['namespaces', 'sshd'] }, () => {
   test('is shared by commands, which log in by themselves once it has broken', async () => {
     const { computer, gateway, logins } = await createSite()
     const shared = await shareLogin(computer, gateway)

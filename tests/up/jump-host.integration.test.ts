@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -15,11 +15,12 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
+import { PRIVATE_SSHD } from './private-sshd.ts'
 
 /** Nothing listens here, so only ssh leads to the gateway. */
 const ADDRESS = '127.0.0.99'
 
-test("a gateway's coordinator is reached the way that ssh goes", { tags: ['root', 'sshd'] }, async () => {
+test("a gateway's coordinator is reached the way that ssh goes", { tags: ['namespaces', 'sshd'] }, async () => {
   const home = mkdtempSync(join(tmpdir(), 'muster-jump-'))
   const { cert, key } = createSelfSignedCertificate('gateway')
   const coordinator = createServer({ cert, key: key.reveal() }, (_, response) =>
@@ -43,12 +44,11 @@ test("a gateway's coordinator is reached the way that ssh goes", { tags: ['root'
     host_key: hostKey.privateKey,
     authorized: await ensureLoginKey(computer),
     sshd_config: `HostKey ${home}/host_key\nAuthorizedKeysFile ${home}/authorized\nStrictModes no\n`,
-    config: `Match host ${ADDRESS}\n  ProxyCommand /usr/sbin/sshd -i -f ${home}/sshd_config\n`,
+    config: `Match host ${ADDRESS}\n  ProxyCommand ${PRIVATE_SSHD} -i -f ${home}/sshd_config\n`,
     // ssh ignores HOME.
     ssh: `#!/bin/sh\nexec /usr/bin/ssh -F ${home}/config "$@"\n`,
   }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text, { mode: 0o700 })
-  mkdirSync('/run/sshd', { recursive: true })
 
   async function listContexts(hostKeys: string[]) {
     const addresses = { public: ADDRESS, private: ADDRESS, ports: { ...GATEWAY_PORTS, ssh: port, coordinator: port } }

@@ -132,11 +132,11 @@ describe('an issuer journal whose process is killed', () => {
   })
 })
 
-describe('a full disk', { tags: ['root'] }, () => {
+describe('a full disk', { tags: ['namespaces'] }, () => {
   test('reports a full disk, loses no acknowledged line, and continues when there is space', () => {
     const index = newFolder()
     mkdirSync(index)
-    const entry = new URL('./full-disk-entry.ts', import.meta.url).pathname
+    const entry = join(import.meta.dirname, 'full-disk-entry.ts')
     const script = 'mount -t tmpfs -o size=1m tmpfs "$1" && exec "$2" "$3" "$1"'
     const argv = ['--mount', 'sh', '-c', script, 'full', index, process.execPath, entry]
     const output = execFileSync('unshare', argv, { encoding: 'utf8', env: { PATH } })
@@ -158,7 +158,7 @@ describe('a full disk', { tags: ['root'] }, () => {
  * @returns the number of acknowledged lines
  */
 async function killAfter(path: string, firstSlot: number, lines: number): Promise<number> {
-  const entry = new URL('./journal-entry.ts', import.meta.url).pathname
+  const entry = join(import.meta.dirname, 'journal-entry.ts')
   const child = spawn(process.execPath, [entry, path, String(firstSlot)], { stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   let reported = 0

@@ -29,7 +29,7 @@ test('a size that fits is used as it is, and another is lowered with a warning',
   expect(warning).toContain(`${size} MB instead of 90000000 MB`)
 })
 
-describe('on a disk of 100 MB', { tags: ['root'] }, () => {
+describe('on a disk of 100 MB', { tags: ['namespaces'] }, () => {
   test.each([
     ['etc/cvmfs/default.local', `${CVMFS}cache_size=20000`],
     ['etc/cvmfs/default.d/01-muster-cache.conf', CVMFS],

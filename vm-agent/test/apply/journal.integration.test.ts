@@ -164,10 +164,10 @@ describe('two concurrent applies', () => {
   })
 })
 
-describe('a full disk', { tags: ['root'] }, () => {
+describe('a full disk', { tags: ['namespaces'] }, () => {
   test('during an apply is reported, and the machine is left unchanged', () => {
     const location = temporaryDirectory()
-    const entry = new URL('./disk-full-entry.ts', import.meta.url).pathname
+    const entry = join(import.meta.dirname, 'disk-full-entry.ts')
     const script = 'mount -t tmpfs -o size=2m tmpfs "$1" && exec "$2" "$3" "$1"'
     const output = execFileSync('unshare', ['--mount', 'sh', '-c', script, 'full', location, process.execPath, entry], {
       encoding: 'utf8',

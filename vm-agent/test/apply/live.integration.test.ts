@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
+import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { temporaryDirectory } from './tree-fixture.ts'
 
 const ENTRY = fileURLToPath(new URL('./live-entry.ts', import.meta.url))
@@ -51,7 +51,7 @@ interface LiveResult {
   readonly calls: readonly string[]
 }
 
-describe('an apply to the running system', { tags: ['root'] }, () => {
+describe('an apply to the running system', { tags: ['namespaces'] }, () => {
   test('uses the system tools without secrets in their command lines, and is rolled back', {
     timeout: 180_000,
   }, () => {
@@ -68,7 +68,7 @@ describe('an apply to the running system', { tags: ['root'] }, () => {
       CHECKOUT,
       CONTEXT,
     ]
-    const output = execFileSync('unshare', args, { encoding: 'utf8', env: { PATH: SYSTEM_PATH } })
+    const output = execFileSync('unshare', args, { encoding: 'utf8', env: BARE_ENVIRONMENT })
     const result = JSON.parse(output) as LiveResult
     expect(result.error).toBeNull()
     expect(result).toMatchObject({ outcome: 'applied', again: 'unchanged', nameAfter: 'live-test' })

@@ -116,7 +116,7 @@ describe('muster-agent apply', () => {
   })
 })
 
-describe('muster-agent apply without root', { tags: ['root'] }, () => {
+describe('muster-agent apply without root', { tags: ['root', 'public-checkout'] }, () => {
   const BY_NOBODY = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', '--'] as const
 
   function unprivilegedDirectory() {

@@ -181,7 +181,7 @@ test.each(['services', 'members', 'trace'])(
 )
 
 test('another user gets exit code 77 and a message that the agent serves only its own user', {
-  tags: ['root'],
+  tags: ['root', 'public-checkout'],
 }, async () => {
   const { root } = await start()
   const by = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', '--']

@@ -7,7 +7,7 @@ import { startAgent } from './machine.ts'
 const FAR_AWAY = 'http://198.51.100.7:8080'
 
 test('a machine that boots without a network reports that, and reports the next problem once it has an address', {
-  tags: ['root'],
+  tags: ['namespaces'],
   timeout: 180_000,
 }, async () => {
   const agent = startAgent(['run', '--root', makeTree(), '--coordinator', FAR_AWAY], ['unshare', '--net'])

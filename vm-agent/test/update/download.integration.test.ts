@@ -99,7 +99,7 @@ test('requests nothing that would fill the disk', async () => {
 
 test('frees the space if the disk fills up during the download', { tags: ['namespaces'] }, () => {
   const entry = join(import.meta.dirname, 'full-disk-entry.ts')
-  const script = `mount -t tmpfs -o size=64k none ${folder} && exec ${process.execPath} ${entry} ${folder}`
+  const script = `mount -t tmpfs -o size=64k none ${folder} && exec "${process.execPath}" "${entry}" ${folder}`
   const { stdout, stderr } = spawnSync('unshare', ['--mount', 'sh', '-c', script], { encoding: 'utf8' })
   expect(stderr).toBe('')
   expect(JSON.parse(stdout)).toEqual({ code: 'disk-full', files: [] })

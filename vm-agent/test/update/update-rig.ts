@@ -63,15 +63,15 @@ export interface UpdateRig {
 /** The agent of this checkout under another version. */
 function programText(version: string, behaviour: Behaviour): string {
   const { NODE_COMPILE_CACHE, MUSTER_PROGRAMS } = BARE_ENVIRONMENT
-  const environment = `export NODE_COMPILE_CACHE=${NODE_COMPILE_CACHE} MUSTER_PROGRAMS=${MUSTER_PROGRAMS}`
-  const agent = `${environment}; exec ${AGENT} "$@"`
+  const environment = `export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE}" MUSTER_PROGRAMS="${MUSTER_PROGRAMS}"`
+  const agent = `${environment}; exec "${AGENT}" "$@"`
   const asService: Readonly<Record<Behaviour, string>> = {
     works: agent,
     exits: 'exit 3',
     hangs: 'while :; do sleep 1; done',
     'reaches-nobody': `${agent} --coordinator http://127.0.0.1:9`,
     'fails-self-test': agent,
-    'speaks-otherwise': agent.replace(AGENT, `${process.execPath} --import ${NEXT_PROTOCOL} ${MAIN}`),
+    'speaks-otherwise': agent.replace(`"${AGENT}"`, `"${process.execPath}" --import "${NEXT_PROTOCOL}" "${MAIN}"`),
   }
   const selfTest = behaviour === 'fails-self-test' ? 'echo "no, I do not like it here" >&2; exit 1' : agent
   return `#!/bin/sh

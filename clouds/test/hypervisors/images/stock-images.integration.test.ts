@@ -283,7 +283,7 @@ describe('a download fails', () => {
   test.each([
     ['size=1m', /needs 200.2 MB of free space, but \S+ has 1 MB/],
     ['nr_inodes=1', /No space is left/],
-  ])('at once on a disk with %s', { tags: ['root'] }, async (limit, message) => {
+  ])('at once on a disk with %s', { tags: ['namespaces'] }, async (limit, message) => {
     const { publisher, user } = await setUp()
     const script = `mount -t tmpfs -o ${limit} tmpfs "$0"; exec "$@"`
     const args = ['--mount', 'sh', '-ec', script, user.folder, ...CHILD, user.folder, publisher.url]
