@@ -137,18 +137,21 @@ function installPackages() {
   report(isUpdate ? 'Updating packages …' : 'Installing packages (first run only; takes a minute or two) …')
   const command = isUpdate ? ['install', '--no-save'] : ['ci']
   const args = [...command, '--no-audit', '--no-fund', '--loglevel=error', '--engine-strict=false']
-  run('npm', args, 'npm could not install the packages')
+  const preload = `--require ${JSON.stringify(join(root, 'bin/as-node-24.cjs'))}`
+  const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${preload}` }
+  run('npm', args, 'npm could not install the packages', { env })
 }
 
-/** Whether the installed packages match the lockfile. Optional packages may be absent. */
+/** Whether the installed packages match the lockfile. Optional ones may be absent, except this platform's binaries. */
 function isInstalled() {
   const record = join(modules, '.package-lock.json')
   if (!existsSync(record)) return false
   const installed = JSON.parse(readFileSync(record, 'utf8')).packages
   const expected = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
-  return Object.entries(expected).every(([path, { version, link, optional }]) => {
+  return Object.entries(expected).every(([path, { version, link, optional, os, cpu, libc }]) => {
     if (!path.startsWith('node_modules/') || link === true) return true
-    return installed[path]?.version === version || (optional === true && installed[path] === undefined)
+    const isOwnBinary = os?.includes(process.platform) && cpu?.includes(process.arch) && !libc?.includes('musl')
+    return installed[path]?.version === version || (optional === true && !isOwnBinary && installed[path] === undefined)
   })
 }
 
@@ -173,12 +176,9 @@ function buildPages(node) {
   const expected = digestOf(sources)
   if (existsSync(join(root, 'coordinator/web/dist/index.html')) && readStamp('pages') === expected) return
   report('Building the web pages …')
-  run(
-    node,
-    [join(modules, 'vite/bin/vite.js'), 'build', '--logLevel', 'warn'],
-    'the pages could not be built',
-    join(root, 'coordinator/web'),
-  )
+  run(node, [join(modules, 'vite/bin/vite.js'), 'build', '--logLevel', 'warn'], 'the pages could not be built', {
+    cwd: join(root, 'coordinator/web'),
+  })
   writeStamp('pages', expected)
 }
 
@@ -209,8 +209,8 @@ function writeStamp(name, value) {
   writeFileSync(join(stamps, name), value)
 }
 
-function run(program, args, complaint, cwd = root) {
-  const result = spawnSync(program, args, { cwd, stdio: ['ignore', process.stderr, 'inherit'] })
+function run(program, args, complaint, options) {
+  const result = spawnSync(program, args, { cwd: root, stdio: ['ignore', process.stderr, 'inherit'], ...options })
   if (result.error !== undefined) fail(70, `${complaint}: ${result.error.message}`)
   if (result.status !== 0)
     fail(1, `${complaint} (see above). Check the network and the free disk space, then run this again.`)

@@ -65,3 +65,16 @@ test('commands prepare a checkout one at a time, even after one is killed, and t
   await until('both to run', () => others.every((one) => one.stdout() === 'running\n') || undefined)
   expect(installs()).toBe(2)
 })
+
+test.each([
+  ['this platform is installed', process.platform, 1],
+  ['another platform is ignored', 'aix', 0],
+])('a missing optional binary for %s', async (_, os, expected) => {
+  const packages = { 'node_modules/binary': { version: '1.0.0', optional: true, os: [os], cpu: [process.arch] } }
+  cpSync(join(checkout, 'package-lock.json'), join(checkout, 'node_modules/.package-lock.json'))
+  writeFileSync(join(checkout, 'package-lock.json'), JSON.stringify({ packages }))
+  writeFileSync(join(checkout, 'go'), '')
+  const command = startCommand()
+  await until('the command to run', () => command.stdout() || undefined)
+  expect(installs()).toBe(expected)
+})
