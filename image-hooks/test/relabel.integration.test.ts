@@ -16,7 +16,7 @@ function labelOf(tree: SmallTree, path: string): string {
 
 describe('in a tree with SELinux', () => {
   test('setfiles on the build machine labels the installed files using the policy of the tree', {
-    tags: ['root', 'setfiles'],
+    tags: ['namespaces', 'setfiles'],
   }, async () => {
     using tree = makeSmallTree('el')
     const { labelling } = await install({ read: readShipped, run: runProgram }, requestFor(tree))

@@ -97,7 +97,7 @@ async function runVitest(
     stdio,
     env: {
       ...env,
-      NO_COLOR: isCi ? '1' : undefined,
+      ...(isCi && { NO_COLOR: '1' }),
       // This compile cache is for vitest itself. Programs that tests start get theirs from the configuration.
       NODE_COMPILE_CACHE: join(root, '.cache/node'),
       MUSTER_TEST_RESULTS: report,

@@ -32,7 +32,7 @@ describe('the history of a machine', () => {
   })
 
   test('includes the last lines of a script, and records that the apply did not succeed', {
-    tags: ['root'],
+    tags: ['namespaces', 'ps'],
   }, async () => {
     const deps = depsFor(makeShellTree())
     const script = '#!/bin/sh\nfor i in 1 2 3; do for j in 1 2 3 4 5 6 7 8 9; do echo $i-$j; done; done\nexit 3\n'

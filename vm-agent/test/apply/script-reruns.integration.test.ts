@@ -9,7 +9,7 @@ import { readTree } from './tree-fixture.ts'
 
 const makeShellTree = shellTreeSource()
 
-describe('commands that have succeeded', { tags: ['root'] }, () => {
+describe('commands that have succeeded', { tags: ['namespaces', 'ps'] }, () => {
   test.each([
     '#cloud-config\nruncmd: [echo first >/tmp/results]\n',
     '#!/bin/sh\necho first >/tmp/results\nexit\n[amiconfig]\nplugins=cernvm\n[cernvm]\nshell=/bin/sh\n',

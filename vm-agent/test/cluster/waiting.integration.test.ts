@@ -82,7 +82,7 @@ describe('a context whose cluster values are still incomplete', () => {
   })
 })
 
-describe('a script of a context with placeholders', { tags: ['root'] }, () => {
+describe('a script of a context with placeholders', { tags: ['namespaces', 'ps'] }, () => {
   const script = (line: string) => `#!/bin/sh.after\necho ${line} >> /runs\nexit\n${SQUID}`
 
   test('runs once if the placeholders are outside it, whatever the cluster values are', async () => {

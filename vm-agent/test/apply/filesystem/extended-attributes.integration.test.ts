@@ -33,13 +33,21 @@ function attributesOf(path: string): unknown {
   return JSON.parse(execFileSync('python3', ['-c', script, path], { encoding: 'utf8' }))
 }
 
+/** The temporary folder may be a tmpfs, which has user attributes only since Linux 6.6. */
+function makeTreeOnDisk(): string {
+  const root = mkdtempSync('/var/tmp/muster-test-')
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  fillTree(root, MINIMAL)
+  return root
+}
+
 function file(path: string, mode: number): Resource {
   return { kind: 'file', path, content: new TextEncoder().encode('new\n'), mode, owner: {}, origin: ORIGIN }
 }
 
-describe('extended attributes', { tags: ['root'] }, () => {
+describe('extended attributes', { tags: ['namespaces', 'python3'] }, () => {
   test('survive when a file is replaced, and when a later context restores it', async () => {
-    const root = makeTree()
+    const root = makeTreeOnDisk()
     const [deps, path] = [depsFor(root), join(root, 'etc/shadow')]
     setAttributes(path, { ...LABELED, ...ACL })
     await applyAs(deps, 'first', [file('/etc/shadow', 0o640)])
@@ -50,7 +58,7 @@ describe('extended attributes', { tags: ['root'] }, () => {
   })
 
   test('do not pass privileges on to new content or past a new mode', async () => {
-    const root = makeTree()
+    const root = makeTreeOnDisk()
     setAttributes(join(root, 'etc/shadow'), { ...LABELED, ...ACL, ...CAPABILITY })
     await applyResources(depsFor(root), [file('/etc/shadow', 0o660)])
     expect(attributesOf(join(root, 'etc/shadow'))).toEqual(LABELED)

@@ -214,8 +214,8 @@ describe('the built-in account file writer', () => {
     run('groupadd', '--system', 'sf')
     run('groupadd', 'plain')
     run('useradd', '--create-home', '--shell', '/bin/bash', '--user-group', 'ann')
-    // Use the numeric ID: with --prefix, the tool looks up group names on the host instead of in the tree.
-    run('usermod', '--gid', '999', 'ann')
+    // With --prefix, the tool would look for this group on the host.
+    execFileSync('usermod', ['--root', theirs, '--gid', 'sf', 'ann'])
     run('usermod', '--append', '--groups', 'sudo,users', 'ann')
     run('useradd', '--create-home', '--shell', '/bin/bash', '--user-group', 'bea')
     run('usermod', '--append', '--groups', 'sudo,users', 'bea')

@@ -37,7 +37,7 @@ function script(text: string, more: Partial<Extract<Resource, { kind: 'script' }
 /** Scratch directories left by this process; other processes on this machine may run scripts too. */
 const scratchNames = () => readdirSync('/var/tmp').filter((name) => name.startsWith(`muster-overlay-${process.pid}-`))
 
-describe('a script in a tree', { tags: ['root'] }, () => {
+describe('a script in a tree', { tags: ['namespaces', 'ps'] }, () => {
   test('changes the tree, and is rolled back byte for byte', async () => {
     const root = makeShellTree()
     fillTree(root, {
@@ -211,7 +211,7 @@ describe('a script that cannot be run', () => {
   })
 })
 
-describe('a command in a tree', { tags: ['root'] }, () => {
+describe('a command in a tree', { tags: ['namespaces', 'ps'] }, () => {
   const command = (argv: readonly string[], more: Partial<Extract<Resource, { kind: 'command' }>> = {}): Resource => ({
     kind: 'command',
     name: 'test',
