@@ -103,7 +103,9 @@ test.each(['Connection timed out', 'Host key verification failed.'])(
   },
 )
 
-test('a rebuilt gateway requests the address that its sleeping head knows, and warns if it gets another', async () => {
+test('a rebuilt gateway requests the address that its sleeping head knows, and warns if it gets another', {
+  tags: ['ssh'],
+}, async () => {
   const { cloud, deps, ssh, addVolume, remember, ensure } = createGateway('Connection timed out')
   symlinkSync('/usr/bin/ssh-keygen', `${ssh}-keygen`)
   await remember(await addVolume(), { addresses: { ...ADDRESSES, private: '10.0.0.7' } })

@@ -1,3 +1,6 @@
+// @module-tag curl
+// @module-tag slow
+
 import { execFileSync } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -14,7 +14,7 @@ function labelOf(tree: SmallTree, path: string): string {
   return spawnSync('python3', ['-c', script, join(tree.root, path)], { encoding: 'utf8' }).stdout.trim()
 }
 
-describe('in a tree with SELinux', () => {
+describe('in a tree with SELinux', { tags: ['python3'] }, () => {
   test('setfiles on the build machine labels the installed files using the policy of the tree', {
     tags: ['namespaces', 'setfiles'],
   }, async () => {

@@ -23,7 +23,7 @@ function sftp(...commands: readonly string[]): string {
   return execFileSync('sftp', ['-b', '-', '-D', server], { cwd: home, input: commands.join('\n'), encoding: 'utf8' })
 }
 
-test("OpenSSH's client reads, writes, lists, renames and deletes", () => {
+test("OpenSSH's client reads, writes, lists, renames and deletes", { tags: ['ssh'] }, () => {
   const data = Buffer.from(createSeededRandom(1).bytes(300_001))
   fs.writeFileSync(at('data'), data)
   fs.utimesSync(at('data'), 1000, 2000)

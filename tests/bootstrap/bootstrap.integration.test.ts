@@ -51,7 +51,7 @@ async function serve(
   return { url: `http://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`, server }
 }
 
-describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
+describe.each(SHELLS)('the bootstrap under %s', { tags: ['busybox', 'curl', 'wget', 'python3'] }, (_name, shell) => {
   test.each(['curl', 'wget', 'python3'])(
     'installs from a coordinator with %s and leaves no temporary files',
     async (fetcher) => {
@@ -103,7 +103,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
   })
 })
 
-describe('the bootstrap', () => {
+describe('the bootstrap', { tags: ['curl', 'wget', 'python3'] }, () => {
   test.each(['curl', 'wget', 'python3'])('resumes an interrupted download with %s', async (fetcher) => {
     const machine = await machineWith(fetcher)
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')

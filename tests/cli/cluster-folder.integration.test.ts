@@ -1,3 +1,6 @@
+// @module-tag ssh
+// @module-tag slow
+
 import { existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'

@@ -39,7 +39,7 @@ describe('muster context save', () => {
     expect(context?.latest).toMatchObject({ version: 2, note: 'for ATLAS', format: 'plain' })
   })
 
-  test("uses a new context's heading as its description, unless it is sealed", async () => {
+  test("uses a new context's heading as its description, unless it is sealed", { tags: ['slow'] }, async () => {
     const text = `# A desk\n#\n# For those who sit.\n\n${ONE}`
     await saveContext(text)
     expect((await muster(['context', 'list'])).stdout).toContain('A desk: For those who sit.')
@@ -63,7 +63,7 @@ describe('muster context save', () => {
     expect((await alice.api.contexts.list()).items).toEqual([])
   })
 
-  test('seals locally: neither text nor passphrase reaches the coordinator', async () => {
+  test('seals locally: neither text nor passphrase reaches the coordinator', { tags: ['slow'] }, async () => {
     const file = cli.file('sealed.context', ONE)
     const passphraseFile = cli.file('passphrase', `${PASSPHRASE}\n`)
     const sealing = ['context', 'save', file, '--name', 'atlas', '--seal', '--passphrase-file', passphraseFile]

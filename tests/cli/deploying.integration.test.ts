@@ -1,3 +1,6 @@
+// @module-tag ssh
+// @module-tag slow
+
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { sealText } from '@muster/contexts/context/seal.ts'

@@ -7,6 +7,7 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Command } from 'commander'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Need } from '../needs/catalog.ts'
 import { createMemoryStore } from '../orders/memory-store.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
@@ -48,6 +49,8 @@ const FAILING = new Set([
 
 /** Commands that the machine itself responds to. */
 const OBEYED = new Set(['machine pin', 'machine apply', 'machine undo', 'machine set', 'machine history'])
+
+const needsOf = (commandName: string): Need[] => (commandName === 'device export' ? ['ssh'] : [])
 
 let coordinator: CoordinatorHere
 let cli: CommandLine
@@ -171,9 +174,9 @@ test('every command has a sample invocation', () => {
 })
 
 describe('on an 80-column screen', () => {
-  test.each(Object.keys(CALLS).filter((commandName) => commandName !== 'logout'))(
-    '%s prints no overlong table row and no raw timestamp',
-    async (commandName) => {
+  for (const commandName of Object.keys(CALLS).filter((name) => name !== 'logout')) {
+    const tags = needsOf(commandName)
+    test(`${commandName} prints no overlong table row and no raw timestamp`, { tags }, async () => {
       const ended = await call(commandName, { columns: 80 })
       expect(ended.code === 0, ended.stderr).toBe(!FAILING.has(commandName))
       expect(ended.stdout, 'each line on a line of its own').not.toContain('\ufffd')
@@ -184,19 +187,22 @@ describe('on an 80-column screen', () => {
           .split('\n')
           .filter((line) => line.length > 80),
       ).toEqual([])
-    },
-  )
+    })
+  }
 })
 
 describe('with --json', () => {
-  test.each(Object.keys(CALLS))('%s prints one JSON value, and all other output is JSON too', async (commandName) => {
-    const ended = await call(commandName, {}, '--json')
-    if (!FAILING.has(commandName)) {
-      expect(ended.code, ended.stderr).toBe(0)
-      expect(JSON.parse(ended.stdout)).toBeTypeOf('object')
-    }
-    expect(jsonLines(ended.stderr).length).toBe(FAILING.has(commandName) ? 1 : 0)
-  })
+  for (const commandName of Object.keys(CALLS)) {
+    const tags = needsOf(commandName)
+    test(`${commandName} prints one JSON value, and all other output is JSON too`, { tags }, async () => {
+      const ended = await call(commandName, {}, '--json')
+      if (!FAILING.has(commandName)) {
+        expect(ended.code, ended.stderr).toBe(0)
+        expect(JSON.parse(ended.stdout)).toBeTypeOf('object')
+      }
+      expect(jsonLines(ended.stderr).length).toBe(FAILING.has(commandName) ? 1 : 0)
+    })
+  }
 
   test.each([
     ...Object.keys(CALLS).map((commandName) => `${commandName} --nonsense`),

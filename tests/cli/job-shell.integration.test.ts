@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { protectValues } from '@muster/cli/jobs/submit/sweep.ts'
 import { expect, test } from 'vitest'
 
-test('the code that runs on the cluster passes ShellCheck', { tags: ['shellcheck'] }, () => {
+test('the code that runs on the cluster passes ShellCheck', { tags: ['shellcheck', 'slow'] }, () => {
   const cwd = join(import.meta.dirname, '../../cli/shell')
   const { status, stdout } = spawnSync('shellcheck', globSync('*.sh', { cwd }), { cwd, encoding: 'utf8' })
   expect(status, stdout).toBe(0)
@@ -12,6 +12,7 @@ test('the code that runs on the cluster passes ShellCheck', { tags: ['shellcheck
 
 test.each(['{}', '"{}"', "'{}'", '"$(printf %s {})"', `"$(: '"(' \\"; (printf %s "{}"))"`])(
   'a value reaches %s in the script of sh -c intact',
+  { tags: ['slow'] },
   (reference) => {
     const value = `it's  "$(false)" *\n;`
     const [, ...args] = protectValues(['sh', '-ec', `printf %s ${reference}`], {

@@ -158,7 +158,7 @@ describe('at a terminal', { tags: ['python3'] }, () => {
     expect(ended.stdout).not.toContain(alice.password)
   })
 
-  test('publish prompts twice for a new passphrase and rejects a mismatch', async () => {
+  test('publish prompts twice for a new passphrase and rejects a mismatch', { tags: ['slow'] }, async () => {
     const file = cli.file('a.context', TEXT)
     const publishing = ['context', 'save', file, '--name', 'asked', '--seal']
     const first = { prompt: 'New passphrase: ', typed: PASSPHRASE }

@@ -1,3 +1,6 @@
+// @module-tag ssh
+// @module-tag slow
+
 import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -19,7 +19,7 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-test('the document passes Redocly’s recommended rules without a warning, and its examples match their schemas', async () => {
+test('the document passes Redocly’s recommended rules without a warning, and its examples match their schemas', { tags: ['slow'] }, async () => {
   const config = await createConfig({
     extends: ['recommended'],
     rules: { 'no-invalid-schema-examples': 'error', 'operation-tag-defined': 'error' },
@@ -39,7 +39,7 @@ test('the document names its server and its schemas, and uses every example', ()
   expect(Object.keys(EXAMPLES).filter((name) => schemas[name]?.examples === undefined)).toEqual([])
 })
 
-test('a client generated from the document works', async () => {
+test('a client generated from the document works', { tags: ['slow'] }, async () => {
   const { api } = await signUp(coordinator.url)
   const { token } = await api.accounts.createToken({ name: 'generated', scopes: [...CLIENT_SCOPES], expiresInDays: 1 })
   await exerciseGeneratedClient({ url: coordinator.url, token })

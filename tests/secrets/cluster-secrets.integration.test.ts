@@ -20,7 +20,10 @@ const MARKER = 'the text of the context, which only machines read'
 const CONTEXT = `[cernvm]\nenvironment=NOTE="${MARKER}",POOL={{cluster.secret.pool}}\n`
 const options = { signal: new AbortController().signal }
 
-test('tokens, keys, contexts and secrets of a deployed cluster are only where they are needed', async () => {
+test('tokens, keys, contexts and secrets of a deployed cluster are only where they are needed', {
+  tags: ['slow'],
+  timeout: 300_000,
+}, async () => {
   await using stack = new AsyncDisposableStack()
   const recorder = await startRecorder()
   stack.defer(() => recorder.close())
@@ -90,7 +93,7 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
   const holding = files.filter(({ bytes }) => hunt(bytes, [...hidden, ...tokens]).length > 0)
   expect(holding.length).toBeGreaterThan(0)
   expect(holding.filter(({ mode }) => (mode & 0o077) !== 0).map(({ path }) => path)).toEqual([])
-}, 300_000)
+})
 
 function joinToken(root: string): string {
   const text = readFileSync(join(root, 'var/lib/cloud/instance/user-data.txt'), 'utf8')

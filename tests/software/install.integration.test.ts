@@ -8,7 +8,7 @@ import { type Mirror, startMirror, writeFiles } from './mirror.ts'
 
 const needs = (list: string) => ({ 'environment.yml': `dependencies: [${list}]` })
 
-describe("installing a job's software", { tags: ['conda', 'slow'] }, () => {
+describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'openssl', 'python3'] }, () => {
   let mirror: Mirror
   let account: Account
   beforeAll(async () => {

@@ -48,7 +48,7 @@ async function runWith({ api, cli }: PersonAtTerminal, args: readonly string[], 
   return await cli.run(args, { ...options, env: { MUSTER_TOKEN: token } })
 }
 
-describe('a co-administrator', () => {
+describe('a co-administrator', { tags: ['slow'] }, () => {
   test('runs the cluster with his own keys, and a context means the same for both', async () => {
     await using stack = new AsyncDisposableStack()
     const { alice, bob, north, fingerprint, deployAsBob } = await start(stack)
@@ -181,7 +181,9 @@ describe('a co-administrator', () => {
   })
 })
 
-test('of two administrators who deploy at once, one wins, and the other sees the difference', async () => {
+test('of two administrators who deploy at once, one wins, and the other sees the difference', {
+  tags: ['slow'],
+}, async () => {
   await using stack = new AsyncDisposableStack()
   const { alice, bob, id, deployAsBob } = await start(stack)
   // Bob deploys between Alice's plan and her signature.

@@ -20,7 +20,7 @@ import { PRIVATE_SSHD } from './private-sshd.ts'
 /** Nothing listens here, so only ssh leads to the gateway. */
 const ADDRESS = '127.0.0.99'
 
-test("a gateway's coordinator is reached the way that ssh goes", { tags: ['namespaces', 'sshd'] }, async () => {
+test("a gateway's coordinator is reached the way that ssh goes", { tags: ['namespaces', 'sshd', 'slow'] }, async () => {
   const home = mkdtempSync(join(tmpdir(), 'muster-jump-'))
   const { cert, key } = createSelfSignedCertificate('gateway')
   const coordinator = createServer({ cert, key: key.reveal() }, (_, response) =>

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -39,35 +38,32 @@ function endJob(paths: readonly string[], links: Readonly<Record<string, string>
   return { ...laptop, fetch }
 }
 
-describe.runIf(process.platform === 'linux' && spawnSync('rsync', ['--version']).status === 0)(
-  'with Linux and rsync',
-  () => {
-    test.each([
-      ['T.csv', 't.csv'],
-      ['\u00e9.csv', 'e\u0301.csv'],
-      ['Out/a.csv', 'out/a.csv'],
-      ['Out', 'out/a.csv'],
-    ])('the cluster keeps %s and %s until both have arrived', async (one, other) => {
-      const { root, read, fetch } = endJob([one, other, 'plain.csv'])
-      await expect(fetch(other)).rejects.toThrow(one)
-      expect(read('local/plain.csv')).toBe('plain.csv')
-      expect(existsSync(join(root, 'local', one))).toBe(false)
-      await fetch()
-      expect([read(`local/${one}`), read(`local/${other}`)]).toEqual([one, other])
-      expect(existsSync(join(root, FILES))).toBe(false)
-    })
+describe('with Linux and rsync', { tags: ['rsync'] }, () => {
+  test.each([
+    ['T.csv', 't.csv'],
+    ['\u00e9.csv', 'e\u0301.csv'],
+    ['Out/a.csv', 'out/a.csv'],
+    ['Out', 'out/a.csv'],
+  ])('the cluster keeps %s and %s until both have arrived', async (one, other) => {
+    const { root, read, fetch } = endJob([one, other, 'plain.csv'])
+    await expect(fetch(other)).rejects.toThrow(one)
+    expect(read('local/plain.csv')).toBe('plain.csv')
+    expect(existsSync(join(root, 'local', one))).toBe(false)
+    await fetch()
+    expect([read(`local/${one}`), read(`local/${other}`)]).toEqual([one, other])
+    expect(existsSync(join(root, FILES))).toBe(false)
+  })
 
-    test.each(['a.csv', 'latest'])('it keeps %s if that is lost for another reason', async (lost) => {
-      const { root, fetch } = endJob(['a.csv'], { latest: 'a.csv' })
-      await expect(fetch(lost)).rejects.toThrow('1 file did not arrive')
-      expect(readdirSync(join(root, FILES))).toContain(lost)
-    })
+  test.each(['a.csv', 'latest'])('it keeps %s if that is lost for another reason', async (lost) => {
+    const { root, fetch } = endJob(['a.csv'], { latest: 'a.csv' })
+    await expect(fetch(lost)).rejects.toThrow('1 file did not arrive')
+    expect(readdirSync(join(root, FILES))).toContain(lost)
+  })
 
-    test('links that rsync drops as unsafe are not missed', async () => {
-      const links = { up: '../x', root: '/etc', 'a/up': '../..', 'a/around': '../a/../a', 'a/back': '../a' }
-      const { root, fetch } = endJob(['a/b\nc.csv'], links)
-      await fetch()
-      expect(existsSync(join(root, FILES))).toBe(false)
-    })
-  },
-)
+  test('links that rsync drops as unsafe are not missed', async () => {
+    const links = { up: '../x', root: '/etc', 'a/up': '../..', 'a/around': '../a/../a', 'a/back': '../a' }
+    const { root, fetch } = endJob(['a/b\nc.csv'], links)
+    await fetch()
+    expect(existsSync(join(root, FILES))).toBe(false)
+  })
+})

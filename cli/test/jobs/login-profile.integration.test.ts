@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { endOf, parseStatus } from '../../src/jobs/cluster/job-status.ts'
-import { canRunJobs, createRun, RUN } from './worker.ts'
+import { createRun, RUN } from './worker.ts'
 
-describe.runIf(canRunJobs)('with Linux and python3', () => {
+describe('the batch script', { tags: ['python3'] }, () => {
   test.each([
     ['job', 'slurm', './job.sh "$PWD"'],
     ['task', 'slurm', 'SLURM_ARRAY_TASK_ID=1 ./job.sh "$PWD"'],

@@ -1,13 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readCommit } from '../../src/jobs/submit/run-record.ts'
 import { createLaptop } from './laptop.ts'
 
-const hasGit = spawnSync('git', ['--version']).status === 0
-
-test.runIf(hasGit).each(['local', 'local/example'])('git runs no filter of a repository in %s', async (name) => {
+test.each(['local', 'local/example'])('git runs no filter of a repository in %s', { tags: ['git'] }, async (name) => {
   const { root, deps, write } = createLaptop({ PATH: process.env['PATH'] })
   const workingFolder = join(root, name)
   const git = (...args: string[]) =>

@@ -1,7 +1,7 @@
 import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { canRunJobs, createRun, RUN } from './worker.ts'
+import { createRun, RUN } from './worker.ts'
 
 const UID = process.getuid?.()
 
@@ -28,7 +28,7 @@ function replaceWithLink(folder: string): void {
   symlinkSync(`${folder}.planted`, folder)
 }
 
-describe.runIf(canRunJobs)('with Linux and python3', () => {
+describe('the batch script', { tags: ['python3'] }, () => {
   test.each(['slurm', 'htcondor'] as const)("all tasks on %s use the first one's path", (batch) => {
     const { read, cache, runNextTask } = startOnFirstWorker(batch)
     expect(runNextTask()).toBe(0)
@@ -47,7 +47,7 @@ describe.runIf(canRunJobs)('with Linux and python3', () => {
     expect(existsSync(join(root, 'out-b'))).toBe(false)
   })
 
-  test.runIf(UID === 0).each(['.', '..'])('as root: another owner of %s is named', (path) => {
+  test.each(['.', '..'])('as root: another owner of %s is named', { tags: ['root'] }, (path) => {
     const { read, cache, runNextTask } = startOnFirstWorker()
     chownSync(join(cache, path), 54_321, 0)
     expect(runNextTask()).toBe(125)

@@ -16,7 +16,7 @@ shift
 cd "$HOME/cluster"
 HOME=$PWD PATH=/usr/bin:/bin exec sh -c "$*"`
 
-test("links that lead nowhere arrive with Apple's rsync", async () => {
+test("links that lead nowhere arrive with Apple's rsync", { tags: ['rsync'] }, async () => {
   const laptop = createLaptop()
   const { root } = laptop
   const folder = join(root, 'local')

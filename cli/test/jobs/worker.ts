@@ -6,9 +6,6 @@ import { readShell } from '../../src/jobs/read-shell.ts'
 import { planSoftware } from '../../src/jobs/software/plan-software.ts'
 import { createLaptop } from './laptop.ts'
 
-/** Whether the batch script can run here: it needs Linux and Python. */
-export const canRunJobs = process.platform === 'linux' && spawnSync('python3', ['--version']).status === 0
-
 /** The run's folder, relative to the home. */
 export const RUN = 'muster-runs/1'
 

@@ -96,7 +96,7 @@ describe('webhooks', () => {
     await expect(post((await startWebhookServer(respond)).url)).rejects.toMatchObject({ code: 'unreachable' })
   })
 
-  test('https needs a trusted certificate, even for an allowed host', async () => {
+  test('https needs a trusted certificate, even for an allowed host', { tags: ['openssl'] }, async () => {
     const urlOf = async (identity: { key: string; cert: string }) => {
       const { port } = await listen(createHttpsServer(identity, (_request, response) => response.end()))
       return `https://127.0.0.1:${port}/`
@@ -111,24 +111,28 @@ describe('mail', () => {
   const message = { id: 'msg_1', at: '2026-11-22T12:00:00Z', ...testContent(undefined) }
   const send = (smtp: SmtpConfig, signal = never()) => sendMail(smtp, 'alice@example.org', message, signal)
 
-  test.each(['starttls', 'tls'] as const)('signs in over %s, and doctor finds a wrong password', async (security) => {
-    await using server = await startMailServer({
-      ...trustedIdentity(),
-      secure: security === 'tls',
-      authOptional: false,
-      onAuth: (auth, _session, done) =>
-        done(null, 'password' in auth && auth.password === 'right' ? { user: 'muster' } : {}),
-    })
-    const passwordFile = join(await testFolder(), 'password')
-    const smtp = { ...server.smtp, security, login: { user: 'muster', passwordFile } }
-    const examine = () => examineMail({ smtp, allowedWebhookHosts: [] }, createVirtualClock(0))
-    await writeFile(passwordFile, 'wrong\n', { mode: 0o600 })
-    expect(await examine()).toMatchObject({ severity: 'warning', detail: expect.stringContaining('535') })
-    await writeFile(passwordFile, 'right\n')
-    expect(await examine()).toMatchObject({ severity: 'ok' })
-    await send(smtp)
-    expect(server.mails).toMatchObject([{ raw: expect.stringContaining('Message-ID: <msg_1@example.org>') }])
-  })
+  test.each(['starttls', 'tls'] as const)(
+    'signs in over %s, and doctor finds a wrong password',
+    { tags: ['openssl'] },
+    async (security) => {
+      await using server = await startMailServer({
+        ...trustedIdentity(),
+        secure: security === 'tls',
+        authOptional: false,
+        onAuth: (auth, _session, done) =>
+          done(null, 'password' in auth && auth.password === 'right' ? { user: 'muster' } : {}),
+      })
+      const passwordFile = join(await testFolder(), 'password')
+      const smtp = { ...server.smtp, security, login: { user: 'muster', passwordFile } }
+      const examine = () => examineMail({ smtp, allowedWebhookHosts: [] }, createVirtualClock(0))
+      await writeFile(passwordFile, 'wrong\n', { mode: 0o600 })
+      expect(await examine()).toMatchObject({ severity: 'warning', detail: expect.stringContaining('535') })
+      await writeFile(passwordFile, 'right\n')
+      expect(await examine()).toMatchObject({ severity: 'ok' })
+      await send(smtp)
+      expect(server.mails).toMatchObject([{ raw: expect.stringContaining('Message-ID: <msg_1@example.org>') }])
+    },
+  )
 
   test.each([
     ['no STARTTLS', { disabledCommands: ['STARTTLS'] }],
@@ -145,7 +149,7 @@ describe('mail', () => {
     await expect(send({ ...server.smtp, port: 1 })).rejects.toThrow('ECONNREFUSED')
   })
 
-  test('a server that stalls after STARTTLS is disconnected at the deadline', async () => {
+  test('a server that stalls after STARTTLS is disconnected at the deadline', { tags: ['openssl'] }, async () => {
     const deadline = new AbortController()
     const closed = Promise.withResolvers<unknown>()
     await using server = await startMailServer({

@@ -45,7 +45,7 @@ async function start() {
   return { call, home, shell, installOn, cloudAgentFile: join(dist.folder, filePath(cloudAgent.sha256)) }
 }
 
-test('each platform gets its CLI, which finds the cloud agent for gateways', async () => {
+test('each platform gets its CLI, which finds the cloud agent for gateways', { tags: ['curl'] }, async () => {
   const { installOn, shell } = await start()
   for (const [system, machine, build] of [
     ['Linux', 'x86_64', 'x64'],
@@ -58,7 +58,7 @@ test('each platform gets its CLI, which finds the cloud agent for gateways', asy
   await expect(installOn('Linux', 'riscv64')).rejects.toThrow('has no muster for riscv64')
 })
 
-test('one corrupt download leaves the whole earlier installation as it was', async () => {
+test('one corrupt download leaves the whole earlier installation as it was', { tags: ['curl'] }, async () => {
   const { installOn, shell, home, cloudAgentFile } = await start()
   await installOn('Linux', 'x86_64')
   writeFileSync(cloudAgentFile, readFileSync(cloudAgentFile).reverse())

@@ -114,11 +114,15 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       await steps.delete(id)
     })
 
-    test.each(['repeats its token', 'never ends'] as const)('aborts a list that %s', async (fault) => {
-      bad.server.spoilLists(fault)
-      await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
-      bad.server.spoilLists(undefined)
-    })
+    test.each(['repeats its token', 'never ends'] as const)(
+      'aborts a list that %s',
+      { tags: ['slow'] },
+      async (fault) => {
+        bad.server.spoilLists(fault)
+        await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+        bad.server.spoilLists(undefined)
+      },
+    )
 
     test('gets a machine by ID even when lists omit it', async () => {
       bad.server.delayLists(LATE_LISTS_MS)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { MemberEvent } from '@muster/mesh/internal/membership/member-messages.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

@@ -6,7 +6,7 @@ import { addressLike, resource, tree, withoutContradictions } from './any-plan.t
 import { applyResources, depsFor, previewResources } from './apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, snapshot } from './tree-fixture.ts'
 
-describe('any plan on any tree', () => {
+describe('any plan on any tree', { tags: ['slow'] }, () => {
   test('leaves the tree unchanged after apply and rollback, whether it succeeds or fails', {
     timeout: 120_000,
   }, async () => {

@@ -68,7 +68,7 @@ function watchers(): readonly string[] {
   })
 }
 
-describe.each(SHELLS)('under %s', (shell) => {
+describe.each(SHELLS)('under %s', { tags: ['busybox'] }, (shell) => {
   const [sh = '', ...options] = shell.split(' ')
 
   function launch(args: readonly string[], env: Readonly<Record<string, string>> = {}): string {

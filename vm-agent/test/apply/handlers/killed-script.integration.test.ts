@@ -32,7 +32,7 @@ async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setImmediate(resolve))
 }
 
-describe('an agent that is killed while a script runs in a tree', { tags: ['namespaces', 'ps'] }, () => {
+describe('an agent that is killed while a script runs in a tree', { tags: ['namespaces', 'ps', 'slow'] }, () => {
   test('takes the script down with it, and leaves no partial changes or scratch directory', async () => {
     const root = makeShellTree()
     const state = join(temporaryDirectory(), 's')
