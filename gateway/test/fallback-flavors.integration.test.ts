@@ -16,7 +16,9 @@ const GATEWAY = 'gw0123456789'
 const SITE = { gatewaySettings: {}, agentSettings: {}, forwardsPorts: false, isGatewayPublic: false }
 const NO_HOST = { state: 'failed', failure: { code: 'capacity', message: 'No valid host was found' } } as const
 
-test('a gateway whose instances fail for lack of capacity tries each flavor, and keeps only one instance', async () => {
+test('a gateway whose instances fail for lack of capacity tries each flavor, and keeps only one instance', {
+  tags: ['ssh'],
+}, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-gateway-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const soldOut = new Set(['a', 'b', 'c'])

@@ -263,7 +263,9 @@ describe('muster context user-data', () => {
   afterEach(() => cli[Symbol.dispose]())
   const make = (...args: readonly string[]) => cli.run(['context', 'user-data', ...args])
 
-  test('prints runnable user-data and warns about an address that machines cannot reach', async () => {
+  test('prints runnable user-data and warns about an address that machines cannot reach', {
+    tags: ['curl'],
+  }, async () => {
     const { code, stdout, stderr } = await make('--format', 'script')
     expect([code, stderr]).toEqual([0, expect.stringContaining('only works on this machine')])
     const machine = await machineWith('curl')

@@ -208,7 +208,7 @@ describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'pytho
   })
 })
 
-describe("a cloud agent's port", () => {
+describe("a cloud agent's port", { tags: ['curl'] }, () => {
   test('serves only machines that are booting, and only the pinned files', async () => {
     const { request, pathOf, joined, server, errors } = await setUp()
     joined.add('own-1')

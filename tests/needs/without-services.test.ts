@@ -5,14 +5,14 @@ import { expect, test } from 'vitest'
 import { writeFiles } from '../trees/debootstrap.ts'
 import { withoutServices } from './without-services.ts'
 
-const WANTS = 'etc/systemd/system/multi-user.target.wants'
+const UNITS = 'etc/systemd/system/multi-user.target.wants'
 
 test('even a failed installation leaves only the earlier services enabled', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'muster-services-'))
   const root = folder.path
   const policy = join(root, 'usr/sbin/policy-rc.d')
   const enable = (name: string) =>
-    writeFiles(root, { [`usr/sbin/${name}`]: '', [`${WANTS}/${name}.service`]: '', [`etc/rc2.d/S01${name}`]: '' })
+    writeFiles(root, { [`usr/sbin/${name}`]: '', [`${UNITS}/${name}.service`]: '', [`etc/rc2.d/S01${name}`]: '' })
   enable('cron')
 
   const installation = withoutServices(root, async () => {
@@ -22,10 +22,10 @@ test('even a failed installation leaves only the earlier services enabled', asyn
   })
 
   await expect(installation).rejects.toThrow('dpkg failed')
-  expect(globSync([`${WANTS}/*`, 'etc/rc2.d/*'], { cwd: root }).toSorted()).toEqual([
+  expect(globSync([`${UNITS}/*`, 'etc/rc2.d/*'], { cwd: root }).toSorted()).toEqual([
     'etc/rc2.d/K01ssh',
     'etc/rc2.d/S01cron',
-    `${WANTS}/cron.service`,
+    `${UNITS}/cron.service`,
   ])
   expect(existsSync(policy)).toBe(false)
 })

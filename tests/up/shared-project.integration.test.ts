@@ -168,7 +168,9 @@ test('a gateway that this computer does not know can be removed by its ID', asyn
   expect([server.machines().length, server.volumes.all().length]).toEqual([0, 1])
 })
 
-test("a community's image can be named by a user who reads the plan, and otherwise needs the ID in the error", async () => {
+test("a community's image can be named by a user who reads the plan, and otherwise needs the ID in the error", {
+  tags: ['ssh'],
+}, async () => {
   const { server, muster } = await startProject()
   server.images.push({ id: 'c0ffee', name: 'genomics', visibility: 'community' })
   const named = await muster('up --dry-run --image genomics')
@@ -179,7 +181,7 @@ test("a community's image can be named by a user who reads the plan, and otherwi
   expect(await muster('up --dry-run --image c0ffee')).toMatchObject({ code: 0 })
 })
 
-test("a gateway's changed setting is in the plan, or refused", async () => {
+test("a gateway's changed setting is in the plan, or refused", { tags: ['ssh'] }, async () => {
   const { cli, muster, addGateway, rememberGateway } = await startProject()
   await addGateway()
   await rememberGateway()

@@ -1,3 +1,5 @@
+// @module-tag ssh
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -42,7 +42,7 @@ export function describeInfrastructure(
 ): void {
   const open = async () => openLaptop(driver, server, await start())
 
-  describe(`gateways on ${driver}`, { timeout: 900_000 }, () => {
+  describe(`gateways on ${driver}`, { tags: ['ssh'], timeout: 900_000 }, () => {
     test('a plan and a second setup change nothing, and a removal spares another gateway', async () => {
       const { inventory, plan, up, down, list } = await open()
       const empty = await inventory()

@@ -20,7 +20,9 @@ function location(text: string | Uint8Array = CONTEXT) {
 }
 
 describe('muster-agent apply', () => {
-  test('plans, applies, detects no changes, reports and rolls back, with the documented exit codes', async () => {
+  test('plans, applies, detects no changes, reports and rolls back, with the documented exit codes', {
+    tags: ['root'],
+  }, async () => {
     const { root, file, on, state } = location()
     const before = snapshot(root, { withTimes: true })
     const dry = await runAgent(['apply', '--dry-run', ...on, file])
