@@ -79,7 +79,7 @@ async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = C
   }
 }
 
-describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'python3', 'openssl'] }, () => {
+describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'python3', 'openssl', 'slow'] }, () => {
   test.each([
     ['curl', ['dash']],
     ['wget', ['busybox', 'sh']],

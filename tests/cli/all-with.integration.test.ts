@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { BUSY_RETRY_MS } from '@muster/cli/machines/apply-to-machine.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'

@@ -63,7 +63,7 @@ const UNFILLED: Script = (request) => {
   return [{ type: 'refused', code: 'parameters-missing', message: 'Fill it in', diagnostics: [], parameters }]
 }
 
-describe('at a terminal', { tags: ['python3'] }, () => {
+describe('at a terminal', { tags: ['python3', 'slow'] }, () => {
   test('pair prompts for missing parameters, repeats the prompt for invalid values and hides secrets', async () => {
     await alice.api.contexts.create({ name: 'pool', description: '', note: '', format: 'plain', body: POOL })
     const machine = await issueMachine(coordinator.url)
@@ -158,7 +158,7 @@ describe('at a terminal', { tags: ['python3'] }, () => {
     expect(ended.stdout).not.toContain(alice.password)
   })
 
-  test('publish prompts twice for a new passphrase and rejects a mismatch', { tags: ['slow'] }, async () => {
+  test('publish prompts twice for a new passphrase and rejects a mismatch', async () => {
     const file = cli.file('a.context', TEXT)
     const publishing = ['context', 'save', file, '--name', 'asked', '--seal']
     const first = { prompt: 'New passphrase: ', typed: PASSPHRASE }

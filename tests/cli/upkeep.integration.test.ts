@@ -10,7 +10,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { outputOf, runMuster, startMuster } from '../program.ts'
 import { freePort } from '../running/free-port.ts'
 
-test("a command renews its gateway's expired token, and warns once of another that expires soon", async () => {
+test("a command renews its gateway's expired token, and warns once of another that expires soon", {
+  tags: ['slow'],
+}, async () => {
   const folder = await mkdtempDisposable(join(tmpdir(), 'muster-upkeep-'))
   onTestFinished(folder.remove)
   const env = { XDG_CONFIG_HOME: folder.path, XDG_STATE_HOME: folder.path }

@@ -16,7 +16,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-describe('the age program', { tags: ['age', 'script'] }, () => {
+describe('the age program', { tags: ['age', 'script', 'slow'] }, () => {
   test('opens what we seal', async () => {
     const text = readLibrary('atlas-desktop')
     const sealed = join(folder, 'sealed')

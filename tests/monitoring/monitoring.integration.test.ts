@@ -17,7 +17,7 @@ function expectPromtoolToPass(args: readonly string[], input = ''): void {
   expect(status, stdout + stderr).toBe(0)
 }
 
-test('the alerts, the dashboard and the guide name only metrics that have values', async () => {
+test('the alerts, the dashboard and the guide name only metrics that have values', { tags: ['slow'] }, async () => {
   const { testApp } = await createTestFleet()
   const exported = new Set((await testApp.app.renderMetrics()).match(/^muster_\w+/gm))
   for (const file of [ALERTS, DASHBOARD, 'docs/guides/operating/monitoring.md']) {
@@ -29,7 +29,7 @@ test('the alerts, the dashboard and the guide name only metrics that have values
   }
 })
 
-describe('promtool', { tags: ['promtool'] }, () => {
+describe('promtool', { tags: ['promtool', 'slow'] }, () => {
   test('accepts the alert rules, which fire when they should', () => {
     expectPromtoolToPass(['check', 'rules', ALERTS])
     expectPromtoolToPass(['test', 'rules', 'tests/monitoring/alert-cases.yml'])

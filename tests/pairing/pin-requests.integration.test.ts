@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { createHash } from 'node:crypto'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'

@@ -39,6 +39,7 @@ async function startRun() {
 
 test.each(['run', 'worker'] as const)(
   'killing a test %s also kills the programs that its tests started',
+  { tags: ['slow'] },
   async (one) => {
     const pids = await startRun()
     expect(runs(pids.program)).toBe(true)

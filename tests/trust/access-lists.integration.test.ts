@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { removeClient, reviewRemoval } from '@muster/clusters/deploy/sync-clusters.ts'
 import { readCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'

@@ -37,13 +37,15 @@ async function start() {
   return { laptop, desktop, agent }
 }
 
-test('a device that is linked later can change the contexts of a running cluster, and keeps its secrets', async () => {
+test('a device that is linked later can change the contexts of a running cluster, and keeps its secrets', {
+  tags: ['slow'],
+}, async () => {
   const { desktop, agent } = await start()
   await desktop.deploy(', context: worker')
   expect(agent.bundles.at(-1)).toMatchObject({ contexts: [{ reference: 'worker@1' }], seed: agent.bundles[0]?.seed })
 })
 
-test('removing a client can rotate the secrets that it knew', async () => {
+test('removing a client can rotate the secrets that it knew', { tags: ['slow'] }, async () => {
   const { laptop, agent } = await start()
   const { clients } = await laptop.muster('device', 'list')
   const { signing } = clients.find(({ isThis }: { isThis: boolean }) => !isThis)

@@ -35,7 +35,9 @@ function shortfalls({ notDone = [], skipped = [], warnings = [] }: Seen): readon
   return [...[...notDone, ...skipped].map(({ reason }) => reason), ...warnings.map(({ message }) => message)]
 }
 
-test('validate, plan, dry run and apply report the same problems, as text and as JSON', async () => {
+test('validate, plan, dry run and apply report the same problems, as text and as JSON', {
+  tags: ['slow'],
+}, async () => {
   using cli = createCommandLine()
   const file = cli.file('user-data', USER_DATA)
   const agent = async (args: readonly string[]) => {

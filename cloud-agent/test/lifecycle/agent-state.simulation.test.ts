@@ -24,7 +24,9 @@ test('a reliable cloud converges on exactly the desired state, head first', () =
   expect([world.state.records.size, world.cloud.existingMachines(world.now).length]).toEqual([0, 0])
 })
 
-test(`converges on the desired state despite lost responses, incomplete lists and agent crashes (${SEEDS} seeds)`, () => {
+test(`converges on the desired state despite lost responses, incomplete lists and agent crashes (${SEEDS} seeds)`, {
+  tags: ['slow'],
+}, () => {
   for (let seed = 0; seed < SEEDS; seed += 1) expect(problemsOf(seed), `seed ${seed}`).toEqual([])
 })
 

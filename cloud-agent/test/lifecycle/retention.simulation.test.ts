@@ -29,7 +29,7 @@ function runningCluster() {
   }
 }
 
-test(`no data is deleted without a confirmation, whatever fails (${SEEDS} seeds)`, () => {
+test(`no data is deleted without a confirmation, whatever fails (${SEEDS} seeds)`, { tags: ['slow'] }, () => {
   for (let seed = 0; seed < SEEDS; seed += 1) expect(dataProblemsOf(seed), `seed ${seed}`).toEqual([])
 })
 

@@ -388,7 +388,7 @@ test('a step gets only the keys of its modules, and keeps the host keys that it 
   })
 })
 
-test('no value of any shape makes planning, the review or the check for secrets throw', () => {
+test('no value of any shape makes planning, the review or the check for secrets throw', { tags: ['slow'] }, () => {
   const inner = fc.constantFrom(
     ...FILE_KEYS,
     ...USER_KEYS,

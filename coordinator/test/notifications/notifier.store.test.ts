@@ -62,7 +62,7 @@ async function start(definition: Record<string, unknown> = {}, overrides: TestAp
   }
 }
 
-describe('alerts', () => {
+describe('alerts', { tags: ['slow'] }, () => {
   test('commands are not warned of a new problem, or right after a change', async () => {
     const { alice, channels, pass, report, testApp } = await start()
     await alice.call('DELETE', `${PATH}/${((await channels())[0] as { id: string }).id}`)

@@ -45,7 +45,7 @@ async function withSecondAgent(world: JoinWorld, identity: Identity) {
   return { definition, agent: await createTestIssuer({ clock: world.clock, streams, identity, definition }) }
 }
 
-describe('a member', () => {
+describe('a member', { tags: ['slow'] }, () => {
   test('renews its certificate after two thirds of its lifetime, and stores the new one', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
@@ -193,7 +193,7 @@ describe('a member', () => {
   })
 })
 
-describe('stored state', () => {
+describe('stored state', { tags: ['slow'] }, () => {
   test('is rejected if forged: the machine joins with its token, or reports what it needs', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)

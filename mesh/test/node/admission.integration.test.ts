@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import { describe, expect, test } from 'vitest'
 import { type DefinitionContent, signAsOwner } from '../../simulator/owner.ts'

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { createNodeWorld, FORGED, type Machine, slotOf } from './node-world.ts'
 

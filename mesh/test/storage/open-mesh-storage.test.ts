@@ -163,7 +163,7 @@ describe('a folder that was changed from outside', () => {
     await expect(openMeshStorage(holder, storageDeps())).rejects.toMatchObject({ code: 'unsafe' })
   })
 
-  test('never fails to open for any other reason, whatever the files contain', async () => {
+  test('never fails to open for any other reason, whatever the files contain', { tags: ['slow'] }, async () => {
     const folder = newFolder()
     const names = Object.values(FILES).filter((name) => name !== FILES.journal)
     const content = fc.oneof(fc.uint8Array({ maxLength: 200 }), fc.string({ unit: 'binary', maxLength: 100 }))

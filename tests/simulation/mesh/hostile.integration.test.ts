@@ -60,7 +60,7 @@ function send(world: World, from: PeerId, topic: Topic, signed: SignedRecord): v
   world.node(from).transport.publish(topicName(CLUSTER, topic), signed)
 }
 
-test('a record that its owner did not sign is accepted only if signature checks are off', () => {
+test('a record that its owner did not sign is accepted only if signature checks are off', { tags: ['slow'] }, () => {
   const addressAfterLie = (verify?: typeof verifySignature) => {
     const { world, idOf, signAs } = guardedWorld(92, verify)
     world.advance(30_000)
@@ -77,7 +77,9 @@ test('a record that its owner did not sign is accepted only if signature checks 
   expect(addressAfterLie()).toBe('10.0.0.1')
 })
 
-test('a hostile member changes nothing: floods, lies, replays, oversized records, those of other roles and clusters', () => {
+test('a hostile member changes nothing: floods, lies, replays, oversized records, those of other roles and clusters', {
+  tags: ['slow'],
+}, () => {
   const { world, idOf, signAs, verdicts } = guardedWorld(91)
   const [hostile, proxy, agent] = [idOf('a-worker-0'), idOf('a-proxy-0'), idOf('a-agent')]
   world.advance(30_000)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { CloudSnapshot } from '@muster/clusters/autoscaler/autoscaler.ts'
 import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'

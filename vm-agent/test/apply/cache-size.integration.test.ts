@@ -22,14 +22,14 @@ function mountDisk(folder: string): Disposable {
   return { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', folder]) }
 }
 
-test('a size that fits is used as it is, and another is lowered with a warning', async () => {
+test('a size that fits is used as it is, and another is lowered with a warning', { tags: ['slow'] }, async () => {
   const apply = (size: number) => applyTo(makeTree(MINIMAL), `${SQUID}cache_dir_size=${size}`, 'etc/squid/cernvm.conf')
   expect(await apply(10)).toEqual({ size: 10, warning: undefined })
   const { size, warning } = await apply(90_000_000)
   expect(warning).toContain(`${size} MB instead of 90000000 MB`)
 })
 
-describe('on a disk of 100 MB', { tags: ['namespaces'] }, () => {
+describe('on a disk of 100 MB', { tags: ['namespaces', 'slow'] }, () => {
   test.each([
     ['etc/cvmfs/default.local', `${CVMFS}cache_size=20000`],
     ['etc/cvmfs/default.d/01-muster-cache.conf', CVMFS],

@@ -51,7 +51,7 @@ interface LiveResult {
   readonly calls: readonly string[]
 }
 
-describe('an apply to the running system', { tags: ['namespaces'] }, () => {
+describe('an apply to the running system', { tags: ['namespaces', 'slow'] }, () => {
   test('uses the system tools without secrets in their command lines, and is rolled back', {
     timeout: 180_000,
   }, () => {

@@ -39,7 +39,7 @@ function blockApplies(machine: RigMachine) {
   return takeApplyLock(stateOf(machine), { waitSeconds: 0, command: 'test', now: BASE.clock.now(), path: SYSTEM_PATH })
 }
 
-describe('a machine launched by a cloud agent', () => {
+describe('a machine launched by a cloud agent', { tags: ['slow'] }, () => {
   test(
     'applies its assignment, is updated in place by a new version, and repeats nothing after a restart',
     async () => {
@@ -195,7 +195,7 @@ describe('a machine launched by a cloud agent', () => {
   )
 })
 
-describe('a cloud agent that does not respond correctly', () => {
+describe('a cloud agent that does not respond correctly', { tags: ['slow'] }, () => {
   test.each(['never', 'malformed'] as const)(
     '(%s) is replaced by another one of its cloud',
     async (mood) => {

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, test } from 'vitest'

@@ -19,7 +19,7 @@ function location(text: string | Uint8Array = CONTEXT) {
   return { root, file, on: ['--root', root, '--state', state] as const, state }
 }
 
-describe('muster-agent apply', () => {
+describe('muster-agent apply', { tags: ['slow'] }, () => {
   test('plans, applies, detects no changes, reports and rolls back, with the documented exit codes', {
     tags: ['root'],
   }, async () => {

@@ -28,7 +28,9 @@ async function pairedMachine(): Promise<CloudMachine> {
   return machine
 }
 
-test('a paired machine keeps its owner across reboots, and a clone on other hardware requests its own PIN', async () => {
+test('a paired machine keeps its owner across reboots, and a clone on other hardware requests its own PIN', {
+  tags: ['slow'],
+}, async () => {
   const machine = await pairedMachine()
   for (let boot = 0; boot < 2; boot++) {
     const original = machine.start()
@@ -54,7 +56,9 @@ test('a paired machine keeps its owner across reboots, and a clone on other hard
   await again.stop()
 })
 
-test('an apply that the original left unfinished is rolled back on the clone before it gets a new identity', async () => {
+test('an apply that the original left unfinished is rolled back on the clone before it gets a new identity', {
+  tags: ['slow'],
+}, async () => {
   const machine = await pairedMachine()
   const original = machine.start()
   await original.shows('This machine belongs to alice.')

@@ -58,7 +58,7 @@ const typesOf = async (app: MeshedApp, alice: TestPerson) =>
 const connectedPeers = (view: Parameters<typeof listAt>[0]) =>
   listAt(view, 'members').flatMap(({ peer, connection }) => (connection === undefined ? [] : [peer]))
 
-describe('machines that the owner has authorized', () => {
+describe('machines that the owner has authorized', { tags: ['slow'] }, () => {
   test('join with their section, are listed with slot and age, and find each other', PATIENT, async () => {
     const { app, alice, path, authorize } = await start()
     const given = [

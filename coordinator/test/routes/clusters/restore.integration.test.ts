@@ -111,7 +111,7 @@ async function start({ hasKeyring = true } = {}) {
   return { testApp: first, alice, north, signUp, addAgent, takeBackup, launch, save }
 }
 
-describe('after a restore from backup', () => {
+describe('after a restore from backup', { tags: ['slow'] }, () => {
   test('a cluster that was created since is listed again, with the clients that were linked since', async () => {
     const { alice, north, takeBackup, launch } = await start()
     const goBack = await takeBackup()
@@ -280,7 +280,7 @@ describe('after a restore from backup', () => {
   })
 })
 
-describe('an upload', () => {
+describe('an upload', { tags: ['slow'] }, () => {
   test('does not bring back a cluster that was deleted', async () => {
     const { testApp, alice, north, launch } = await start()
     const cluster = await launch()
