@@ -51,7 +51,7 @@ test.each([
   ['reboot', '"muster machine restart"?'],
   ['users', '"muster cluster user"?'],
   ['stauts', 'status?'],
-  ['run --mem 4G -- true', '--memory?'],
+  ['run --memroy 4G -- true', '--memory?'],
 ])('"muster %s" suggests %s', async (line, suggestion) => {
   expect(await runHere(line.split(' '))).toMatchObject({
     code: 64,
