@@ -3,7 +3,7 @@ import { startCoordinator } from '../running/coordinator.ts'
 import { findViolations } from './accessibility.ts'
 import { launchChromium, openPage } from './chromium.ts'
 
-test('the help can be searched, within the Content Security Policy', { tags: ['chromium'] }, async () => {
+test('the help can be searched, within the Content Security Policy', { tags: ['chromium', 'slow'] }, async () => {
   const coordinator = await startCoordinator({ hasMesh: false })
   onTestFinished(() => coordinator.stop())
   await using browser = await launchChromium()

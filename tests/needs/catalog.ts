@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs'
-import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { findPostgresPrograms } from '../postgres/program-folders.ts'
 import { hasProgram, hasRoot, isOpenToOthers, succeeds } from './probes.ts'
@@ -126,11 +125,6 @@ const CONDITIONS = {
     isMet: () =>
       existsSync('/dev/net/tun') || succeeds('unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', 'netem'),
     description: 'a kernel with netem or TAP devices',
-  },
-  ipv6: {
-    isMet: () => Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === '::1')),
-    description: 'the loopback address ::1',
-    isOptional: true,
   },
   x64: { isMet: () => process.arch === 'x64', description: 'an x86-64 processor', isOptional: true },
   postgres: { isMet: () => findPostgresPrograms() !== undefined, debianPackage: 'postgresql' },

@@ -33,7 +33,7 @@ export async function installNeeds(needs: readonly Need[], report: (line: string
 async function apt(args: readonly string[]): Promise<void> {
   const child = spawn('apt-get', ['--quiet=2', '-o', 'Dpkg::Use-Pty=0', '-o', 'DPkg::Lock::Timeout=600', ...args], {
     stdio: ['ignore', 'ignore', 'inherit'],
-    env: { ...process.env, PATH: SEARCH_PATH, DEBIAN_FRONTEND: 'noninteractive' },
+    env: { ...process.env, PATH: SEARCH_PATH, TMPDIR: '/tmp', LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' },
   })
   await once(child, 'exit')
 }

@@ -19,7 +19,9 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-test('the document passes Redocly’s recommended rules without a warning, and its examples match their schemas', { tags: ['slow'] }, async () => {
+test('the document passes Redocly’s recommended rules without a warning, and its examples match their schemas', {
+  tags: ['slow'],
+}, async () => {
   const config = await createConfig({
     extends: ['recommended'],
     rules: { 'no-invalid-schema-examples': 'error', 'operation-tag-defined': 'error' },

@@ -41,7 +41,9 @@ test('an existing account gets only the settings that are written, until the nex
   const root = makeTree({ ...SYSTEM, 'etc/passwd': passwd, 'etc/shadow': 'ada:!:19000::::::\n' })
   const deps = depsFor(root)
   const { notDone } = await applyText(deps, config({ user: { name: 'ada', gecos: 'Zoë', groups: 'mail', uid: 2000 } }))
-  expect(notDone.filter(({ needsRoot }) => isRoot || !needsRoot)).toMatchObject([{ reason: 'ada already exists with another ID' }])
+  expect(notDone.filter(({ needsRoot }) => isRoot || !needsRoot)).toMatchObject([
+    { reason: 'ada already exists with another ID' },
+  ])
   expect(readTree(root, 'etc/passwd')).toBe(passwd.replace('Ada', 'Zoë'))
   expect(readTree(root, 'etc/group')).toContain('mail:x:8:ada')
   await applyText(deps, config({ users: ['ada'] }))
