@@ -1,12 +1,12 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
-import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import type { ClientRecord, OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { openDemoClient, readDemoKey } from './client.ts'
+import { openDemoClient, readDemoKeys } from './client.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoState, openState, STATE_FILE, saveState } from './state-file.ts'
 
@@ -19,8 +19,8 @@ export interface DemoAccount {
   readonly api: ApiClient
   /** Signs the demo's deployments and orders. */
   readonly client: OwnerClient
-  /** That client as a client key. */
-  readonly clientKey: Secret
+  /** That client's keys. */
+  readonly keys: ClientRecord
   /**
    * Runs `work` in a browser session, for operations that tokens cannot perform.
    *
@@ -50,7 +50,7 @@ export async function openAccount(baseUrl: string, folder: string, setupToken?: 
     token: new Secret(token),
     api,
     client: await openDemoClient(api, folder),
-    clientKey: await readDemoKey(folder),
+    keys: await readDemoKeys(folder),
     inSession,
   }
 }

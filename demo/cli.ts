@@ -1,6 +1,8 @@
 import { mkdir, readdir, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import type { DemoAccount } from './account.ts'
 import { launcherOf } from './checkout.ts'
 import { CLUSTER_NAME, type DemoCluster } from './cluster/demo-cluster.ts'
@@ -40,7 +42,7 @@ export async function createCli(options: CliOptions): Promise<DemoCli> {
   const { site } = options.slurm
   const bin = join(temporary, 'bin')
   const home = join(temporary, 'cli')
-  await mkdir(home)
+  await writeKeys(join(home, 'config/muster'), options.account)
   await writeScript(join(bin, 'muster'), formatLauncher(options, home))
   // The pages advise commands to run on the paired machine, such as `muster-agent pair --yes`.
   await writeScript(join(bin, 'muster-agent'), [
@@ -64,6 +66,13 @@ export async function createCli(options: CliOptions): Promise<DemoCli> {
   }
 }
 
+/** Stores the keys as `muster login` would. With only a client key, the CLI could not create a cluster. */
+async function writeKeys(configFolder: string, { api, client, keys }: DemoAccount): Promise<void> {
+  await mkdir(configFolder, { recursive: true, mode: 0o700 })
+  const clients = { [`${coordinatorIdentity(api.baseUrl)} ${client.accountId}`]: keys }
+  await writePrivateFile(join(configFolder, 'keys.json'), { version: 1, clients })
+}
+
 function formatLauncher({ account, slurm, cluster }: CliOptions, home: string): readonly string[] {
   const variables = {
     DEMO_CLI: launcherOf('muster'),
@@ -73,7 +82,6 @@ function formatLauncher({ account, slurm, cluster }: CliOptions, home: string): 
     DEMO_PROBLEM: slurm.site === undefined ? slurm.problem : '',
     DEMO_SERVER: account.api.baseUrl,
     DEMO_TOKEN: account.token.reveal(),
-    DEMO_KEY: account.clientKey.reveal(),
   }
   return [...formatExports(variables), `exec sh ${quoteShell(join(import.meta.dirname, 'muster.sh'))} "$@"`]
 }

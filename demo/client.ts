@@ -3,18 +3,16 @@ import { join } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { ClientRecord, type ClientStore, type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
-import { encodeClientKey } from '@muster/protocol/orders/client-key.ts'
-import type { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
-/** The demo's own keys as a client key, with which the user's browser links itself. */
-export async function readDemoKey(folder: string): Promise<Secret> {
+/** Reads the demo's own keys, which it shares with its CLI, and with which the user's browser links itself. */
+export async function readDemoKeys(folder: string): Promise<ClientRecord> {
   const record = await storeIn(folder).load()
   if (record === undefined) throw new Error('the demo has no client yet')
-  return encodeClientKey({ accountId: record.keyring.accountId, party: record.party })
+  return record
 }
 
 function storeIn(folder: string): ClientStore {

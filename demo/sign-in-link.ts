@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { createApiClient } from '@muster/protocol/api/client.ts'
+import { encodeClientKey } from '@muster/protocol/orders/client-key.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { DemoAccount } from './account.ts'
 
@@ -20,6 +21,7 @@ const PREFERRED_PORT = 8081
  */
 export async function serveSignInLink(account: DemoAccount): Promise<SignInLink> {
   const path = `/${randomBytes(16).toString('hex')}`
+  const key = encodeClientKey({ accountId: account.client.accountId, party: account.keys.party })
   const server = createServer(async (request, response) => {
     // Digests are compared, so that the time taken reveals nothing about the secret.
     if (hash('sha256', request.url ?? '') !== hash('sha256', path)) {
@@ -30,7 +32,7 @@ export async function serveSignInLink(account: DemoAccount): Promise<SignInLink>
     }
     // If the user has changed the password, she gets the sign-in page.
     const cookies = await startSession(account, request.headers['user-agent'] ?? '').catch(() => [])
-    const location = `${account.api.baseUrl}/#key=${account.clientKey.reveal()}`
+    const location = `${account.api.baseUrl}/#key=${key.reveal()}`
     response.writeHead(303, { location, 'set-cookie': cookies, 'cache-control': 'no-store' }).end()
   })
   const listen = (port: number) => once(server.listen(port, '127.0.0.1'), 'listening')

@@ -184,6 +184,7 @@ describe('a newcomer', {
 
   test('the cluster comes back after "muster down"', async () => {
     await run('muster up --yes')
+    await until('Slurm', () => run('sinfo').catch(() => undefined), LONG)
     expect(await run('cd "$(mktemp -dp .)" && muster run -- echo again')).toMatch(/^again$/m)
   })
 
