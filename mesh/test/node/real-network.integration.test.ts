@@ -186,7 +186,9 @@ test('members whose certificates have expired keep their relay for the tunnel', 
   skewMs = 3 * 24 * 3_600_000
   await until('both to lapse', () => haveReached('lapsed'))
   const address = await until('a reservation', () => hubHost.addresses().find((one) => one.includes('p2p-circuit')))
-  const stream = await worker.tunnels.open(hubHost.self, [address], new AbortController().signal)
+  // Each side notices the expiry by itself. Until both have, the hub can refuse its relay, and a machine dials again.
+  const open = () => worker.tunnels.open(hubHost.self, [address], new AbortController().signal).catch(() => undefined)
+  const stream = await until('a tunnel', open)
   await stream.send(Uint8Array.of(1, 2, 3))
   expect(await (await inbound.promise).receive()).toEqual(Uint8Array.of(1, 2, 3))
   expect(coordinator.mesh.members().map(({ role }) => role)).toEqual(['coordinator'])

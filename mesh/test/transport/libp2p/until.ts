@@ -11,10 +11,10 @@ const POLL_INTERVAL_MS = 20
  * @param what - ends the sentence "waited in vain for …"
  * @param poll - returns the awaited value, or undefined until it is available
  */
-export async function until<T>(what: string, poll: () => T | undefined): Promise<T> {
+export async function until<T>(what: string, poll: () => T | undefined | Promise<T | undefined>): Promise<T> {
   const deadline = systemClock.monotonic() + TIMEOUT_MS
   for (;;) {
-    const found = poll()
+    const found = await poll()
     if (found !== undefined) return found
     if (systemClock.monotonic() > deadline) throw new Error(`waited in vain for ${what}`)
     await systemClock.sleep(POLL_INTERVAL_MS)
