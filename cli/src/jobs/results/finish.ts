@@ -4,6 +4,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { Connection } from '../cluster/connection.ts'
 import { endOf, type JobEnd, type JobStatus } from '../cluster/job-status.ts'
+import { listLoginScripts } from '../cluster/local-connection.ts'
 import type { Run } from '../cluster/runs.ts'
 import { formatJobCommand } from '../cluster/select-cluster.ts'
 import { explainSoftwareFailure } from '../software/explain-failure.ts'
@@ -69,7 +70,7 @@ export async function finishJob(
 async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
   const { host, job, status, end, summary } = ended
   const message = `Job ${job} ${end.message}`
-  const hint = chooseHint(deps, ended)
+  const hint = await chooseHint(deps, ended)
   const lines = [`${message}.`]
   const steps = hint?.split('\n') ?? []
   if (status.tasks !== undefined && status.state !== 'SETUP_FAILED') {
@@ -91,7 +92,8 @@ async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
 }
 
 /** For a sweep, the hint is that of the first task that failed. */
-function chooseHint({ environment }: CliDeps, { host, status, end, summary, record }: EndedJob): string | undefined {
+async function chooseHint({ environment }: CliDeps, job: EndedJob): Promise<string | undefined> {
+  const { host, status, end, summary, record } = job
   const { isManaged, log } = summary
   if (status.state === 'SETUP_FAILED' || status.state === 'CANCELLED') return end.hint
   const task = summary.failed.find(({ name }) => name === log.task)
@@ -102,9 +104,10 @@ function chooseHint({ environment }: CliDeps, { host, status, end, summary, reco
   if (record === undefined || state === 'TIMEOUT') return hint
   const { folder, software: source } = record
   const { variables } = environment
+  const isSimulated = (await listLoginScripts({ environment })).includes(host)
   return (
     explainFileFailure(record, log.text) ??
-    explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, host, folder, variables }) ??
+    explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, isSimulated, host, folder, variables }) ??
     hint
   )
 }

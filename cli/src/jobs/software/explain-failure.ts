@@ -61,6 +61,8 @@ export interface Failure {
   readonly source: string | undefined
   /** Whether Muster runs the cluster. */
   readonly isManaged: boolean
+  /** Whether its workers are processes on this computer, as in the demo. */
+  readonly isSimulated?: boolean
   readonly host: string
   readonly folder: string
   /** This computer's environment. */
@@ -130,16 +132,18 @@ function explainModule(failure: Failure, module: string): string {
     : `Add ${name} to the dependencies in ${source}.`
 }
 
-function explainCommand({ source, isManaged, host }: Failure, command: string): string {
+function explainCommand({ source, isManaged, isSimulated, host }: Failure, command: string): string {
   if (/^(docker|podman|apptainer|singularity)$/.test(command)) return 'To run in a container, use --image docker://NAME'
   if (/^(conda|mamba|module)$/.test(command))
     return `Leave out "${command}", and list the packages in environment.yml. Jobs start with them active.`
   const known = CONDA_PACKAGES.get(command)
   if (known !== undefined) return addCondaPackage(source, known)
+  const advice = `The worker has no ${command}. If it is your own program, install or build it in the job. ${findCondaPackage(source)}`
+  if (isSimulated) return advice
   const other = isManaged
     ? `For a system package, add it to "packages" in ${host}.yaml, and run: muster up`
     : `If ${host} has a module for it, use: bash -lc 'module load NAME && …'`
-  return `The worker has no ${command}. If it is your own program, install or build it in the job. ${findCondaPackage(source)}\n${other}`
+  return `${advice}\n${other}`
 }
 
 function findCondaPackage(source: string | undefined): string {
