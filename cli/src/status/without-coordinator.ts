@@ -5,6 +5,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { isLocalCluster } from '../jobs/cluster/local-connection.ts'
 import { entryOf, type UpState } from '../files/up-state.ts'
 import { INVITED_HINT } from '../ssh/explain-hop.ts'
 import { findSleepState } from '../ssh/wake.ts'
@@ -54,10 +55,11 @@ export async function readWithoutCoordinator(
     instances.map((one) => [cloud, one.role, one.state, one.addresses.join(', '), one.id]),
   )
   const isReached = queue !== undefined && queue.problem === undefined
+  const success = (await isLocalCluster(deps, host ?? '')) ? 'Its queue responds' : `"ssh ${host}" works`
   return {
     parts: [
       `${printable(name)}: its health and cost are not known without the coordinator`,
-      isReached ? `"ssh ${host}" works${queue.jobs.length === 0 ? ', and no jobs are listed' : ''}.` : '',
+      isReached ? `${success}${queue.jobs.length === 0 ? ', and no jobs are listed' : ''}.` : '',
       queue === undefined ? '' : formatQueuedJobs(deps, queue),
       rows.length === 0 ? '' : formatTable(deps.terminal, ['CLOUD', 'ROLE', 'STATE', 'ADDRESSES', 'INSTANCE'], rows),
       clouds

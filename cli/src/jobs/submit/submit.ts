@@ -7,6 +7,7 @@ import type { CliDeps } from '../../deps.ts'
 import { version } from '../../version.ts'
 import type { BatchSystem } from '../cluster/batch-system.ts'
 import { type Connection, reconnecting } from '../cluster/connection.ts'
+import { listLoginScripts } from '../cluster/local-connection.ts'
 import { htcondor } from '../cluster/htcondor.ts'
 import { fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
 import type { Run, RunInfo } from '../cluster/runs.ts'
@@ -100,8 +101,10 @@ export async function submitJob(
       `The job's software or data could not be set up on ${host}. It was not submitted`,
     )
   const { reason, hint } = batch.explainRejection(reports.get('rejected') ?? '', reports, site.sizeHint)
+  const check = `Check ${batch.name} with: ${connection.formatCommand(batch.statusCommand)}`
+  const mayBeRemoved = (await listLoginScripts(deps)).includes(host)
   throw new CliError('job-rejected', `${batch.name} on ${host} rejected the job: ${reason}`, {
-    hint: hint ?? `Check ${batch.name} with: ${connection.formatCommand(batch.statusCommand)}`,
+    hint: hint ?? (mayBeRemoved ? `If you have removed the cluster, run "muster up". ${check}` : check),
   })
 }
 
