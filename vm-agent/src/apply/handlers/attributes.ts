@@ -58,7 +58,7 @@ export async function compareAttributes(
   const actual = present ?? { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 }
   const isOwnerOther = actual.uid !== ids.uid || actual.gid !== ids.gid
   if (!machine.setting.isRoot) {
-    const notDone = isOwnerOther ? [{ reason: `only root can set the owner to ${names}`, needsRoot: true }] : []
+    const notDone = isOwnerOther ? [{ reason: `the change of owner to ${names} requires root`, needsRoot: true }] : []
     return { owner: undefined, differs: isModeOther, notes, notDone }
   }
   if (present !== undefined && isOwnerOther) notes.push(`owner ${actual.uid}:${actual.gid}, expected ${names}`)
