@@ -59,3 +59,10 @@ function formatAccess({ link, account }: Access): string {
      ${link}
    You are ${account.login}. If a page needs your password: ${account.password.reveal()}`
 }
+
+/** Breaks long sentences between words. Indented lines, which have links and commands, stay whole. */
+export function wrapProse(text: string, columns: number | undefined): string {
+  if (!columns) return text
+  const row = new RegExp(`(.{1,${columns}}|\\S+)(?: |$)`, 'g')
+  return text.replaceAll(/^\w.*/gm, (line) => line.replaceAll(row, '$1\n').trimEnd())
+}

@@ -27,13 +27,20 @@ case $command in
   up)
     # Its keys and records are deleted with the demo, so it must not create anything that lasts.
     case $arguments in
-      *' --cloud'* | *' --credentials'*)
+      *' --cloud'* | *' --credentials'* | *' muster/'*)
         refuse 'This "muster" belongs to the demo, and uses only its clouds.' \
           "For a real cluster, run: \"$DEMO_CLI\" $*"
         ;;
       *'.yaml '* | *'.yml '*) ;;
+      *' demo '*) cd "${DEMO_DEFINITION%/*}" ;;
+      *' up '[!-]*) ;;
       *) cd "${DEMO_DEFINITION%/*}" && set -- "$@" "$DEMO_DEFINITION" ;;
     esac
+    HOME=$DEMO_HOME
+    ;;
+  down)
+    # By default, it removes only a cluster that "muster up" has created.
+    case ${arguments#* down} in *' '[!-]* | *' --all '*) ;; *) set -- "$@" demo ;; esac
     HOME=$DEMO_HOME
     ;;
   *) HOME=$DEMO_HOME ;;

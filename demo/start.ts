@@ -12,7 +12,7 @@ import { DemoError } from './demo-error.ts'
 import { startBuildingDownloads } from './downloads.ts'
 import { PLOT, runAnalysis, runHello } from './first-jobs.ts'
 import { createTemporaryFolder, openDataFolder } from './folder.ts'
-import { formatLastScreen, formatPagesOnly } from './last-screen.ts'
+import { formatLastScreen, formatPagesOnly, wrapProse } from './last-screen.ts'
 import { type RunningMachine, startMachine } from './machine.ts'
 import { DEMO_HELP, type DemoOptions, parseDemoOptions } from './options.ts'
 import { serveSignInLink } from './sign-in-link.ts'
@@ -22,7 +22,7 @@ import { openState } from './state-file.ts'
 import { runTour } from './tour/tour.ts'
 
 const isLinux = process.platform === 'linux'
-const write = (line: string) => void process.stdout.write(`${line}\n`)
+const write = (line: string) => void process.stdout.write(`${wrapProse(line, process.stdout.columns)}\n`)
 
 /** `npm start`: runs the whole system on this computer. Its parts stop in the reverse order of their start. */
 async function runDemo(options: DemoOptions, env: NodeJS.ProcessEnv, stop: AbortSignal): Promise<number> {

@@ -30,6 +30,8 @@ export async function createClusterHome(site: SlurmSite, env: NodeJS.ProcessEnv,
     PATH: site.path,
     SLURM_CONF: site.config,
     MUSTER_SCRATCH: site.folder,
+    // By default, Open MPI avoids loopback between nodes.
+    OMPI_MCA_btl_tcp_if_include: 'lo',
     SSL_CERT_FILE: certificates,
     MAMBA_SSL_VERIFY: certificates,
   }

@@ -21,7 +21,7 @@ touch "done-$SLURM_ARRAY_TASK_ID"
 export async function runClusterTour(tour: Tour): Promise<void> {
   await (tour.slurm.site === undefined ? scaleByHand(tour) : scaleWithQueue(tour))
   tour.write('\n# Delete the cluster')
-  await tour.perform('muster down demo --yes')
+  await tour.perform('muster down --yes')
   await tour.waitFor('no machine is running', async () => (await tour.cluster.machines()).length === 0)
 }
 
