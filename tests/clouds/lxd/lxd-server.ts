@@ -26,15 +26,23 @@ const READY_SECONDS = 60
  * Joins a control group in each tree, below which LXD makes those of its containers, and becomes the first process of a
  * process namespace: when that one dies, everything dies. The `/sys` of another network namespace has no control groups,
  * so the old ones are put there; `-c`, or mount would look for the folder by its path. liblxc leaves locks in `/run`.
+ *
+ * On cgroup v2, a group that passes controllers on cannot have processes. liblxc expects PID 1 in `init.scope`, and
+ * creates its groups next to that one.
  */
 const START = `group="$1" network="$2"; shift 2
 for tree; do
-  mkdir -p "$tree/$group"
-  if [ -e "$tree/cpuset.cpus" ]; then
-    cat "$tree/cpuset.cpus" > "$tree/$group/cpuset.cpus"
-    cat "$tree/cpuset.mems" > "$tree/$group/cpuset.mems"
+  own="$tree/$group"
+  mkdir -p "$own"
+  if [ -e "$tree/cgroup.controllers" ]; then
+    for controller in $(cat "$own/cgroup.controllers"); do echo "+$controller" > "$own/cgroup.subtree_control"; done
+    own="$own/init.scope"
+    mkdir -p "$own"
+  elif [ -e "$tree/cpuset.cpus" ]; then
+    cat "$tree/cpuset.cpus" > "$own/cpuset.cpus"
+    cat "$tree/cpuset.mems" > "$own/cpuset.mems"
   fi
-  echo $$ > "$tree/$group/cgroup.procs"
+  echo $$ > "$own/cgroup.procs"
 done
 exec nsenter --net="/run/netns/$network" unshare --mount --pid --fork --kill-child --mount-proc sh -ec '
   cd /sys/fs/cgroup
