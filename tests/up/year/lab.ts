@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import { until } from '../../until.ts'
+import { hostNameOf, type Instance, listInstances } from '../instances.ts'
 import type { Laptop } from '../laptop.ts'
 import type { Site } from '../site.ts'
 
@@ -18,14 +19,6 @@ export interface Lab {
   /** The names of Emmy's jobs by ID, until she has fetched their results. */
   readonly runs: Map<string, string>
   version: string
-}
-
-/** An instance, as LXD reports it. */
-export interface Instance {
-  readonly name: string
-  readonly isRunning: boolean
-  readonly isGateway: boolean
-  readonly cpus: number
 }
 
 export const MAX_WORKERS = 2
@@ -54,33 +47,6 @@ export async function eventually(check: () => Promise<unknown>): Promise<void> {
       },
     )
   await until('a check', attempt, PATIENCE).catch(() => Promise.reject(failure))
-}
-
-export function inCloud({ site }: Lab, command: string, ...args: readonly string[]): Promise<string> {
-  return site.lxc([command, '--project', 'cloud-a', ...args])
-}
-
-export async function listInstances({ site }: Lab): Promise<readonly Instance[]> {
-  const rows: { name: string; status: string; config: Record<string, string> }[] = JSON.parse(
-    await site.lxc(['query', '/1.0/instances?recursion=1&project=cloud-a']),
-  )
-  return rows.map(({ name, status, config }) => ({
-    name,
-    isRunning: status === 'Running',
-    isGateway: Object.values(config).some((value) => /^gw\w{10}own$/.test(value)),
-    cpus: Number(config['limits.cpu']),
-  }))
-}
-
-/** Finds `gateway`, or a running machine by its host name, without asking Muster. */
-export async function findInstance(lab: Lab, machine: string): Promise<Instance> {
-  for (const one of await listInstances(lab))
-    if ((one.isGateway ? 'gateway' : await hostNameOf(lab, one)) === machine) return one
-  throw new Error(`the cloud has no ${machine}`)
-}
-
-async function hostNameOf(lab: Lab, { name }: Instance): Promise<string> {
-  return (await inCloud(lab, 'exec', name, '--', 'uname', '-n').catch(() => `${name}, which is off`)).trim()
 }
 
 export async function readStatus({ ada }: Lab) {

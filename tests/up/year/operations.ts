@@ -1,13 +1,11 @@
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import { findInstance, inCloud, listInstances } from '../instances.ts'
 import {
   eventually,
-  findInstance,
   finishJobs,
-  inCloud,
   invite,
   type Lab,
-  listInstances,
   readStatus,
   rememberAccount,
   ssh,

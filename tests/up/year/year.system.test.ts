@@ -2,19 +2,10 @@ import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { keepIfRequested } from '../../real-work/cases.ts'
 import { until } from '../../until.ts'
+import { listInstances } from '../instances.ts'
 import { createBareLaptop, createLaptop } from '../laptop.ts'
 import { startSite } from '../site.ts'
-import {
-  checkLab,
-  finishJobs,
-  invite,
-  type Lab,
-  listInstances,
-  MAX_WORKERS,
-  rememberAccount,
-  ssh,
-  submitJobs,
-} from './lab.ts'
+import { checkLab, finishJobs, invite, type Lab, MAX_WORKERS, rememberAccount, ssh, submitJobs } from './lab.ts'
 import { chooseOperations, OPERATIONS, type OperationName, PACKAGES } from './operations.ts'
 
 /*

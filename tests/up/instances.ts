@@ -1,0 +1,43 @@
+import type { Site } from './site.ts'
+
+/** An instance, as LXD reports it. */
+export interface Instance {
+  readonly name: string
+  readonly isRunning: boolean
+  readonly isGateway: boolean
+  readonly cpus: number
+}
+
+interface OnSite {
+  readonly site: Site
+}
+
+/** Runs `lxc` on the first cloud. */
+export function inCloud({ site }: OnSite, command: string, ...args: readonly string[]): Promise<string> {
+  return site.lxc([command, '--project', 'cloud-a', ...args])
+}
+
+/** Lists the instances of the first cloud. */
+export async function listInstances({ site }: OnSite): Promise<readonly Instance[]> {
+  const rows: { name: string; status: string; config: Record<string, string> }[] = JSON.parse(
+    await site.lxc(['query', '/1.0/instances?recursion=1&project=cloud-a']),
+  )
+  return rows.map(({ name, status, config }) => ({
+    name,
+    isRunning: status === 'Running',
+    isGateway: Object.values(config).some((value) => /^gw\w{10}own$/.test(value)),
+    cpus: Number(config['limits.cpu']),
+  }))
+}
+
+/** Finds `gateway`, or a running machine by its host name, without asking Muster. */
+export async function findInstance(rig: OnSite, machine: string): Promise<Instance> {
+  for (const one of await listInstances(rig))
+    if ((one.isGateway ? 'gateway' : await hostNameOf(rig, one)) === machine) return one
+  throw new Error(`the cloud has no ${machine}`)
+}
+
+/** Returns the host name of an instance, or says that it is off. */
+export async function hostNameOf(rig: OnSite, { name }: Instance): Promise<string> {
+  return (await inCloud(rig, 'exec', name, '--', 'uname', '-n').catch(() => `${name}, which is off`)).trim()
+}

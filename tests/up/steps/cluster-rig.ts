@@ -1,0 +1,61 @@
+import type { RigDefinition } from '../../scenario/scenario.ts'
+import { createLaptop, type Laptop } from '../laptop.ts'
+import { type Site, startSite } from '../site.ts'
+
+/** Two LXD clouds, and Ada's computers, which have only the packed CLI and a credential. Her cluster is named `lab`. */
+export interface ClusterRig {
+  readonly site: Site
+  /** The computer from which she manages the cluster. A step may replace it. */
+  laptop: Laptop
+  /** The site's inventory before the first step. */
+  readonly before: readonly string[]
+  /** What must outlast the head and the cluster: a colleague's uid, her first job, and the head's host key. */
+  readonly first: { uid: string; job: string; hostKey: string }
+  /** Returns another computer of hers, and creates it on first use. */
+  computer(hostname: string): Promise<Laptop>
+}
+
+/** Far more than an idle host needs, so that a slow one does not fail. */
+export const LONG = { timeoutMs: 10 * 60_000, everyMs: 2000 }
+
+const DIAGNOSTICS = ['muster cluster events lab', 'muster status lab', 'ssh lab sudo journalctl --lines=60']
+
+export const CLUSTER_RIG: RigDefinition<ClusterRig> = {
+  needs: ['lxd-clouds'],
+  async start(stack) {
+    const site = stack.use(await startSite())
+    const computers = new Map<string, Laptop>()
+    const computer = async (hostname: string) => {
+      const known = computers.get(hostname)
+      if (known !== undefined) return known
+      const created = stack.use(await createLaptop(site, hostname))
+      await created.install()
+      computers.set(hostname, created)
+      return created
+    }
+    const laptop = await computer('laptop')
+    return { site, laptop, computer, before: await site.inventory(), first: { uid: '', job: '', hostKey: '' } }
+  },
+  async diagnose({ laptop }) {
+    const outputs = await Promise.all(DIAGNOSTICS.map((command) => laptop.run(`timeout 60 ${command}`).catch(String)))
+    return outputs.join('\n')
+  },
+  shell: ({ laptop }) => laptop.shell,
+}
+
+/** Runs a script on a host. It fails rather than ask about a host key. */
+export function ssh({ laptop }: ClusterRig, host: string, script: string): Promise<string> {
+  return laptop.run(
+    `ssh -o BatchMode=yes -o ConnectTimeout=30 ${host} bash -e <<'SCRIPT'\n{\n${script}\n} </dev/null\nSCRIPT`,
+  )
+}
+
+/** A script that waits until a command succeeds. */
+export function waitFor(command: string): string {
+  return `timeout 600 sh -c 'until ${command}; do sleep 1; done'`
+}
+
+/** What the server lists beyond what it had at first, as `KIND PROJECT`. */
+export async function listCreated({ site, before }: ClusterRig): Promise<readonly string[]> {
+  return (await site.inventory()).filter((line) => !before.includes(line)).map((line) => line.replace(/\/.*/, ''))
+}

@@ -1,0 +1,274 @@
+import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
+import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
+import { expect } from 'vitest'
+import { shareHomeFolder } from '../../cluster/shared-folder.ts'
+import type { Steps } from '../../scenario/step-runner.ts'
+import { until } from '../../until.ts'
+import { inCloud } from '../instances.ts'
+import { type ClusterRig, LONG, listCreated, ssh, waitFor } from './cluster-rig.ts'
+
+const [NEAR, FAR] = ['worker-cloud-a-0', 'worker-cloud-b-0']
+
+async function addUser({ laptop }: ClusterRig, name: string): Promise<void> {
+  await laptop.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
+    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes >added
+    muster cluster ssh-config $(grep ^muster-invitation: added) --host ${name}`)
+}
+
+/** The key that ssh remembers without Muster's settings. It is kept on the volume. */
+function hostKey(rig: ClusterRig): Promise<string> {
+  return ssh(rig, 'lab', 'ssh-keyscan -t ed25519 localhost 2>/dev/null | grep -v "^#"')
+}
+
+async function instanceOf({ laptop }: ClusterRig, machine: string): Promise<string> {
+  const { machines }: { machines: { name: string; instance: string }[] } = JSON.parse(
+    await laptop.run('muster machine list --cloud cloud-a --json'),
+  )
+  return machines.find(({ name }) => name === machine)?.instance ?? ''
+}
+
+/** From the first `muster up` to the last `muster down`, with a colleague and a second cloud in between. */
+export const STEPS: Steps<ClusterRig> = {
+  up: {
+    title: 'up starts a cluster on Debian 13, and ssh works without a question',
+    async run(rig) {
+      const { laptop } = rig
+      const progress = await laptop.run('muster up --cloud cloud-a --yes 2>&1')
+      expect(progress).toMatch(/Downloading Node.js on the gateway.*lab is up/s)
+      expect(progress).not.toContain('with Node.js')
+      expect(
+        await ssh(rig, 'lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u'),
+      ).toBe('ada head-0 debian 13\n0')
+      rig.first.hostKey = await hostKey(rig)
+    },
+  },
+
+  run: {
+    title: 'run takes a project to a new worker, and brings back its output and its results',
+    after: ['up'],
+    async run({ laptop }) {
+      await laptop.run(`mkdir project; printf '3\\n10\\n2\\n' > project/input`)
+      expect(await laptop.run(`cd project; muster run -- sh -c 'sort -n input > result; hostname'`)).toBe(NEAR)
+      expect(await laptop.run('cat project/result')).toBe('2\n3\n10')
+      const isWarm = async () =>
+        (await laptop.run('muster status')).includes(`${NEAR} stays for 15 minutes`) || undefined
+      await until('status to say why the worker stays', isWarm, LONG)
+    },
+  },
+
+  doctor: {
+    title: 'doctor follows the path to a job, and its report has logs but no token',
+    after: ['up'],
+    async run({ laptop }) {
+      const screen = await laptop.run('muster doctor --yes --report')
+      process.stdout.write(`${screen}\n`)
+      expect(screen.match(/(?<=^ok +)\w+/gm)?.join(' ')).toBe('computer cloud gateway coordinator cluster login job')
+      const report = await laptop.run('cat muster-report-*.txt')
+      expect(report).toMatch(
+        /\[\d+:\d\d\] Deploying lab.*= Events.*head-0.*= Head.*slurmctld\[.*= Gateway.*muster-cloud-agent\[.*= Console/s,
+      )
+      expect(report).not.toContain('Not available')
+      const secrets = await laptop.run(
+        `grep -hoE '[A-Za-z0-9_-]{40,}' .config/muster/credentials* .config/lxc/client.key`,
+      )
+      for (const secret of secrets.split('\n')) expect(report).not.toContain(secret)
+    },
+  },
+
+  'add-user': {
+    title: "a colleague is added without a restart, and has neither sudo nor the head's state",
+    after: ['run'],
+    async run(rig) {
+      const daemons = () =>
+        Promise.all(['lab', `${NEAR}.lab`].map((host) => ssh(rig, host, 'pgrep -x "slurmctld|slurmd|munged"')))
+      const running = await daemons()
+      await addUser(rig, 'emmy')
+      expect(await daemons()).toEqual(running)
+      rig.first.uid = await ssh(rig, 'emmy', 'id -u')
+      rig.first.job = await ssh(
+        rig,
+        'emmy',
+        `echo input >data; sbatch --parsable --wait --output=log --wrap 'cat data; id -u; test -w /scratch'`,
+      )
+      expect(await ssh(rig, 'emmy', 'cat log; stat -c %U log')).toBe(`input\n${rig.first.uid}\nemmy`)
+      await expect(ssh(rig, 'emmy', 'sudo -n true || touch /home/ada/x')).rejects.toThrow('Permission denied')
+      const search = 'cd /mnt/muster/*/state; ls; find . -type f -readable 2>/dev/null || true'
+      for (const host of ['emmy', `${NEAR}.emmy`]) expect(await ssh(rig, host, search), host).toBe('slurm\nssh')
+    },
+  },
+
+  share: {
+    title: 'the group has a folder, fair shares, and limits on the memory of the head',
+    after: ['add-user'],
+    async run(rig) {
+      const { laptop } = rig
+      await ssh(rig, 'lab', 'umask 077; mkdir /home/shared/notes; echo ada >/home/shared/notes/all')
+      const append = `cd project; muster run --cluster emmy -- sh -c 'id -un >>/home/shared/notes/all; cat /home/shared/notes/all'`
+      expect(await laptop.run(append)).toBe('ada\nemmy')
+      expect(await laptop.run('muster status emmy')).toContain('emmy is up')
+      expect(await ssh(rig, 'emmy', 'sshare --all --noheader --parsable2 --format=User,RawShares')).toMatch(
+        /ada\|1\nemmy\|1/,
+      )
+      expect(await ssh(rig, 'emmy', 'scontrol show config')).toMatch(/PriorityWeightFairShare *= 100000/i)
+      const limits = await ssh(
+        rig,
+        'lab',
+        `systemctl show --value --property=MemoryMax user-${rig.first.uid}.slice user.slice`,
+      )
+      const [each, all = 0] = limits.split(/\s+/).map(Number)
+      expect(each).toBeLessThan(all)
+    },
+  },
+
+  'list-jobs': {
+    title: 'status shows the way in, the gateway and the jobs, and removing their user cancels them',
+    after: ['up'],
+    async run(rig) {
+      const { laptop } = rig
+      await addUser(rig, 'grace')
+      await ssh(
+        rig,
+        'grace',
+        `sbatch --job-name=fit --wrap 'touch started; sleep 9000'; sbatch --hold --wrap true; ${waitFor('[ -e started ]')}`,
+      )
+      const screen = await laptop.run('muster status')
+      expect(screen).toMatch(/^connect +ssh lab$/m)
+      expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
+      expect(screen).toMatch(/grace +fit +running +\d+ \w+ +worker-cloud-a-/)
+      expect(screen).toMatch(/grace +wrap +pending .*held until it is released/)
+      const findReport = async () => {
+        const { overview, deployment } = JSON.parse(await laptop.run('muster status --json'))
+        expect(JSON.stringify([overview, deployment])).not.toMatch(/"fit"|sleep 9000/)
+        return overview.jobs?.list?.jobs.find((job: ListedJob) => job.user === 'grace' && job.state === 'running')
+      }
+      expect(await until('the coordinator to list the job', findReport, LONG)).toMatchObject({
+        where: expect.stringMatching(/^worker-/),
+      })
+      await laptop.run('muster cluster user remove lab grace --yes')
+      expect(await ssh(rig, 'lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
+      await expect(ssh(rig, 'grace', 'true')).rejects.toThrow('ended with 255')
+    },
+  },
+
+  'restart-worker': {
+    title: 'a restarted worker has the home again',
+    after: ['add-user'],
+    async run(rig) {
+      await inCloud(rig, 'restart', await instanceOf(rig, NEAR))
+      const read = () => ssh(rig, `${NEAR}.emmy`, 'pidof -q slurmd; cat data').catch(() => undefined)
+      expect(await until('the worker', read, LONG)).toBe('input')
+    },
+  },
+
+  'destroy-head': {
+    title: 'a destroyed head is replaced: its job carries on, and its host key is the same',
+    after: ['add-user'],
+    async run(rig) {
+      const { laptop } = rig
+      const job = await ssh(
+        rig,
+        'emmy',
+        `sbatch --parsable --output=long --open-mode=append --wrap 'echo before; until [ -e go ]; do sleep 1; done; echo after'`,
+      )
+      // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
+      await ssh(rig, 'emmy', `${waitFor('[ -s long ]')}; scontrol update JobId=${job} Comment=has-started`)
+      await ssh(rig, 'lab', `sudo ${waitFor('grep -qa has-started /srv/home/state/slurm/slurmctld/job_state')}`)
+      await inCloud(rig, 'delete', '--force', await instanceOf(rig, 'head-0'))
+      const isReplaced = async () => {
+        const { stderr } = await laptop.start('ssh -o BatchMode=yes -o ConnectTimeout=2 lab true').ended
+        expect(stderr).not.toMatch(/host key|permission denied/i)
+        const { status } = JSON.parse(await laptop.run('muster status --json'))
+        return (
+          (status.machines[0]?.name === 'head-0' && status.machines[0].generation > 1 && status.state === 'ready') ||
+          undefined
+        )
+      }
+      await until('a new head', isReplaced, LONG)
+      expect(await hostKey(rig)).toBe(rig.first.hostKey)
+      expect(await ssh(rig, 'emmy', `touch go; ${waitFor('grep -q after long')}; cat long`)).toBe('before\nafter')
+    },
+  },
+
+  down: {
+    title: 'down leaves only the volume',
+    after: ['up'],
+    async run(rig) {
+      const { laptop } = rig
+      expect(await laptop.run('muster down --yes')).toContain('lab.home')
+      expect(await listCreated(rig)).toEqual(['volume cloud-a'])
+    },
+  },
+
+  'two-clouds': {
+    title: 'up on two clouds brings back the users, their files and the old jobs',
+    after: ['share', 'down'],
+    async run(rig) {
+      const { site, laptop } = rig
+      await shareHomeFolder(site)
+      await laptop.run('muster up --home mounted --yes')
+      // This gateway cannot download Node.js.
+      const progress = await laptop.run(
+        'npm_config_registry=http://127.0.0.1:1 muster up --add-cloud cloud-b --yes 2>&1',
+      )
+      expect(progress).toMatch(/could not download.*Uploading muster-cloud-agent with Node.js/s)
+      expect(await ssh(rig, 'lab', 'sudo stat -c "%U %u" /srv/home/home/emmy/log')).toBe(`emmy ${rig.first.uid}`)
+      expect(await ssh(rig, 'lab', 'sudo cat /srv/home/home/shared/notes/all')).toBe('ada\nemmy')
+      const history = `sudo sacct --jobs=${rig.first.job} --allocations --noheader --parsable2 --format=User,State`
+      expect(await ssh(rig, 'lab', history)).toBe('emmy|COMPLETED')
+      expect(await hostKey(rig)).toBe(rig.first.hostKey)
+    },
+  },
+
+  'stop-coordinator': {
+    title: 'with the coordinator dead, jobs run in both clouds, and status says what ssh and the clouds know',
+    after: ['two-clouds'],
+    async run(rig) {
+      const { laptop } = rig
+      const head = await instanceOf(rig, 'head-0')
+      const gateway =
+        (await inCloud(rig, 'list', '--format=csv', '--columns=n')).split('\n').find((name) => name !== head) ?? ''
+      await inCloud(rig, 'exec', gateway, '--', 'systemctl', 'stop', 'muster-coordinator')
+      // Slurm learns of an added cloud at the head's next poll, which may be a few seconds after `up`.
+      await ssh(rig, 'lab', waitFor('scontrol --future show nodes | grep -q Features=cloud-b'))
+      const runIn = (cloud: string) =>
+        ssh(
+          rig,
+          'lab',
+          `sbatch --quiet --wait --constraint=${cloud} --output=${cloud} --wrap hostname >/dev/null; cat ${cloud}`,
+        )
+      expect(await Promise.all([runIn('cloud-a'), runIn('cloud-b')])).toEqual([NEAR, FAR])
+      const { code, stdout } = await laptop.start('muster status').ended
+      expect(code).toBe(69)
+      expect(stdout).toMatch(/"ssh lab" works.*cloud-a +gateway +running.*cloud-b +machine +running/s)
+      await expect(laptop.run('muster doctor')).rejects.toThrow('The first thing that fails is the gateway')
+      await inCloud(rig, 'exec', gateway, '--', 'systemctl', 'start', 'muster-coordinator')
+    },
+  },
+
+  network: {
+    title: 'the workers reach each other by name across the clouds',
+    after: ['stop-coordinator'],
+    async run(rig) {
+      const { laptop } = rig
+      expect(await ssh(rig, `${NEAR}.lab`, `timeout 60 bash -c 'head -n 1 < /dev/tcp/${FAR}/22'`)).toMatch(/^SSH-2\.0-/)
+      const findLink = async () => {
+        const { code, stdout } = await laptop.start('muster status --network --json').ended
+        const links = code === 0 ? (JSON.parse(stdout) as NetworkStatus).links : []
+        return links.find(({ clouds, mtu }) => clouds.join() === 'cloud-a,cloud-b' && mtu !== undefined)
+      }
+      expect(await until('the path to be measured', findLink, LONG)).toMatchObject({ latencyMs: expect.any(Number) })
+    },
+  },
+
+  'delete-all': {
+    title: 'down removes both gateways, and deleting the volume leaves nothing',
+    after: ['two-clouds'],
+    async run({ site, laptop, before }) {
+      await expect(laptop.run('muster down --cloud cloud-b --yes')).rejects.toThrow('not only on cloud-b')
+      await laptop.run('muster down --yes')
+      await expect(laptop.run('muster volume delete lab.home --cloud cloud-a --yes')).rejects.toThrow('--delete-data')
+      await laptop.run('muster volume delete lab.home --cloud cloud-a --yes --delete-data')
+      expect(await site.inventory()).toEqual(before)
+    },
+  },
+}
