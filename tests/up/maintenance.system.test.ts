@@ -1,0 +1,9 @@
+import { defineScenario } from '../scenario/scenario.ts'
+import { CLUSTER_RIG } from './steps/cluster-rig.ts'
+
+/* One cluster loses its gateway and its owner's laptop, and is then upgraded. A job runs all the while. */
+await defineScenario('maintenance', CLUSTER_RIG, [
+  import.meta.resolve('./steps/recovery.ts'),
+  import.meta.resolve('./steps/upgrades.ts'),
+  import.meta.resolve('./steps/second-gateway.ts'),
+])
