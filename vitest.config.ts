@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { defineTags } from './tests/needs/tags.ts'
+import { LongestFirst } from './tests/run/sequencer.ts'
 import { OWN_RUNNER_FILES } from './tests/run/system-tests.ts'
 
 /**
@@ -36,6 +37,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     // One more than the two processors we target, because many tests wait for child processes.
     maxWorkers: 3,
+    sequence: { sequencer: LongestFirst },
     // Each worker loads shared modules once for all its files. Reloading them was a third of the run time.
     isolate: false,
     // Node loads the sources directly, as it does in production. Through Vite, every use of an import calls a getter.

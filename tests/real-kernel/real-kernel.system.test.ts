@@ -2,6 +2,7 @@ import { globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { runTool } from '../image/run-tool.ts'
+import { isVariant } from '../run/variant.ts'
 import { until } from '../until.ts'
 import { DEFAULT_KEY, type Guest } from './guest.ts'
 import { SLOW, startWorld, type World } from './world.ts'
@@ -72,161 +73,157 @@ async function setUpSsh({ cli }: World, head: Guest): Promise<void> {
   )
 }
 
-describe.each(['wireguard', 'native'] as const)(
-  'a cluster on real kernels, with network: %s',
-  { tags: ['qemu-machines'] },
-  (network) => {
-    const stack = new AsyncDisposableStack()
-    const hasSlurm = network === 'wireguard'
-    let world: World
-    let head: Guest
-    let worker: Guest
+const network = isVariant('native-network') ? 'native' : 'wireguard'
 
-    beforeAll(async () => {
-      world = await startWorld(stack)
-      await world.deploy(definitionOf(network))
-      head = await world.machine('head-0')
-      worker = await world.machine(WORKER)
+describe(`a cluster on real kernels, with network: ${network}`, { tags: ['qemu-machines'] }, () => {
+  const stack = new AsyncDisposableStack()
+  const hasSlurm = network === 'wireguard'
+  let world: World
+  let head: Guest
+  let worker: Guest
+
+  beforeAll(async () => {
+    world = await startWorld(stack)
+    await world.deploy(definitionOf(network))
+    head = await world.machine('head-0')
+    worker = await world.machine(WORKER)
+  })
+  afterAll(() => stack.disposeAsync())
+
+  test('the home is mounted hard with NFS 4.2, and the default user keeps its key', async () => {
+    const mount = await worker.must('grep " /home " /proc/mounts')
+    expect(mount).toMatch(/ nfs4 .*vers=4\.2.*,hard,/)
+    expect(mount).toContain(network === 'native' ? `addr=${head.address}` : ',addr=198.18.')
+    if (network === 'wireguard') expect(await worker.must('ip -details link show muster0')).toMatch(/^\s+wireguard /m)
+    for (const guest of [head, worker]) expect(await guest.must('cat ~debian/.ssh/authorized_keys')).toBe(DEFAULT_KEY)
+    expect(await head.must('ss --listening --numeric --tcp --udp --processes')).not.toMatch(/:111 |rpc/)
+  })
+
+  test('files keep their owners, and neither another user nor root on a worker gets in', async () => {
+    await worker.must(as('ada', 'umask 077 && echo secret >notes'))
+    expect(await head.must('stat --format=%U:%G:%a /home/ada/notes')).toBe('ada:ada:600')
+    for (const script of [as('bob', 'cat ../ada/notes'), 'cat /home/ada/notes', 'touch /home/new'])
+      expect((await worker.run(script)).output).toContain('Permission denied')
+  })
+
+  test('a stranger on the subnet is refused', async () => {
+    const server = (await worker.must('cat /run/muster/home-server')).trim()
+    await worker.must(ADD_STRANGER)
+    const mount = async (address: string) => {
+      const script = `hostname stranger; mount -t nfs -o vers=4.2,retry=0,soft,timeo=100 ${address}:/ /mnt`
+      return (await worker.run(`${AS_STRANGER} sh -c '${script}'`)).output
+    }
+    const denied = /access denied by server|No such file or directory|Operation not permitted/
+    expect(await mount(head.address)).toMatch(network === 'native' ? denied : /Connection refused/)
+    if (network === 'wireguard') {
+      // Linux accepts packets for any of its addresses on any interface.
+      await worker.must(`ip -n stranger route add ${server} via ${head.address}`)
+      const connect = (port: number) => worker.run(`${AS_STRANGER} timeout 20 bash -c ': </dev/tcp/${server}/${port}'`)
+      expect([(await connect(22)).code, (await connect(2049)).code]).toEqual([0, TIMED_OUT])
+      // The export refuses it too.
+      await head.must('ip rule delete priority 2050')
+      expect(await mount(server)).toMatch(denied)
+    } else expect(await head.must('cut -f2 /var/lib/nfs/etab | cut -d"(" -f1')).toBe(worker.address)
+    await worker.must('! grep " /mnt " /proc/mounts && ip netns delete stranger')
+  })
+
+  if (hasSlurm)
+    test('a job is ended at its memory limit', async () => {
+      const job = (mib: number) =>
+        head.run(as('ada', `srun --mem=100M python3 -S -c 'print(len(b"x" * (${mib} << 20)) >> 20)'`))
+      expect(await job(20)).toEqual({ code: 0, output: '20' })
+      expect((await job(400)).output).toMatch(/Out Of Memory|oom.kill/i)
     })
-    afterAll(() => stack.disposeAsync())
 
-    test('the home is mounted hard with NFS 4.2, and the default user keeps its key', async () => {
-      const mount = await worker.must('grep " /home " /proc/mounts')
-      expect(mount).toMatch(/ nfs4 .*vers=4\.2.*,hard,/)
-      expect(mount).toContain(network === 'native' ? `addr=${head.address}` : ',addr=198.18.')
-      if (network === 'wireguard') expect(await worker.must('ip -details link show muster0')).toMatch(/^\s+wireguard /m)
-      for (const guest of [head, worker]) expect(await guest.must('cat ~debian/.ssh/authorized_keys')).toBe(DEFAULT_KEY)
-      expect(await head.must('ss --listening --numeric --tcp --udp --processes')).not.toMatch(/:111 |rpc/)
+  if (hasSlurm)
+    test('each task of a sweep has its own folder over NFS, and its results come home', async () => {
+      const { cli } = world
+      await setUpSsh(world, head)
+      const cwd = join(cli.folder, 'study')
+      mkdirSync(cwd)
+      for (const name of ['a.in', 'b.in', 'c.in', 'log']) cli.file(`study/${name}`, `${name}\n`)
+      const task = 'tr a-z A-Z <{} >{}.out && cat {} >>log && rm *.in'
+      const args = ['run', '--cluster', 'head', '--each', '*.in', '--', 'sh', '-c', task]
+      const { code, stderr } = await cli.start(args, { cwd, env: { HOME: cli.folder } }).ended
+      expect(code, stderr).toBe(0)
+      const read = (pattern: string) =>
+        globSync(join(cwd, pattern))
+          .toSorted()
+          .map((path) => readFileSync(path, 'utf8'))
+      expect(read('*.out')).toEqual(['A.IN\n', 'B.IN\n', 'C.IN\n'])
+      expect(read('job-*/*/log')).toEqual(['log\na.in\n', 'log\nb.in\n', 'log\nc.in\n'])
     })
 
-    test('files keep their owners, and neither another user nor root on a worker gets in', async () => {
-      await worker.must(as('ada', 'umask 077 && echo secret >notes'))
-      expect(await head.must('stat --format=%U:%G:%a /home/ada/notes')).toBe('ada:ada:600')
-      for (const script of [as('bob', 'cat ../ada/notes'), 'cat /home/ada/notes', 'touch /home/new'])
-        expect((await worker.run(script)).output).toContain('Permission denied')
-    })
+  test('a writing job stalls while its server is replaced, and keeps its lock and every line', async () => {
+    await head.must(as('ada', `cat >writer.py <<'PYTHON'\n${WRITER}\nPYTHON`))
+    const command = 'python3 -S writer.py 2>/scratch/errors; echo $? >/scratch/code'
+    if (hasSlurm) await head.must(as('ada', `sbatch --wrap '${command}'`))
+    else await worker.must(as('ada', `(setsid sh -c '${command}' >/dev/null 2>&1 &)`))
+    await succeeds(head, `test "$(wc -l </home/ada/log)" = ${LINES / 2}`)
+    expect((await head.run(TRY_LOCK)).output).toContain('BlockingIOError')
 
-    test('a stranger on the subnet is refused', async () => {
-      const server = (await worker.must('cat /run/muster/home-server')).trim()
-      await worker.must(ADD_STRANGER)
-      const mount = async (address: string) => {
-        const script = `hostname stranger; mount -t nfs -o vers=4.2,retry=0,soft,timeo=100 ${address}:/ /mnt`
-        return (await worker.run(`${AS_STRANGER} sh -c '${script}'`)).output
-      }
-      const denied = /access denied by server|No such file or directory|Operation not permitted/
-      expect(await mount(head.address)).toMatch(network === 'native' ? denied : /Connection refused/)
-      if (network === 'wireguard') {
-        // Linux accepts packets for any of its addresses on any interface.
-        await worker.must(`ip -n stranger route add ${server} via ${head.address}`)
-        const connect = (port: number) =>
-          worker.run(`${AS_STRANGER} timeout 20 bash -c ': </dev/tcp/${server}/${port}'`)
-        expect([(await connect(22)).code, (await connect(2049)).code]).toEqual([0, TIMED_OUT])
-        // The export refuses it too.
-        await head.must('ip rule delete priority 2050')
-        expect(await mount(server)).toMatch(denied)
-      } else expect(await head.must('cut -f2 /var/lib/nfs/etab | cut -d"(" -f1')).toBe(worker.address)
-      await worker.must('! grep " /mnt " /proc/mounts && ip netns delete stranger')
-    })
+    const lost = head
+    await world.cloud.destroy(lost)
+    await worker.must('touch /scratch/go')
+    await world.machine(
+      WORKER,
+      ({ state, reason }) => state === 'degraded' && /the home from head does not respond/.test(reason),
+    )
+    // The agent answers although its home is dead.
+    await worker.must('muster-agent status')
+    head = await world.machine('head-0')
+    expect(head.address).not.toBe(lost.address)
 
+    const hasEnded = async () => (await worker.run('test -s /scratch/code')).code === 0
+    const hasWritten = async () => (await head.run('wc -l </home/ada/log')).output === `${LINES}`
+    await until('the last line', async () => (await hasWritten()) || (await hasEnded()) || undefined, SLOW)
+    const logs = await Promise.all([worker, head].map(async (guest) => (await guest.run(NFS_LOG)).output))
+    expect(await hasEnded(), logs.join('\n\n')).toBe(false)
+    expect((await head.run(TRY_LOCK)).output).toContain('BlockingIOError')
+    await worker.must('touch /scratch/end')
+    await succeeds(worker, 'test -s /scratch/code')
+    expect(await worker.must('cat /scratch/code')).toBe('0')
+    expect(await head.must('cat /home/ada/log')).toBe(Array.from({ length: LINES }, (_, number) => number).join('\n'))
     if (hasSlurm)
-      test('a job is ended at its memory limit', async () => {
-        const job = (mib: number) =>
-          head.run(as('ada', `srun --mem=100M python3 -S -c 'print(len(b"x" * (${mib} << 20)) >> 20)'`))
-        expect(await job(20)).toEqual({ code: 0, output: '20' })
-        expect((await job(400)).output).toMatch(/Out Of Memory|oom.kill/i)
-      })
+      await succeeds(head, 'sacct --allusers --allocations --name=wrap --noheader --format=state | grep COMPLETED')
+    expect(await world.machine(WORKER)).toBe(worker)
+  })
 
-    if (hasSlurm)
-      test('each task of a sweep has its own folder over NFS, and its results come home', async () => {
-        const { cli } = world
-        await setUpSsh(world, head)
-        const cwd = join(cli.folder, 'study')
-        mkdirSync(cwd)
-        for (const name of ['a.in', 'b.in', 'c.in', 'log']) cli.file(`study/${name}`, `${name}\n`)
-        const task = 'tr a-z A-Z <{} >{}.out && cat {} >>log && rm *.in'
-        const args = ['run', '--cluster', 'head', '--each', '*.in', '--', 'sh', '-c', task]
-        const { code, stderr } = await cli.start(args, { cwd, env: { HOME: cli.folder } }).ended
-        expect(code, stderr).toBe(0)
-        const read = (pattern: string) =>
-          globSync(join(cwd, pattern))
-            .toSorted()
-            .map((path) => readFileSync(path, 'utf8'))
-        expect(read('*.out')).toEqual(['A.IN\n', 'B.IN\n', 'C.IN\n'])
-        expect(read('job-*/*/log')).toEqual(['log\na.in\n', 'log\nb.in\n', 'log\nc.in\n'])
-      })
-
-    test('a writing job stalls while its server is replaced, and keeps its lock and every line', async () => {
-      await head.must(as('ada', `cat >writer.py <<'PYTHON'\n${WRITER}\nPYTHON`))
-      const command = 'python3 -S writer.py 2>/scratch/errors; echo $? >/scratch/code'
-      if (hasSlurm) await head.must(as('ada', `sbatch --wrap '${command}'`))
-      else await worker.must(as('ada', `(setsid sh -c '${command}' >/dev/null 2>&1 &)`))
-      await succeeds(head, `test "$(wc -l </home/ada/log)" = ${LINES / 2}`)
-      expect((await head.run(TRY_LOCK)).output).toContain('BlockingIOError')
-
-      const lost = head
-      await world.cloud.destroy(lost)
-      await worker.must('touch /scratch/go')
-      await world.machine(
-        WORKER,
-        ({ state, reason }) => state === 'degraded' && /the home from head does not respond/.test(reason),
+  if (!hasSlurm)
+    test('a full home is reported until its volume has grown', async () => {
+      await head.must(
+        as('ada', 'for size in 64M 1M 4k; do while fallocate -l $size fill-$((n += 1)); do :; done; done; true'),
       )
-      // The agent answers although its home is dead.
-      await worker.must('muster-agent status')
-      head = await world.machine('head-0')
-      expect(head.address).not.toBe(lost.address)
+      for (const name of ['head-0', WORKER]) await world.machine(name, ({ reason }) => / is full: /.test(reason))
+      await head.must('setpriv --reuid=slurm --regid=slurm --init-groups head -c 4M /dev/zero >/srv/home/state/reserve')
+      await world.deploy(definitionOf(network, 2))
+      await world.machine('head-0')
+      expect(await world.machine(WORKER)).toBe(worker)
+      await worker.must(as('ada', 'fallocate -l 500M more'))
+    })
 
-      const hasEnded = async () => (await worker.run('test -s /scratch/code')).code === 0
-      const hasWritten = async () => (await head.run('wc -l </home/ada/log')).output === `${LINES}`
-      await until('the last line', async () => (await hasWritten()) || (await hasEnded()) || undefined, SLOW)
-      const logs = await Promise.all([worker, head].map(async (guest) => (await guest.run(NFS_LOG)).output))
-      expect(await hasEnded(), logs.join('\n\n')).toBe(false)
-      expect((await head.run(TRY_LOCK)).output).toContain('BlockingIOError')
-      await worker.must('touch /scratch/end')
-      await succeeds(worker, 'test -s /scratch/code')
-      expect(await worker.must('cat /scratch/code')).toBe('0')
-      expect(await head.must('cat /home/ada/log')).toBe(Array.from({ length: LINES }, (_, number) => number).join('\n'))
-      if (hasSlurm)
-        await succeeds(head, 'sacct --allusers --allocations --name=wrap --noheader --format=state | grep COMPLETED')
+  if (hasSlurm)
+    test('after a reboot, a worker takes no job until the home is back', async () => {
+      // A masked unit has no stop command, so the kernel's threads would keep serving.
+      await head.must('systemctl mask --runtime --now nfs-server && rpc.nfsd 0')
+      await worker.must('sync --file-system /etc && touch /run/before')
+      await worker.control('system_reset', {})
+      await succeeds(worker, '! test -e /run/before && grep -E "refused|not respond" /run/muster-home/problem')
+      await worker.must('! pidof slurmd')
+      await world.machine('head-0', ({ reason }) => reason.includes('the NFS server is not running'))
+      // The head's agent starts it again by itself.
+      await head.must('systemctl unmask --runtime nfs-server')
+      await succeeds(worker, 'pidof slurmd && grep " /home nfs4 " /proc/mounts')
       expect(await world.machine(WORKER)).toBe(worker)
     })
+})
 
-    if (!hasSlurm)
-      test('a full home is reported until its volume has grown', async () => {
-        await head.must(
-          as('ada', 'for size in 64M 1M 4k; do while fallocate -l $size fill-$((n += 1)); do :; done; done; true'),
-        )
-        for (const name of ['head-0', WORKER]) await world.machine(name, ({ reason }) => / is full: /.test(reason))
-        await head.must(
-          'setpriv --reuid=slurm --regid=slurm --init-groups head -c 4M /dev/zero >/srv/home/state/reserve',
-        )
-        await world.deploy(definitionOf(network, 2))
-        await world.machine('head-0')
-        expect(await world.machine(WORKER)).toBe(worker)
-        await worker.must(as('ada', 'fallocate -l 500M more'))
-      })
-
-    if (hasSlurm)
-      test('after a reboot, a worker takes no job until the home is back', async () => {
-        // A masked unit has no stop command, so the kernel's threads would keep serving.
-        await head.must('systemctl mask --runtime --now nfs-server && rpc.nfsd 0')
-        await worker.must('sync --file-system /etc && touch /run/before')
-        await worker.control('system_reset', {})
-        await succeeds(worker, '! test -e /run/before && grep -E "refused|not respond" /run/muster-home/problem')
-        await worker.must('! pidof slurmd')
-        await world.machine('head-0', ({ reason }) => reason.includes('the NFS server is not running'))
-        // The head's agent starts it again by itself.
-        await head.must('systemctl unmask --runtime nfs-server')
-        await succeeds(worker, 'pidof slurmd && grep " /home nfs4 " /proc/mounts')
-        expect(await world.machine(WORKER)).toBe(worker)
-      })
-  },
-)
-
-test("a site's share becomes the home as soon as it is exported", { tags: ['qemu-machines'] }, async () => {
-  await using stack = new AsyncDisposableStack()
-  const world = await startWorld(stack)
-  const site = await world.cloud.addOutsider('files')
-  await world.deploy(`apiVersion: muster/v1
+if (network === 'native')
+  test("a site's share becomes the home as soon as it is exported", { tags: ['qemu-machines'] }, async () => {
+    await using stack = new AsyncDisposableStack()
+    const world = await startWorld(stack)
+    const site = await world.cloud.addOutsider('files')
+    await world.deploy(`apiVersion: muster/v1
 kind: Cluster
 metadata: { name: lab }
 services: [{ name: head, type: fixed }]
@@ -234,12 +231,12 @@ home: { share: "${site.address}:/srv/people" }
 users: [{ name: ada, uid: 4321, admin: true, keys: ["${DEFAULT_KEY}"] }]
 clouds: [{ agent: north }]
 `)
-  await world.machine('head-0', ({ reason }) => /is not mounted on \/home: .*refused/.test(reason))
-  await site.must(`set -e; install -d -o 4321 -g 4321 -m 700 /srv/people/ada
+    await world.machine('head-0', ({ reason }) => /is not mounted on \/home: .*refused/.test(reason))
+    await site.must(`set -e; install -d -o 4321 -g 4321 -m 700 /srv/people/ada
 echo '/srv/people 10.0.0.0/24(rw,root_squash,no_subtree_check)' >/etc/exports; systemctl start nfs-server`)
-  const head = await world.machine('head-0')
-  expect(await head.must('grep " /home " /proc/mounts')).toMatch(/ nfs4 .*,hard,/)
-  await head.must(as('ada', 'echo hello >notes'))
-  expect(await site.must('stat --format=%u:%g:%s /srv/people/ada/notes')).toBe('4321:4321:6')
-  expect(await head.must('cat ~debian/.ssh/authorized_keys')).toBe(DEFAULT_KEY)
-})
+    const head = await world.machine('head-0')
+    expect(await head.must('grep " /home " /proc/mounts')).toMatch(/ nfs4 .*,hard,/)
+    await head.must(as('ada', 'echo hello >notes'))
+    expect(await site.must('stat --format=%u:%g:%s /srv/people/ada/notes')).toBe('4321:4321:6')
+    expect(await head.must('cat ~debian/.ssh/authorized_keys')).toBe(DEFAULT_KEY)
+  })

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { SEARCH_PATH } from '../needs/probes.ts'
 
-/** Free space for a full run of the system tests, and of the others. */
-const NEEDED_BYTES = { system: 8 * 1024 ** 3, other: 2 * 1024 ** 3 }
+/** Free space for a full run. */
+const NEEDED_BYTES = 2 * 1024 ** 3
 
 /** The caller's variables that reach the unit and integration tests. */
 const INHERITED =
@@ -16,9 +16,9 @@ const INHERITED =
  * TMPDIR comes last, because the path of a socket is limited to about 100 bytes, and some tests switch users.
  */
 export function findTemporaryFolder(isSystem: boolean): string {
-  const bytes = isSystem ? NEEDED_BYTES.system : NEEDED_BYTES.other
-  const candidates = isSystem ? ['/dev/shm'] : ['/dev/shm', '/tmp', '/var/tmp']
-  return realpathSync(candidates.find((folder) => isUsable(folder, bytes)) ?? tmpdir())
+  // The runner of the system tests has checked a folder for the rigs, and passes it as TMPDIR.
+  const candidates = isSystem ? [] : ['/dev/shm', '/tmp', '/var/tmp']
+  return realpathSync(candidates.find((folder) => isUsable(folder, NEEDED_BYTES)) ?? tmpdir())
 }
 
 /** Whether a folder has enough space and allows executing programs. */

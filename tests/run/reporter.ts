@@ -2,6 +2,7 @@ import type { Reporter, TestCase, TestModule, TestSpecification, TestSuite } fro
 import type { Need } from '../needs/catalog.ts'
 import { expandNeeds } from '../needs/missing.ts'
 import type { Skip } from '../needs/skips.ts'
+import { confirmCommit } from './commit.ts'
 import { appendResult, formatCounts, formatTime, type Result } from './results.ts'
 import { WITHOUT_SLOW } from './run-plan.ts'
 
@@ -65,7 +66,9 @@ function summarize(file: TestModule): Result {
   const skips = Array.from(file.children.allTests('skipped'), explainSkip).filter((skip) => skip !== undefined)
   return {
     name: file.relativeModuleId,
+    commit: confirmCommit(file.project.config.root, process.env['MUSTER_TEST_COMMIT']),
     ms: Math.round(duration + collectDuration),
+    endedAt: Date.now(),
     passed: named('passed').length,
     skipped: named('skipped').length - skips.filter(({ isSlow }) => isSlow).length,
     skips,

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hasProgram, hasRoot } from '../needs/probes.ts'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
 import { startProgram } from '../program.ts'
-import { appendResult, readResults } from './results.ts'
+import { readResults } from './results.ts'
 
 function createFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'muster-results-'))
@@ -55,18 +55,6 @@ test('an unmet need skips a test and its setup, and is recorded as the reason', 
   expect(readResults(env.MUSTER_TEST_RESULTS)).toMatchObject([
     { passed: 1, failed: [], skipped: 1, skips: [{ isSlow: true }, { isSlow: false, missing }] },
   ])
-})
-
-test('a resumed run repeats nothing that has passed, and an incomplete one is no success', async () => {
-  const env = { MUSTER_SYSTEM_RESULTS: join(createFolder(), 'results') }
-  const system = (...args: string[]) => startProgram(process.execPath, ['tests/run/system.ts', ...args], { env }).ended
-  for (const failed of [['first attempt'], []])
-    appendResult(env.MUSTER_SYSTEM_RESULTS, { name: 'vm', ms: 65_000, passed: 1, skipped: 0, failed })
-  expect(await system('--resume', 'vm')).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/^\nRESULT.*\npassed +1:05 +vm\n/),
-  })
-  expect(await system('--results')).toMatchObject({ code: 1, stdout: expect.stringMatching(/^not run +postgres$/m) })
 })
 
 test('a program is found only if it is executable', () => {

@@ -6,7 +6,11 @@ import type { Skip } from '../needs/skips.ts'
 export interface Result {
   /** A path relative to the project root, or a suite's name. */
   readonly name: string
+  /** The code that a system test ran on, from `readCommit`. Absent if it is unknown, or changed during the run. */
+  readonly commit?: string | undefined
   readonly ms: number
+  /** In milliseconds since 1970. */
+  readonly endedAt: number
   readonly passed: number
   readonly skipped: number
   /** The tests that did not run because of their tags. */
@@ -50,7 +54,7 @@ export function findStatus(results: readonly Result[], name: string): (typeof ST
 }
 
 /** Formats the latest result of each name, with the failures last, and the totals. */
-export function formatTable(results: readonly Result[], names: readonly string[]): string {
+export function formatTable(results: readonly Result[], names: readonly string[], budgetMs?: number): string {
   const latest = new Map(results.map((result) => [result.name, result]))
   const groups = STATUSES.map((status) => ({
     status,
@@ -64,6 +68,28 @@ export function formatTable(results: readonly Result[], names: readonly string[]
     }),
   )
   const totals = groups.map(({ status, members }) => `${members.length} ${status.toLowerCase()}`).join(', ')
-  const ms = names.reduce((sum, name) => sum + (latest.get(name)?.ms ?? 0), 0)
-  return ['RESULT    TIME  TEST', ...rows, `${totals}; ${formatTime(ms)} minutes in all`].join('\n')
+  const counted = names.flatMap((name) => latest.get(name) ?? [])
+  return ['RESULT    TIME  TEST', ...rows, totals, formatDuration(counted, budgetMs)].join('\n')
+}
+
+function formatDuration(results: readonly Result[], budgetMs: number | undefined): string {
+  const elapsedMs = measureElapsed(results)
+  const sumMs = results.reduce((sum, { ms }) => sum + ms, 0)
+  const duration = `${formatTime(elapsedMs)} minutes elapsed (${formatTime(sumMs)} in all lanes)`
+  if (budgetMs === undefined) return duration
+  const excess = elapsedMs > budgetMs ? `: OVER BUDGET by ${formatTime(elapsedMs - budgetMs)}` : ''
+  return `${duration}, of a budget of ${formatTime(budgetMs)}${excess}`
+}
+
+/** Returns the milliseconds during which at least one of the tests was running. */
+function measureElapsed(results: readonly Result[]): number {
+  const spans = results.map(({ ms, endedAt }) => ({ start: endedAt - ms, end: endedAt }))
+  let elapsed = 0
+  let countedUntil = Number.NEGATIVE_INFINITY
+  for (const { start, end } of spans.toSorted((one, other) => one.start - other.start)) {
+    if (end <= countedUntil) continue
+    elapsed += end - Math.max(start, countedUntil)
+    countedUntil = end
+  }
+  return elapsed
 }

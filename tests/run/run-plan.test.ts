@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Result } from './results.ts'
 import { planRun } from './run-plan.ts'
 
-const COUNTS = { ms: 1, passed: 1, skipped: 0, failed: [] }
+const COUNTS = { ms: 1, endedAt: 0, passed: 1, skipped: 0, failed: [] }
 const EARLIER: readonly Result[] = [
   { ...COUNTS, name: 'complete.test.ts', skips: [] },
   { ...COUNTS, name: 'root.test.ts', skips: [{ missing: ['root'], isSlow: false }] },

@@ -1,13 +1,37 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { SUITES, selectSystemTests } from './system-tests.ts'
+import { listFiles } from '../architecture/source.ts'
+import { ALONE, covers, LONGEST, RELEASE_TIER, RUN_FILES, SUITES, selectSystemTests } from './system-tests.ts'
 
+const PROJECT_ROOT = join(import.meta.dirname, '../..')
 const TOUR = 'tests/demo/tour.system.test.ts'
 const SHARING = 'tests/browser/accounts/sharing.system.test.ts'
 const SETTINGS = 'tests/browser/accounts/settings.system.test.ts'
 const select = (...args: string[]) => selectSystemTests(args, [TOUR, SHARING, SETTINGS])
 
-test('without a name, every system test runs', () => {
-  expect(select()).toEqual({ files: [TOUR, SHARING, SETTINGS], options: [], suites: SUITES })
+test('without a name, one tier runs, and a name selects from both', () => {
+  const bake = 'tests/appliance/bake.system.test.ts'
+  const files = [TOUR, bake]
+  expect(selectSystemTests([], files)).toMatchObject({
+    files: [TOUR],
+    suites: [{ name: 'autonomy' }, { name: 'postgres' }],
+  })
+  expect(selectSystemTests([], files, 'release')).toMatchObject({
+    files: [bake],
+    suites: { length: SUITES.length - 2 },
+  })
+  expect(selectSystemTests(['tour', 'bake'], files)).toMatchObject({ files })
+})
+
+test('the lists name only tests that exist, and every file with a variant runs again in the release tier', () => {
+  const files = listFiles(PROJECT_ROOT, 'tests/**/*.system.test.ts')
+  const names = [...files, ...SUITES.map(({ name }) => name)]
+  const isStale = (entry: string) => !names.some((name) => covers(entry, name))
+  expect([...RELEASE_TIER, ...ALONE, ...LONGEST].filter(isStale)).toEqual([])
+  const withVariant = files.filter((file) => readFileSync(join(PROJECT_ROOT, file), 'utf8').includes('run/variant.ts'))
+  const repeated = SUITES.flatMap(({ variant, command }) => (variant ? command.slice(RUN_FILES.length) : []))
+  expect(new Set(repeated)).toEqual(new Set(withVariant))
 })
 
 test.each([

@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path'
+import type { Variant } from './variant.ts'
 
 /** A system test that needs an environment of its own, such as a real cloud, and so has its own runner. */
 export interface Suite {
@@ -6,6 +7,16 @@ export interface Suite {
   /** The runner, relative to the project root, and its fixed arguments. */
   readonly command: readonly [script: string, ...args: string[]]
   readonly summary: string
+  readonly variant?: Variant
+}
+
+/** The command that runs system test files with vitest. */
+export const RUN_FILES = ['tests/run/test.ts', 'system', '--project', 'system'] as const
+
+/** @param paths - of the files that have the variant, within `tests` and without their suffix */
+function defineVariant(variant: Variant, summary: string, paths: readonly string[]): Suite {
+  const files = paths.map((path) => `tests/${path}.system.test.ts`)
+  return { name: variant, variant, summary, command: [...RUN_FILES, ...files] }
 }
 
 export const SUITES: readonly Suite[] = [
@@ -56,7 +67,81 @@ export const SUITES: readonly Suite[] = [
     summary: "the coordinator's route tests on PostgreSQL",
   },
   { name: 'vm', command: ['tests/vm/main.ts'], summary: 'virtual machines under QEMU' },
+  defineVariant('debian-12', 'the contexts on Debian 12 instead of 13', [
+    'slurm/clients',
+    'slurm/gpus',
+    'slurm/group',
+    'stock-images/cloud-config',
+    'stock-images/cloud-config-boots',
+    'stock-images/first-boot',
+    'stock-images/market',
+    'stock-images/packages-apt',
+  ]),
+  defineVariant('firewalld', 'strict-site with firewalld and Docker instead of ufw', ['up/strict-site']),
+  defineVariant('native-network', "real-kernel without WireGuard, and with a site's share", [
+    'real-kernel/real-kernel',
+  ]),
 ]
+
+/** What the suite, without the release tier, may take on two idle cores with warm caches. */
+export const BUDGET_MS = 2 * 3_600_000
+
+/** The release tier, as names of suites and paths of files. Everything else is in the suite. */
+export const RELEASE_TIER = [
+  // OpenStack and emulated machines.
+  'openstack',
+  'openstack-boot',
+  'vm',
+  'tests/appliance/',
+  'tests/hypervisors/',
+  'tests/own-computer/',
+  // Clusters on Debian 12, with agents that are started by hand.
+  'cluster',
+  'launches',
+  'outages',
+  'pages',
+  'restore',
+  // Second configurations of what the suite covers.
+  'debian-12',
+  'firewalld',
+  'native-network',
+  'tests/lhc/slurm-lhc',
+  'tests/up/acceptance',
+]
+
+/** These emulate several machines at once, which miss their timeouts if they have to share the processors. */
+export const ALONE = ['tests/real-kernel/', 'native-network', 'openstack-boot', 'tests/own-computer/local-cluster']
+
+/** The files that take many minutes, roughly the longest first. */
+export const LONGEST = [
+  'tests/up/year/',
+  'tests/up/',
+  'tests/lhc/',
+  'tests/real-work/',
+  'tests/slurm/',
+  'tests/stock-images/',
+]
+
+/** Whether an entry of the lists above covers a suite or a file. */
+export function covers(entry: string, name: string): boolean {
+  return entry.includes('/') ? name.startsWith(entry) : name === entry
+}
+
+/** Whether a suite or a file runs only before a release, or by name. */
+export function isInReleaseTier(name: string): boolean {
+  return RELEASE_TIER.some((entry) => covers(entry, name))
+}
+
+/** Whether a suite or a file needs the whole machine. */
+export function runsAlone(name: string): boolean {
+  return ALONE.some((entry) => covers(entry, name))
+}
+
+/** A test file with a lower rank starts earlier. */
+export function startRank(file: string): number {
+  const rank = file.endsWith('.system.test.ts') ? LONGEST.findIndex((entry) => covers(entry, file)) : -1
+  return rank === -1 ? LONGEST.length : rank
+}
 
 /** Test files that only the runners in `SUITES` may start. */
 export const OWN_RUNNER_FILES = ['tests/cluster/*.test.ts', 'tests/clouds/openstack/**/*.test.ts']
@@ -70,7 +155,7 @@ export interface Selection {
 }
 
 /**
- * Resolves the arguments of `npm run test:system`. Without a name, everything is selected. Arguments after the name of
+ * Resolves the arguments of `npm run test:system`. Without a name, one whole tier is selected. Arguments after the name of
  * a suite go to its runner; otherwise the first option and everything after it go to vitest.
  *
  * @param files - the `*.system.test.ts` files that vitest runs, relative to the project root
@@ -78,6 +163,7 @@ export interface Selection {
 export function selectSystemTests(
   args: readonly string[],
   files: readonly string[],
+  tier: 'suite' | 'release' = 'suite',
 ): Selection | { readonly unknownName: string } {
   const suite = SUITES.find(({ name }) => name === args[0])
   const isList = SUITES.some(({ name }) => name === args[1]) || files.some((file) => testName(file) === args[1])
@@ -87,7 +173,8 @@ export function selectSystemTests(
   const firstOption = args.findIndex((arg) => arg.startsWith('-'))
   const names = firstOption === -1 ? args : args.slice(0, firstOption)
   const options = args.slice(names.length)
-  if (names.length === 0) return { files, options, suites: SUITES }
+  if (names.length === 0)
+    return narrow({ files, options, suites: SUITES }, (name) => isInReleaseTier(name) === (tier === 'release'))
 
   const suites = SUITES.filter(({ name }) => names.includes(name))
   const others = names.filter((name) => !suites.some((selected) => selected.name === name))
@@ -108,7 +195,7 @@ export function narrow(selection: Selection, isKept: (name: string, index: numbe
   return { ...selection, files: files.filter(isKept), suites: suites.filter(({ name }, index) => isKept(name, index)) }
 }
 
-/** A file's name without its suffix: `tour` for `tests/demo/tour.system.test.ts`. */
+/** A file's name without its suffix: `demo` for `tests/demo/demo.system.test.ts`. */
 export function testName(file: string): string {
   return basename(file, '.system.test.ts')
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isAvailable } from '../needs/missing.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { SLURM_CLIENTS } from '../trees/recipe.ts'
@@ -16,7 +17,7 @@ const PYTHON = '/opt/clients/bin/python'
 const SET_UP_LIMIT_MS = 1_800_000
 const TEST_LIMIT_MS = 600_000
 
-describe.each(['bookworm', 'trixie'] as const)(
+describe.each(TESTED_RELEASES)(
   'unmodified clients of Slurm on stock %s, as an ordinary user',
   { tags: ['nspawn-machines'], timeout: TEST_LIMIT_MS },
   (release) => {

@@ -6,6 +6,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { decodeSlurmQueue, SLURM_JOBS, SLURM_NODES } from '@muster/vm-agent/batch/slurm/parse-queue.ts'
 import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { until } from '../until.ts'
 import { slurmPackages } from './packages.ts'
@@ -29,7 +30,7 @@ const DEFINITION: ClusterDefinition = {
 }
 const LIMIT_MS = 900_000
 
-describe.each(['bookworm', 'trixie'] as const)(
+describe.each(TESTED_RELEASES)(
   'Slurm with fake GPUs on stock %s',
   { tags: ['nspawn-machines'], timeout: LIMIT_MS },
   (release) => {

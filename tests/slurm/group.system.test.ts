@@ -2,6 +2,7 @@ import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readSlurmUsage } from '@muster/vm-agent/batch/slurm/usage.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { untilTrue } from '../stock-images/test-packages.ts'
 import { slurmPackages } from './packages.ts'
@@ -11,7 +12,7 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=off\n'
 const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north', createsHomes: true }
 
-describe.concurrent.each(['bookworm', 'trixie'] as const)('a group on %s', { tags: ['nspawn-machines'] }, (release) => {
+describe.concurrent.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (release) => {
   let head: StockMachine
   const as = (user: string, script: string) => head.must(`runuser -l ${user} -c '${script}'`)
   const apply = async (...names: readonly string[]) => {

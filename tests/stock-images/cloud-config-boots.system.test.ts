@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { RELEASES } from '../image/recipe.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
@@ -31,7 +31,7 @@ async function mustApply(stock: StockMachine, context: string): Promise<string> 
   return stdout
 }
 
-describe.each(RELEASES)('a cloud-config on a booted Debian %s', { tags: ['nspawn-machines'] }, (release) => {
+describe.each(TESTED_RELEASES)('a cloud-config on a booted Debian %s', { tags: ['nspawn-machines'] }, (release) => {
   test('runs nothing twice, holds after a reboot, and is taken back by the next context', async () => {
     await using stock = await startStockMachine({ release, packages: ['sudo'], userData: USER_DATA })
     await stock.must('echo edited > /srv/config')

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createSigningKey, publishRepository } from '../image/apt-repository.ts'
-import { RELEASES } from '../image/recipe.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { cloudConfigs, NEW_FOLDERS, PACKAGES, PASSWORD, SITE_REPOSITORY } from './cloud-config-cases.ts'
 import { AGENT, describePath, pathsIn, runInLayer } from './layered-machine.ts'
 
@@ -88,7 +88,7 @@ INSTANCE=first; ${CLOUD_INIT}
 # Fills the compile cache.
 NODE_COMPILE_CACHE=/opt/compiled ${AGENT} apply --dry-run /var/lib/cloud/seed/nocloud/meta-data || true`
 
-describe.each(RELEASES)('cloud-init and Muster agree on Debian %s', { tags: ['images'] }, (release) => {
+describe.each(TESTED_RELEASES)('cloud-init and Muster agree on Debian %s', { tags: ['images'] }, (release) => {
   let folder: string
   let layers: readonly string[]
   let binds: Readonly<Record<string, string>>

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { RELEASES } from '../image/recipe.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
 /*
@@ -95,7 +95,7 @@ async function reboot({ machine, booted }: StockMachine): Promise<void> {
   await booted()
 }
 
-describe.each(RELEASES)('a running Debian %s', { tags: ['nspawn-machines'] }, (release) => {
+describe.each(TESTED_RELEASES)('a running Debian %s', { tags: ['nspawn-machines'] }, (release) => {
   let stock: StockMachine
   beforeAll(async () => {
     // The probes fail to log in often enough for newer versions of sshd to block them.

@@ -2,11 +2,12 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { MIRROR_ADDRESS, RELEASES, type Release } from '../image/recipe.ts'
+import { MIRROR_ADDRESS, type Release } from '../image/recipe.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
 import { isAvailable } from '../needs/missing.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { cachedPackages, MIRRORS } from '../real-work/servers.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { WITH_APPTAINER } from '../trees/recipe.ts'
 import { until } from '../until.ts'
@@ -64,7 +65,7 @@ function mirrored(release: Release): readonly string[] {
 
 const install = (names: string) => `apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes ${names}`
 
-describe.each(RELEASES)('the market on stock %s', { tags: ['nspawn-machines'] }, (release) => {
+describe.each(TESTED_RELEASES)('the market on stock %s', { tags: ['nspawn-machines'] }, (release) => {
   let first: StockMachine
   let me: Researcher
   /** A section that replaces CERN's package repository with the stand-in's. */

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { RELEASES } from '../image/recipe.ts'
+import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 import {
   applyForReport,
@@ -53,7 +53,7 @@ const USER = '[amiconfig]\nplugins = cernvm\n[cernvm]\nusers = alice:alice:\n'
 const AGENT_UNIT =
   '[Service]\nExecStart=/usr/local/bin/muster-agent run --coordinator https://192.0.2.1\nStandardOutput=null\n'
 
-describe.each(RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
+describe.each(TESTED_RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
   let stock: StockMachine
   let vendor: TestRepository
   let other: TestRepository
@@ -271,7 +271,7 @@ ${withVendor('early, late')}`
   })
 })
 
-describe.each(RELEASES)('cloud-init on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
+describe.each(TESTED_RELEASES)('cloud-init on %s', { tags: ['nspawn-machines'], timeout: 600_000 }, (release) => {
   const script = '#!/bin/sh\ntest -e /run/cloud-init/result.json || touch /run/too-early\nexit\n[amiconfig]\n'
   const start = (runcmd: string) =>
     startStockMachine({

@@ -4,6 +4,7 @@ import { CONTROL_GATEWAY } from '../clouds/lxd/networks.ts'
 import { shareHomeFolder } from '../cluster/shared-folder.ts'
 import { HOOK_TIMEOUT_MS, keepIfRequested } from '../real-work/cases.ts'
 import { inNamespace } from '../rig/namespaces.ts'
+import { isVariant } from '../run/variant.ts'
 import { until } from '../until.ts'
 import { useJumpHost } from './jump-host.ts'
 import { createLaptop, type Laptop } from './laptop.ts'
@@ -13,20 +14,19 @@ import { type Site, startSite } from './site.ts'
 
 const [NEAR_PORT, FAR_PORT] = [22_000, 23_000]
 const LONG = { timeoutMs: 180_000, everyMs: 2000 }
-const IMAGES = [
-  {
-    installed: ['ufw', 'fail2ban', 'python3-systemd'],
-    atFirstBoot: 'ufw limit 22/tcp; ufw --force enable',
-    isActive: 'ufw status | grep LIMIT && fail2ban-client status sshd',
-  },
-  {
-    installed: ['docker.io', 'firewalld'],
-    atFirstBoot: 'sysctl net.ipv4.ip_forward=0',
-    isActive: 'firewall-cmd --state && systemctl is-active docker',
-  },
-]
+const WITH_UFW = {
+  installed: ['ufw', 'fail2ban', 'python3-systemd'],
+  atFirstBoot: 'ufw limit 22/tcp; ufw --force enable',
+  isActive: 'ufw status | grep LIMIT && fail2ban-client status sshd',
+}
+const WITH_FIREWALLD = {
+  installed: ['docker.io', 'firewalld'],
+  atFirstBoot: 'sysctl net.ipv4.ip_forward=0',
+  isActive: 'firewall-cmd --state && systemctl is-active docker',
+}
+const image = isVariant('firewalld') ? WITH_FIREWALLD : WITH_UFW
 
-describe.each(IMAGES)('a site with $installed', { tags: ['lxd-clouds'], timeout: 420_000 }, (image) => {
+describe(`a site with ${image.installed.join(', ')}`, { tags: ['lxd-clouds'], timeout: 420_000 }, () => {
   const stack = new AsyncDisposableStack()
   let site: Site
   let laptop: Laptop

@@ -17,8 +17,6 @@ import { debianTree } from '../../trees/debian-tree.ts'
 import { INCUS } from '../../trees/recipe.ts'
 import { until } from '../../until.ts'
 
-/** Prefer memory, where machines are created and deleted much faster than on disk. */
-const FOLDERS = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
 const FOLDER = /^muster-lxd-(\d+)-/
 const READY_SECONDS = 60
 
@@ -93,7 +91,7 @@ export interface LxdServer {
 export async function startLxdServer(network: string, product: Product): Promise<LxdServer> {
   const tree = product === 'incus' ? await debianTree(INCUS) : undefined
   removeOldFolders()
-  const folder = mkdtempSync(join(FOLDERS, `muster-lxd-${process.pid}-`))
+  const folder = mkdtempSync(join(tmpdir(), `muster-lxd-${process.pid}-`))
   for (const part of ['lxd', 'lxc']) mkdirSync(join(folder, part))
   // Containers run as other users, who need to traverse these folders.
   for (const path of [folder, join(folder, 'lxd')]) chmodSync(path, 0o711)
@@ -148,11 +146,11 @@ export async function startLxdServer(network: string, product: Product): Promise
   }
 }
 
-/** Removes folders left by killed runs, because they use memory. */
+/** Removes folders left by killed runs, because they may use memory. */
 function removeOldFolders(): void {
-  const left = readdirSync(FOLDERS).filter((name) => {
+  const left = readdirSync(tmpdir()).filter((name) => {
     const pid = FOLDER.exec(name)?.[1]
     return pid !== undefined && !existsSync(`/proc/${pid}`)
   })
-  for (const name of left) rmSync(join(FOLDERS, name), { recursive: true, force: true })
+  for (const name of left) rmSync(join(tmpdir(), name), { recursive: true, force: true })
 }
