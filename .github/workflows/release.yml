@@ -11,6 +11,12 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  system:
+    needs: test
+    uses: ./.github/workflows/system.yml
+    with:
+      release-tier: true
+
   build:
     needs: test
     runs-on: ubuntu-24.04
@@ -19,7 +25,8 @@ jobs:
     # The image takes its libraries from Debian 12, and buildah needs mounts.
     container:
       image: node:24-bookworm
-      options: --privileged --init
+      # Without a volume, /tmp is an overlay, on which no other overlay can be mounted.
+      options: --privileged --init --volume /tmp
     steps:
       - uses: actions/checkout@v5
         with:
@@ -63,8 +70,30 @@ jobs:
           compression-level: 0
           if-no-files-found: error
 
-  draft:
+  # Tests the files that will be published: a cluster from the npm package, and the appliance.
+  boot:
     needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        test: [working-day, appliance/appliance]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/debian
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+          path: release
+      - run: docker cp release debian:/src/release
+      - run: in-debian env MUSTER_RELEASE=/src/release npm run test:system -- ${{ matrix.test }}
+
+  # Only maintainers see a draft. Publishing it starts publish.yml.
+  draft:
+    needs: [system, boot]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -79,26 +108,3 @@ jobs:
         run: |
           sha256sum --check SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --draft --notes 'See CHANGELOG.md.' ./*
-
-  npm:
-    needs: draft
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    environment: release
-    # npm's trusted publishing accepts this job's identity instead of a stored token.
-    permissions:
-      id-token: write
-    steps:
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - uses: actions/download-artifact@v5
-        with:
-          name: release
-      - name: Publish the npm package
-        run: |
-          sha256sum --check SHA256SUMS
-          tar -xzf ./muster-cli-*.tgz
-          cd package
-          npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-          npm publish

@@ -1,6 +1,15 @@
-import { chmodSync, copyFileSync, mkdirSync, mkdtempDisposableSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { cachedCliPackage } from '@muster/packaging/npm-packages.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { stringify } from 'yaml'
@@ -57,7 +66,7 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
       using work = mkdtempDisposableSync(join(folder, 'build-'))
       const file = release?.broken
         ? await makeBrokenPackage(release.version, release.broken, work.path)
-        : (await cachedCliPackage(release?.version)).file
+        : await findPackage(release?.version)
       const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
       await outputOf(startProgram('npm', ['install', ...options, file], { cwd: dirname(prefix) }))
     },
@@ -73,6 +82,15 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
     },
     [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
   }
+}
+
+/** Returns the npm package of this checkout or, unless a version is given, that of the release in MUSTER_RELEASE. */
+async function findPackage(version: string | undefined): Promise<string> {
+  const release = process.env['MUSTER_RELEASE']
+  if (release === undefined || version !== undefined) return (await cachedCliPackage(version)).file
+  const [file] = globSync('muster-cli-*.tgz', { cwd: release })
+  if (file === undefined) throw new Error(`${release} has no npm package`)
+  return resolve(release, file)
 }
 
 /** Writes what `lxc remote add` leaves behind, and makes the server trust the client. */
