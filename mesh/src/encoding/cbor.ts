@@ -19,7 +19,7 @@ export function decodeCanonical(bytes: Uint8Array, maxBytes: number): unknown {
     throw new MeshError('too-large', `A message of ${bytes.length} bytes exceeds the limit of ${maxBytes}`)
   }
   const value = decodeStrictly(bytes)
-  if (!equalBytes(encodeCanonical(value), bytes)) {
+  if (!isEncodingOf(value, bytes)) {
     throw new MeshError('malformed', 'The message is not canonical CBOR')
   }
   return value
@@ -38,6 +38,15 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
     if (difference !== 0) return difference
   }
   return a.length - b.length
+}
+
+function isEncodingOf(value: unknown, bytes: Uint8Array): boolean {
+  try {
+    return equalBytes(encodeCanonical(value), bytes)
+  } catch {
+    // The library decodes maps whose keys are arrays or maps, but cannot sort such keys.
+    return false
+  }
 }
 
 function decodeStrictly(bytes: Uint8Array): unknown {

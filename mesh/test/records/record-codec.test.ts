@@ -131,6 +131,10 @@ describe('The encoding of a record', () => {
     expect(() => sign(crowded)).toThrow(expect.objectContaining({ code: 'malformed' }))
   })
 
+  it('is malformed if the keys of a map are arrays', () => {
+    expect(() => readRecord(hexToBytes('a2810100810200'))).toThrow(expect.objectContaining({ code: 'malformed' }))
+  })
+
   it('never decodes from arbitrary bytes, and throws only its own error', () => {
     const { bytes } = sign(recordOf())
     const mutated = fc
