@@ -9,7 +9,7 @@ const NEEDED_BYTES = 2 * 1024 ** 3
 
 /** The caller's variables that reach the unit and integration tests. */
 const INHERITED =
-  /^(CI|TERM|NO_COLOR|USER|LOGNAME|LD_LIBRARY_PATH|VITEST_\w+|MUSTER_(PROGRAMS|RUNS|SCREENSHOTS|SEED|TIMEOUT_FACTOR))$/
+  /^(CI|TERM|NO_COLOR|USER|LOGNAME|LD_LIBRARY_PATH|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|VITEST_\w+|MUSTER_(PROGRAMS|RUNS|SCREENSHOTS|SEED|TIMEOUT_FACTOR))$/
 
 /**
  * Chooses the parent of a run's temporary files. Memory is best, because much of the tested code waits for fsync.
