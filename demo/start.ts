@@ -28,6 +28,8 @@ const write = (line: string) => void process.stdout.write(`${wrapProse(line, pro
 async function runDemo(options: DemoOptions, env: NodeJS.ProcessEnv, stop: AbortSignal): Promise<number> {
   await using parts = new AsyncDisposableStack()
   const temporary = parts.use(await createTemporaryFolder(env)).path
+  // Child processes inherit this, so that even a killed one leaves no temporary file.
+  env['TMPDIR'] = temporary
   const folder = options.dataFolder === undefined ? temporary : parts.use(await openDataFolder(options.dataFolder)).path
   const ended = parts.adopt(new AbortController(), (controller) => controller.abort())
   const signal = AbortSignal.any([stop, ended.signal])
