@@ -45,6 +45,8 @@ const CONDA_PACKAGES = new Map(
     'g++': 'cxx-compiler',
     gfortran: 'fortran-compiler',
     nvcc: 'cuda-nvcc',
+    make: 'make',
+    cmake: 'cmake',
     java: 'openjdk',
     node: 'nodejs',
     cargo: 'rust',
