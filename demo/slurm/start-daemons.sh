@@ -38,7 +38,7 @@ if [ "$address" = "$HEAD" ]; then
 else
   python3 -I "${0%/*}/relay.py" "$address" "$HEAD"
   # A lost machine may have had this name.
-  if scontrol update "NodeName=$name" State=DOWN Reason=replaced >/dev/null 2>&1; then
+  if scontrol update "NodeName=$name" State=DOWN 'Reason=replaced by Muster' >/dev/null 2>&1; then
     scontrol delete "NodeName=$name" || true
   fi
   daemon slurmd -D -Z -d "$PACKAGES/usr/sbin/slurmstepd" --conf "$WORKER_SIZE Feature=$4"

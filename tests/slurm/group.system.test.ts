@@ -1,5 +1,10 @@
+import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { readSlurmUsage } from '@muster/vm-agent/batch/slurm/usage.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
@@ -11,8 +16,15 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\nbuild_tools=off\n'
 const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north', createsHomes: true }
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'worker', kind: 'scalable', max: 3, flavor: { cpus: 1, memoryMiB: 1000 } },
+    { name: 'gpu', kind: 'scalable', max: 3, flavor: { cpus: 1, memoryMiB: 1000, gpus: 1 } },
+  ],
+  clouds: [{ name: 'north' }],
+}
 
-describe.concurrent.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (release) => {
+describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (release) => {
   let head: StockMachine
   const as = (user: string, script: string) => head.must(`runuser -l ${user} -c '${script}'`)
   const apply = async (...names: readonly string[]) => {
@@ -21,11 +33,30 @@ describe.concurrent.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-mach
     expect(result).toEqual({ outcome: 'applied', reasons: [] })
   }
 
+  const { signal } = new AbortController()
+  const run = (argv: readonly string[]) => head.must(argv.map(quoteShell).join(' '))
+  const queue = createSlurmQueue({ clock: systemClock, log: silentLog, run, connect: async () => undefined })
+  const read = () => queue.read({ source: 'slurm' }, signal)
+
   beforeAll(async () => {
     head = await startStockMachine({ release, packages: slurmPackages(release) })
     await head.must(`mount --bind /home /home; echo '127.0.1.1 head-0' >>/etc/hosts`)
   })
   afterAll(() => head?.remove())
+
+  test("looks healthy without workers, and keeps an administrator's decisions through a restart", async () => {
+    await apply('ada')
+    await queue.reconcilePlaceholders?.(workerShapes({ definition: DEFINITION, clouds: new Map() }, new Map()), signal)
+    await read()
+    await head.must(`scontrol create PartitionName=short Nodes=ALL MaxTime=60
+      sacctmgr --immediate modify user ada set MaxJobs=2; systemctl restart slurmctld`)
+    if (release === 'trixie') await as('ada', 'sbatch --test-only --gpus=1 --wrap true')
+    await expect(as('ada', 'timeout 8 srun true')).rejects.toThrow('ended with 124')
+    await expect(as('ada', 'sbatch -p short -t 120 --wrap true')).rejects.toThrow('at most 60 minutes')
+    expect(await as('ada', 'sbatch -Q --array=1-40 --wrap true; squeue -h -o %l')).toBe('1-00:00:00')
+    expect(await read()).toMatchObject({ waiting: [{ jobs: 2 }], machines: [], awaited: [] })
+    await head.must('scancel --user=ada; sacctmgr --immediate modify user ada set MaxJobs=-1')
+  })
 
   test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
     await apply('ada')
@@ -34,13 +65,15 @@ describe.concurrent.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-mach
       mkdir -p /var/lib/slurm/slurmd; echo CgroupPlugin=${release === 'trixie' ? 'disabled' : 'cgroup/v1'} >/etc/slurm/cgroup.conf
       echo ProctrackType=proctrack/linuxproc >>/etc/slurm/muster/detected.conf
       systemd-run slurmd -D -Z --conf 'CPUs=1 RealMemory=1000'`)
-    await untilTrue(head, 'sinfo | grep -w idle')
+    await untilTrue(head, 'sinfo | grep " idle "')
+    await read()
+    expect(await head.must('sinfo')).not.toContain('on-demand')
+    await as('ada', 'srun --immediate --nodes=1-3 --spread-job true')
     await as('ada', 'sbatch --array=1-100 --wrap "sleep 900"; umask 077; cd ../shared; mkdir data; echo ada >data/log')
     await apply('ada', 'emmy')
     await as('emmy', 'sbatch --account=elsewhere --wrap true; echo emmy >>../shared/data/log')
     await untilTrue(head, 'squeue --noheader --states=PENDING --sort=-p,i --format=%u | head -n 1 | grep -x emmy')
-    const run = (argv: readonly string[]) => head.must(argv.join(' '))
-    const { people } = await readSlurmUsage({ clock: systemClock, run }, new AbortController().signal)
+    const { people } = await readSlurmUsage({ clock: systemClock, run }, signal)
     expect(people).toMatchObject([{ user: 'ada' }])
 
     await head.must('systemctl stop slurmctld slurmdbd; systemctl mask --runtime slurmdbd; systemctl start slurmctld')

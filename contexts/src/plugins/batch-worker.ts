@@ -26,8 +26,8 @@ export function requeueScriptOf(unit: string): string {
   return `/usr/local/lib/muster-requeue-${unit}`
 }
 
-/** Covers the 30 seconds that Slurm gives a job to save its work. OpenStack cuts the power after 60. */
-const REQUEUE_TIMEOUT_SECONDS = 45
+/** Covers the 45 seconds that a job may get to save its work. OpenStack cuts the power after 60. */
+const REQUEUE_TIMEOUT_SECONDS = 55
 
 /** How one batch system gives up a worker's jobs. */
 export interface RequeueCommands {

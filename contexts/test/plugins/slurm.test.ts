@@ -55,7 +55,7 @@ describe('slurm', () => {
     expect(planned.file(CONFIG)).toContain('10.0.0.9')
     expect(planned.file('/etc/hosts')).toBe('10.0.0.9 slurm-head.muster\n')
     expect(planText(WORKER.replace('10.0.0.9', 'head.example.org')).file(CONFIG)).toContain('=head(head.example.org)\n')
-    const options = `SLURMD_OPTIONS="-Z --conf 'CPUs=4 RealMemory=900 Feature=cern,fast'"\n`
+    const options = `SLURMD_OPTIONS="-Z --conf 'CPUs=4 RealMemory=900 Feature=cern,fast Weight=4'"\n`
     expect(planned.file('/etc/default/slurmd')).toBe(options)
     expect(planned.of('service').map(({ unit }) => unit)).toEqual(['munge', 'slurmd'])
     const elsewhere = planText(WORKER, { os: { ...FACTS.os, id: 'almalinux' } })

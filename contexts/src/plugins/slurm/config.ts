@@ -1,6 +1,7 @@
+import { digestText } from '../../context/digest.ts'
 import type { ServiceResource } from '../../resources/resource.ts'
 import { DETECTED_CONFIG, MAX_WORKERS, SLURM_CONFIG, SPOOL_FOLDER, SRUN_PORTS } from './layout.ts'
-import { withOwnLines } from './own-lines.ts'
+import { setsAny, withOwnLines } from './own-lines.ts'
 
 /** Highest index of an array task. */
 const MAX_ARRAY_INDEX = 100_000
@@ -29,6 +30,11 @@ const QUEUE_AFTER_FAILED_LAUNCH = 'nohold_on_prolog_fail'
  */
 const INACTIVE_LIMIT_SECONDS = 300
 
+/** Interval of backfill, which starts the jobs for one type of worker while others wait for another. The default is 30 s. */
+const BACKFILL_INTERVAL_SECONDS = 10
+/** Time that a worker gets for `scontrol reboot`. */
+const REBOOT_TIMEOUT_SECONDS = 900
+
 /** What differs between the `slurm.conf` of head and workers. */
 export interface ConfigParts {
   /** The head. Workers do not use its name. */
@@ -37,10 +43,18 @@ export interface ConfigParts {
   /** The lines that only this role needs. */
   readonly roleLines: readonly string[]
   readonly ownLines: readonly string[]
+  /** The time limit of jobs that set none, in Slurm's notation. @default unlimited */
+  readonly defaultTime?: string | undefined
 }
 
 /** Returns the lines of `slurm.conf` for Slurm 22.05 and newer. */
-export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts): readonly string[] {
+export function slurmConfig({ name, address, roleLines, ownLines, defaultTime }: ConfigParts): readonly string[] {
+  // These apply only to the partitions that follow them.
+  const isPartitionDefault = (line: string) => setsAny([line], 'PartitionName=DEFAULT')
+  const partitionDefaults = [
+    ...(defaultTime === undefined ? [] : [`PartitionName=DEFAULT DefaultTime=${defaultTime}`]),
+    ...ownLines.filter(isPartitionDefault),
+  ]
   const lines = [
     'ClusterName=muster',
     `SlurmctldHost=${name}(${address})`,
@@ -51,7 +65,10 @@ export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts)
     `SrunPortRange=${SRUN_PORTS.port}-${SRUN_PORTS.lastPort}`,
     '# Workers are dynamic nodes.',
     `MaxNodeCount=${MAX_WORKERS}`,
-    'PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP',
+    ...partitionDefaults,
+    'PartitionName=main Nodes=ALL Default=YES State=UP',
+    'RebootProgram=/sbin/reboot',
+    `ResumeTimeout=${REBOOT_TIMEOUT_SECONDS}`,
     'ReturnToService=2',
     `SlurmdTimeout=${WORKER_TIMEOUT_SECONDS}`,
     '# A job cannot end while the server of its home is away. Slurm would drain the worker after a minute.',
@@ -60,7 +77,7 @@ export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts)
     '# Workers in different clouds may not reach each other, so the head contacts each one directly.',
     'TreeWidth=65533',
     'DebugFlags=NO_CONF_HASH',
-    `SchedulerParameters=sched_interval=${SCHEDULER_INTERVAL_SECONDS},${START_AT_ONCE},${QUEUE_AFTER_FAILED_LAUNCH}`,
+    `SchedulerParameters=sched_interval=${SCHEDULER_INTERVAL_SECONDS},bf_interval=${BACKFILL_INTERVAL_SECONDS},${START_AT_ONCE},${QUEUE_AFTER_FAILED_LAUNCH}`,
     `MaxArraySize=${MAX_ARRAY_INDEX + 1}`,
     `MaxJobCount=${MAX_JOBS}`,
     'SelectType=select/cons_tres',
@@ -74,7 +91,25 @@ export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts)
     ...roleLines,
     `Include ${DETECTED_CONFIG}`,
   ]
-  return withOwnLines(lines, ownLines)
+  const body = withOwnLines(
+    lines,
+    ownLines.filter((line) => !isPartitionDefault(line)),
+  )
+  return [
+    '# Managed by Muster, which replaces this file. Put your changes in the parameter "settings" instead.',
+    `# Checksum: ${checksumOf(body)}`,
+    ...body,
+  ]
+}
+
+/** Whether a `slurm.conf` is from `slurmConfig`, and its settings have been changed since. */
+export function isEditedConfig(text: string): boolean {
+  const recorded = /^# Checksum: (\w+)$/m.exec(text)?.[1]
+  return recorded !== undefined && recorded !== checksumOf(text.split('\n'))
+}
+
+function checksumOf(lines: readonly string[]): string {
+  return digestText(lines.filter((line) => /^\s*[^#\s]/.test(line)).join('\n')).slice(0, 12)
 }
 
 /** Keeps a daemon from being restarted with a mistyped setting. Every Slurm command parses the file before it runs. */

@@ -2,37 +2,52 @@ import type { UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { ORIGIN, planTimer, SCRIPT_FOLDER, scriptFile } from './layout.ts'
 
+/** Gives each user an association. */
 const SCRIPT = `${SCRIPT_FOLDER}/register-users`
 const ACCOUNT = 'users'
 const PAUSE_SECONDS = 120
 
 /**
- * Lines of `slurm.conf` that put first the jobs of whoever has used least, recalculated every minute. Associations are
- * not enforced, so a job is accepted whatever the state of the database.
+ * Lines of `slurm.conf` that put first the jobs of whoever has used least, recalculated every minute, and that
+ * enforce the limits of `sacctmgr`. While the database is down, slurmctld uses its own copy of them.
  */
 export const FAIR_SHARE_LINES = [
   'PriorityType=priority/multifactor',
   'PriorityWeightFairshare=100000',
   'PriorityCalcPeriod=1',
+  'AccountingStorageEnforce=limits,qos',
+  'AccountingStorageTRES=gres/gpu',
 ]
 
-/** A user who has an association is left alone, so an admin can move people to accounts with other shares. */
+/** Runs before slurmctld starts, which would reject the saved jobs of users that a new database does not know. */
+export const REGISTER_BEFORE_START = `! systemctl --quiet is-active slurmdbd || sh ${SCRIPT} before-start || true`
+
+/** Each user is registered once per database, so an admin can move people to other accounts, or remove them. */
 const REGISTER_USERS = `manage() { timeout 20 sacctmgr --immediate --quiet --noheader --parsable "$@"; }
 known=$(manage show associations cluster=muster format=account,user) || exit
+[ -n "$known" ] || manage add cluster muster
+# Accounts that Muster has not created need an association too.
+users=$({ printf '%s\\n' $users; awk -F: '$3 >= 1000 && $3 <= 60000 { print $1 }' /etc/passwd; } | sort -u)
 missing=
 for user in $users; do
-  case $known in *"|$user|"*) ;; *) missing=$missing,$user ;; esac
+  case $known in *"|$user|"*) ;; *) grep -qsxF "$user" "$registered" || missing=$missing,$user ;; esac
 done
-[ -n "$missing" ] || exit 0
-# While it starts, slurmctld misses changes. Without their account, all users would have the same priority.
-timeout 20 sh -c 'until sshare >/dev/null; do sleep 1; done' || exit
-echo "$known" | grep -qxF '${ACCOUNT}||' || manage add account name=${ACCOUNT} cluster=muster
-manage add user "name=\${missing#,}" account=${ACCOUNT} cluster=muster`
+if [ -n "$missing" ]; then
+  # While it starts, slurmctld misses changes.
+  [ "$1" = before-start ] || timeout 20 sh -c 'until sshare >/dev/null; do sleep 1; done' || exit
+  echo "$known" | grep -qxF '${ACCOUNT}||' || manage add account name=${ACCOUNT} cluster=muster
+  manage add user "name=\${missing#,}" account=${ACCOUNT} cluster=muster || exit
+fi
+[ "$(cat "$registered" 2>/dev/null)" = "$users" ] || echo "$users" >"$registered"`
 
-/** Plans an equal share for each user. The timer catches up if the database was down, or has been restored. */
-export function planFairShare(users: readonly UserAccount[]): readonly Resource[] {
+/**
+ * Plans an equal share for each user. The timer catches up if the database was down, or has been restored.
+ * @param database - the database's folder, with which the list of registered users comes and goes
+ */
+export function planFairShare(users: readonly UserAccount[], database: string): readonly Resource[] {
+  const names = users.map(({ name }) => name).join(' ')
   return [
-    scriptFile(SCRIPT, `users='${users.map(({ name }) => name).join(' ')}'`, REGISTER_USERS),
+    scriptFile(SCRIPT, `users='${names}'`, `registered=${database}/muster-users`, REGISTER_USERS),
     {
       kind: 'command',
       name: 'slurm-users',

@@ -6,8 +6,6 @@ const DETECT_SCRIPT = `${SCRIPT_FOLDER}/detect-gpus`
 const DROP_IN = '/etc/systemd/system/slurmd.service.d/muster-gpus.conf'
 /** Overrides slurmd's options. systemd reads it anew for each command of the unit. */
 const OPTIONS_FILE = '/run/muster-slurmd-gpus'
-/** Slurm prefers nodes with a low weight, so jobs without GPUs go to other workers first. The default is 1. */
-const GPU_NODE_WEIGHT = 1000
 
 /**
  * Plans the detection of a worker's GPUs. It runs whenever slurmd starts, because a driver may be installed after the
@@ -36,7 +34,7 @@ done
 set -e
 printf 'Name=gpu ${model === undefined ? '' : `Type=${model} `}File=%s\\n' "$@" >/etc/slurm/gres.conf
 cat >${OPTIONS_FILE} <<END
-SLURMD_OPTIONS="${optionsWith([gres, `Weight=${GPU_NODE_WEIGHT}`])}"
+SLURMD_OPTIONS="${optionsWith([gres])}"
 END`
   const dropIn = ['[Service]', `ExecStartPre=/bin/sh ${DETECT_SCRIPT}`, `EnvironmentFile=-${OPTIONS_FILE}`]
   return [scriptFile(DETECT_SCRIPT, script), textFile(DROP_IN, dropIn)]

@@ -5,7 +5,7 @@ import { planLoginLimits } from '../login-limits.ts'
 import { withSoftware } from '../software.ts'
 import { accountingLines, hasOwnDatabase, planAccounting } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
-import { FAIR_SHARE_LINES, planFairShare } from './fair-share.ts'
+import { FAIR_SHARE_LINES, planFairShare, REGISTER_BEFORE_START } from './fair-share.ts'
 import { planSecretCleanup } from './job-secrets.ts'
 import { JOB_SUBMIT_SCRIPT, jobSubmitScript } from './job-submit.ts'
 import {
@@ -24,13 +24,19 @@ import {
 } from './layout.ts'
 import { DETECT_PMIX } from './mpi.ts'
 import { MUNGE_KEY } from './munge.ts'
+import { DECLARE_GPUS, detectOnDemand, IS_ON_DEMAND_ENABLED, isControllerParameters } from './on-demand.ts'
 import { dropReplaced, setsAny } from './own-lines.ts'
 import type { SlurmSettings } from './settings.ts'
 
 /** Default memory per CPU until the agent has seen a worker or its flavor, and on a head outside a cluster. */
 const FALLBACK_MEMORY_PER_CPU_MIB = 500
+/** The time limit of jobs that set none, once there is a user who is no admin: one day. */
+const GROUP_DEFAULT_TIME = '1-0'
+/** Makes slurmctld start with the partitions as `scontrol` has left them. */
+const KEEP_PARTITIONS = 'ReconfigFlags=KeepPartInfo'
+const LIST_PARTITIONS = `grep -iE '^(PartitionName|NodeSet)=' ${SLURM_CONFIG}`
 /** Runs once slurmctld has started. */
-const FORGET_WORKERS_SCRIPT = `${SCRIPT_FOLDER}/forget-workers`
+const AFTER_START_SCRIPT = `${SCRIPT_FOLDER}/after-start`
 /** Holds Slurm's subfolders on a head without a volume. */
 const LOCAL_FOLDER = STATE_FOLDER.slice(0, STATE_FOLDER.lastIndexOf('/'))
 
@@ -48,7 +54,9 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...accountingLines('localhost'),
     ...(sharers === undefined ? [] : FAIR_SHARE_LINES),
     'JobSubmitPlugins=lua',
+    'ScronParameters=enable',
   ]
+  const defaultTime = facts.cluster?.users?.some(({ admin }) => !admin) ? GROUP_DEFAULT_TIME : undefined
   // The script does not know the workers or the defaults of the owner's partitions.
   const setsMemory = !ownLines.some((line) => /DefMemPer|^PartitionName=(main\s|.*Default=YES)/i.test(line))
   const dropIn = [
@@ -57,13 +65,17 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     'StartLimitIntervalSec=0',
     '[Service]',
     `ExecStartPre=+/bin/sh ${PREPARE_SCRIPT}`,
-    `ExecStartPost=-+/bin/sh ${FORGET_WORKERS_SCRIPT}`,
+    `ExecStartPost=-+/bin/sh ${AFTER_START_SCRIPT}`,
     ...KEEP_RUNNING,
   ]
   const files = [
-    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines })),
-    scriptFile(PREPARE_SCRIPT, prepareScript(state, ownLines)),
-    scriptFile(FORGET_WORKERS_SCRIPT, forgetWorkersScript(state)),
+    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines: inConfig(ownLines), defaultTime })),
+    scriptFile(
+      PREPARE_SCRIPT,
+      prepareScript(state, ownLines),
+      ...(sharers === undefined ? [] : [REGISTER_BEFORE_START]),
+    ),
+    scriptFile(AFTER_START_SCRIPT, finishPartitionsScript(state), forgetWorkersScript(state)),
     textFile(dropInOf('slurmctld'), dropIn),
     ...(setsAny(ownLines, 'JobSubmitPlugins')
       ? []
@@ -88,9 +100,13 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
       },
       facts.cluster,
     ),
-    ...(sharers === undefined ? [] : planFairShare(sharers)),
+    ...(sharers === undefined ? [] : planFairShare(sharers, `${folder}/database`)),
     ...planLoginLimits(facts),
   ]
+}
+
+function inConfig(ownLines: readonly string[]): readonly string[] {
+  return ownLines.filter((line) => !isControllerParameters(line))
 }
 
 function prepareScript(state: string, ownLines: readonly string[]): string {
@@ -103,11 +119,23 @@ chown -R slurm: "$state"
 # Slurm 24.11 ties a queue to one database by an ID in this file. A queue from a backup meets a new database.
 # Without the file, however, it takes no job until the database responds.
 ${hasOwnDatabase(ownLines) ? '! systemctl --quiet is-active slurmdbd || ' : ''}rm -f "$state/clustername"
+${DECLARE_GPUS}
 {
 ${DETECT_PMIX}
+${detectOnDemand(ownLines)}
+# Muster restarts slurmctld, as after sleep. That must not undo what an administrator has done with scontrol.
+[ "$(${LIST_PARTITIONS})" != "$(cat "$state/muster-partitions" 2>/dev/null)" ] || echo ${KEEP_PARTITIONS}
 ${setsAny(ownLines, 'DefMemPerNode') ? '' : `echo "DefMemPerCPU=$(grep -sxE '[0-9]+' "$state/muster-memory" || echo ${FALLBACK_MEMORY_PER_CPU_MIB})"`}
-} | ${dropReplaced(ownLines)} >${DETECTED_CONFIG}.new
+} | ${dropReplaced(inConfig(ownLines))} >${DETECTED_CONFIG}.new
 mv ${DETECTED_CONFIG}.new ${DETECTED_CONFIG}`
+}
+
+/** After the start, `scontrol reconfigure` reads the partitions from `slurm.conf` again, as its manual says. */
+function finishPartitionsScript(state: string): string {
+  return `if timeout 60 sinfo >/dev/null; then
+  sed -i '/^${KEEP_PARTITIONS}$/d' ${DETECTED_CONFIG}
+  ${LIST_PARTITIONS} >${state}/muster-partitions
+fi`
 }
 
 /**
@@ -122,7 +150,7 @@ previous=$(cat "$file" 2>/dev/null) || true
 [ "$previous" != "$digest" ] || exit 0
 if [ -n "$previous" ]; then
   nodes=$(sinfo --noheader --all --Node --format=%N)
-  nodes=$(echo "$nodes" | grep -v '^placeholder-' | sort -u | paste -sd,)
+  nodes=$(echo "$nodes" | grep -vE '^(placeholder|on-demand)-' | sort -u | paste -sd,)
   if [ -n "$nodes" ]; then
     # This requeues their jobs. A node that still has one stays down until a new worker takes its name.
     scontrol update "NodeName=$nodes" State=DOWN 'Reason=its cluster was deleted'
@@ -150,6 +178,13 @@ name=$1
 shift
 case $name in
   clouds | workers | limits) store $name "$*" ;;
+  on-demand)
+    # Without Muster's job_submit.lua, srun would fail on such nodes.
+    ${setsAny(ownLines, 'JobSubmitPlugins') ? 'false' : IS_ON_DEMAND_ENABLED} || exit 0
+    store on-demand "$*"
+    state=${state}
+    ${DECLARE_GPUS.replaceAll('\n', '\n    ')}
+    echo enabled ;;
   memory)
     ${hasOwnMemory ? ':' : setMemory} ;;
 esac`

@@ -30,12 +30,22 @@ ${CHECK_MEMORY}
 
 ${CHECK_SIZE}
 
+${CHECK_OPTIONS}
+
+${DROP_FOREIGN_NAMES}
+
+${AWAIT_FIRST_WORKER}
+
 ${KEEP_IN_ONE_CLOUD}
 
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
-  if not check_memory() or not check_size(job) then return slurm.ERROR end
+  drop_foreign_names(job)
+  if not (check_memory() and check_size(job) and check_time(job, partitions) and check_options(job)) then
+    return slurm.ERROR
+  end
+  await_first_worker(job)
   keep_in_one_cloud(job)
   set_memory(job)
   return slurm.SUCCESS
@@ -58,16 +68,21 @@ const CHECK_MEMORY = `local function check_memory()
 end`
 
 /**
- * Refuses a task that is too large for every worker, and warns of a job that needs more workers than can be launched.
- * Slurm would let both wait without a word. Its own `EnforcePartLimits` counts only the workers that are running.
+ * Refuses a job that is too large for every worker, or that needs more workers than can be launched.
+ * Slurm would let it wait, or not say what would fit. Its own `EnforcePartLimits` counts only the workers that are running.
  */
 const CHECK_SIZE = `local function check_size(job)
   local limits = read_words("limits")
-  if #limits < 2 or (job.partition or "main") ~= "main" then return true end
+  if #limits < 2 then return true end
   local cpus, nodes = tonumber(limits[1]), tonumber(limits[2])
   local per_task = is_several(job.cpus_per_task, slurm.NO_VAL16) and job.cpus_per_task or 1
   if per_task > cpus then
     slurm.log_user("A task needs %d CPUs, but the largest worker has %d. Request fewer, or give the workers a larger flavor.", per_task, cpus)
+    return false
+  end
+  local memory, most_memory = job.min_mem_per_node or (job.min_mem_per_cpu or 0) * per_task, tonumber(limits[3] or "")
+  if most_memory and memory > most_memory then
+    slurm.log_user("A task needs %d MiB of memory, but the largest worker has %d MiB for jobs. Request less, or give the workers a larger flavor.", memory, most_memory)
     return false
   end
   local tasks = is_several(job.num_tasks) and job.num_tasks or 1
@@ -77,8 +92,90 @@ const CHECK_SIZE = `local function check_size(job)
   -- With --overcommit, a job needs fewer CPUs than it has tasks.
   if least > nodes or per_node > cpus or math.min(tasks * per_task, job.min_cpus or math.huge) > most * cpus then
     slurm.log_user("This job does not fit the cluster (workers: at most %d, CPUs on each: %d). Request less, or raise the workers' max or flavor.", nodes, cpus)
+    return false
   end
   return true
+end`
+
+/** Refuses what would wait forever, and warns of what would do nothing. */
+const CHECK_OPTIONS = `local function check_time(job, partitions)
+  local minutes = math.min(job.time_limit, job.time_min > 0 and job.time_min or math.huge)
+  -- A QOS or a reservation can override a partition's limit.
+  if job.time_limit == slurm.NO_VAL or job.reservation or (job.qos or job.default_qos or "normal") ~= "normal" then return true end
+  local named, longest = set_of(job.partition or ""), nil
+  for name, partition in pairs(partitions) do
+    if named[name] or (job.partition == nil and partition.flag_default ~= 0) then
+      longest = math.max(longest or 0, partition.max_time)
+    end
+  end
+  if longest == nil or minutes <= longest then return true end
+  slurm.log_user("This partition allows at most %d minutes. Request less time, or choose another partition: see sinfo.", longest)
+  return false
+end
+
+local function can_send_mail()
+  local config, program = io.open("/etc/slurm/slurm.conf"), io.open("/bin/mail")
+  local is_set = config ~= nil and config:read("*a"):lower():find("\\nmailprog=") ~= nil
+  if config then config:close() end
+  if program then program:close() end
+  return is_set or program ~= nil
+end
+
+local function check_options(job)
+  if (job.req_nodes or ""):find("on%-demand%-") or (job.req_nodes or ""):find("placeholder%-") then
+    slurm.log_user("That node only stands for workers that can be launched. Choose them by size or with --constraint.")
+    return false
+  end
+  if job.reboot == 1 then
+    slurm.log_user("--reboot is not supported. Use scontrol reboot, or replace the worker.")
+    return false
+  end
+  if (job.mail_type or 0) ~= 0 and not can_send_mail() then
+    slurm.log_user("No mail will be sent, because the head has no mail program.")
+  end
+  return true
+end`
+
+/**
+ * Scripts from other sites name accounts and QOS that do not exist here, and enforcing limits would make Slurm reject
+ * them. The database is queried only for a name that is not known yet, and rarely, because slurmctld waits for it.
+ */
+const DROP_FOREIGN_NAMES = `local known = { account = { due = 0 }, qos = { due = 0 } }
+
+local function is_foreign(kind, name)
+  local list = known[kind]
+  if name == nil or name:find("[^%w_.-]") then return false end
+  if not (list.names or {})[name:lower()] and os.time() >= list.due then
+    local column = kind == "qos" and "name" or "account"
+    local pipe = io.popen("/usr/bin/timeout 2 /usr/bin/sacctmgr -nP show " .. kind .. " format=" .. column .. " 2>/dev/null")
+    local text = pipe and pipe:read("*a") or ""
+    if pipe then pipe:close() end
+    if text ~= "" then list.names = set_of(text) end
+    list.due = os.time() + (text == "" and 60 or 1)
+  end
+  return list.names ~= nil and not list.names[name:lower()]
+end
+
+local function drop_foreign_names(job)
+  if job.default_account == nil then return end
+  if is_foreign("account", job.account) then
+    slurm.log_user("There is no account %s here, so the job uses %s.", job.account, job.default_account)
+    job.account = job.default_account
+  end
+  if is_foreign("qos", job.qos) then
+    slurm.log_user("There is no QOS %s here, so the job uses the default.", job.qos)
+    job.qos = ""
+  end
+end`
+
+/**
+ * Slurm tries to start `srun` and `salloc` at once, and rejects them if it chooses an on-demand node. A start time makes
+ * them wait in the queue. `SchedulerParameters=defer` would too, but would also delay them beside idle workers.
+ */
+const AWAIT_FIRST_WORKER = `local function await_first_worker(job)
+  if job.script == nil and job.begin_time <= os.time() and #read_words("on-demand") > 0 then
+    job.begin_time = os.time() + 2
+  end
 end`
 
 /**

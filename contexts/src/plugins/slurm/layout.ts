@@ -14,8 +14,9 @@ export const DETECTED_CONFIG = `${SCRIPT_FOLDER}/detected.conf`
 export const PREPARE_SCRIPT = `${SCRIPT_FOLDER}/prepare`
 /**
  * On the head: sets the defaults that depend on the workers. Usage: `memory MIB`, `clouds NAME…`,
- * `limits CPUS_PER_NODE NODES` or
- * `workers NAME_PREFIX:CPUS:MIB_PER_CPU:GPUS:GPU_MODEL:FEATURE,… …`.
+ * `limits CPUS_PER_NODE NODES MIB_PER_NODE`, `on-demand NAME_PREFIX:COUNT:GPUS:GPU_MODEL…` or
+ * `workers NAME_PREFIX:CPUS:MIB_PER_CPU:GPUS:GPU_MODEL:FEATURE,… …`. `on-demand` prints `enabled` if Slurm is set up
+ * for such nodes.
  */
 export const DEFAULTS_SCRIPT = `${SCRIPT_FOLDER}/set-default`
 /** Starts the line of `DETECTED_CONFIG` that says why the kernel enforces no limits on a worker. */

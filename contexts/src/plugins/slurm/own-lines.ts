@@ -6,10 +6,14 @@ import { spanWithin } from '../../userdata/text.ts'
 const MAX_LINES = 200
 /** Settings on which the agent or the cluster's data depends, in lowercase. */
 const RESERVED: ReadonlySet<string> = new Set(
-  'clustername slurmctldhost slurmctldport slurmdport slurmuser statesavelocation slurmdspooldir'.split(' '),
+  `clustername slurmctldhost slurmctldport slurmdport slurmuser statesavelocation slurmdspooldir
+  resumeprogram suspendprogram suspendtime`.split(/\s+/),
 )
 /** Settings that may appear once per name. */
 const NAMED = /^(?:partitionname|nodename|nodeset|downnodes)=\S*/
+
+/** Lists of options, where the owner's are added to Muster's. */
+const LISTS = ['schedulerparameters', 'prologflags', 'debugflags', 'grestypes', 'accountingstoragetres']
 
 /** Decodes the owner's `NAME=VALUE` lines for `slurm.conf`. Only Slurm knows which names exist. */
 export function decodeOwnLines(option: Option | undefined, problems: ProblemList): readonly string[] {
@@ -35,7 +39,17 @@ export function decodeOwnLines(option: Option | undefined, problems: ProblemList
 export function withOwnLines(lines: readonly string[], ownLines: readonly string[]): readonly string[] {
   if (ownLines.length === 0) return lines
   const own = new Map(ownLines.map((line) => [keyOf(line), line]))
+  for (const line of lines.filter((one) => setsAny([one], ...LISTS))) {
+    const ownLine = own.get(keyOf(line))
+    if (ownLine !== undefined) own.set(keyOf(line), joinOptions(line, ownLine))
+  }
   return [...lines.filter((line) => !own.has(keyOf(line))), '# From "settings".', ...own.values()]
+}
+
+function joinOptions(line: string, ownLine: string): string {
+  const optionsOf = (text: string) => text.replace(/^\w+=|#.*/g, '').match(/[^,"\s]+/g) ?? []
+  const options = new Map([...optionsOf(line), ...optionsOf(ownLine)].map((option) => [keyOf(option), option]))
+  return `${line.split('=')[0]}=${[...options.values()].join(',')}`
 }
 
 /** Whether the owner has set any of these. */

@@ -28,6 +28,8 @@ import type { SlurmSettings } from './settings.ts'
 
 /** Fraction of a worker's memory that is available to jobs. The rest is for the system. */
 const MEMORY_FOR_JOBS = 0.9
+/** What a GPU adds to a node's weight. A CPU or 8 GiB of memory add 1, so jobs without GPUs go elsewhere first. */
+const GPU_WEIGHT = 10_000
 
 /** Host name under which workers reach the head. */
 const HEAD_NAME = 'slurm-head.muster'
@@ -103,20 +105,48 @@ export function planWorker(
   ]
 }
 
+/** How long jobs get after their own signal. SIGTERM and Slurm's 30 seconds follow, and a cloud may allow only 60. */
+const SIGNAL_SECONDS = 15
+
+/**
+ * Sends each of `$jobs` the signal of its `--signal`, and lists those in `$signaled`. Slurm shows that option nowhere,
+ * so it is read from the job's script and its command line.
+ */
+const SEND_OWN_SIGNALS = `send_signal() {
+  option=$({
+    timeout 5 scontrol write batch_script "$1" - | sed -n '/^[[:space:]]*[^#[:space:]]/q; s/[[:space:]]#.*//; /^#SBATCH/p'
+    timeout 3 sacct --noheader --parsable2 --allocations --jobs="$1" --format=SubmitLine | sed 's/ --wrap.*//'
+  } 2>/dev/null | tr -d "\\"'" | grep -oE -e '--signal[= ]+([BRbr]+:)?[A-Za-z0-9]+' | tail -n 1 | sed 's/^--signal[= ]*//')
+  case $option in
+    '') ;;
+    *[Bb]*:*) timeout 5 scancel --batch --signal="\${option#*:}" "$1" && echo "$1" ;;
+    *) timeout 5 scancel --signal="\${option#*:}" "$1" && echo "$1" ;;
+  esac
+}
+if [ -z "\${signaled+set}" ]; then
+  signaled=$(for job in $(echo "$jobs" | cut -d' ' -f1); do send_signal "$job" & done; wait)
+  grace=$(($(date +%s) + ${SIGNAL_SECONDS}))
+  while [ -n "$signaled" ] && [ "$(date +%s)" -lt $grace ] && list | cut -d' ' -f1 | grep -qxF "$signaled"; do sleep 1; done
+fi`
+
 const REQUEUE: RequeueCommands = {
   requeue: `node=$(uname -n | cut -d. -f1)
-# The agent resumes the node after a reboot, unless somebody else had drained it.
+# The agent resumes the node after a reboot, unless somebody else had taken it out of service.
 state=$(timeout 10 sinfo --noheader --Node --nodes="$node" --format=%T) || return
 case $state in
   '') return ;;
-  drain*) ;;
+  drain* | down* | fail*) ;;
   *) timeout 10 scontrol update "NodeName=$node" State=DRAIN 'Reason=${DRAIN_REASON}' || return ;;
 esac
 list() { timeout 10 squeue --noheader --all --nodelist="$node" --states=CF,R,S,ST --Format=JobArrayID:30,BatchFlag,Requeue; }
+jobs=$(list) || return
+${SEND_OWN_SIGNALS}
 # Interactive jobs, and those with --no-requeue, must not end as completed either.
-list | while read -r job is_batch may_requeue; do
-  if [ "$is_batch" != 0 ] && [ "$may_requeue" != 0 ]; then timeout 10 scontrol requeue Incomplete "$job"
-  else timeout 10 scancel "$job"; fi
+[ -z "$jobs" ] || echo "$jobs" | while read -r job is_batch may_requeue; do
+  if [ "$is_batch" = 0 ] || [ "$may_requeue" = 0 ]; then timeout 10 scancel "$job"
+  # Nor must a job that has saved its work and exited on its own signal.
+  elif echo "$signaled" | grep -qxF "$job"; then timeout 10 scontrol requeue "$job"
+  else timeout 10 scontrol requeue Incomplete "$job"; fi
 done
 left=$(list) && [ -z "$left" ]`,
   hasJobs: `[ -n "$(ls ${JOBS_FOLDER} 2>/dev/null)" ]`,
@@ -166,7 +196,7 @@ function headName(address: string): Resource {
  * host's.
  */
 function workerOptions(
-  { cpus, memoryMiB }: InstanceFacts,
+  { cpus, memoryMiB, cluster }: InstanceFacts,
   features: readonly string[],
   more: readonly string[] = [],
 ): string {
@@ -174,6 +204,8 @@ function workerOptions(
     `CPUs=${cpus}`,
     `RealMemory=${Math.floor(memoryMiB * MEMORY_FOR_JOBS)}`,
     ...(features.length === 0 ? [] : [`Feature=${features.join(',')}`]),
+    // Slurm prefers a low weight, so jobs fill the smallest workers, and the larger ones can become idle.
+    `Weight=${cpus + Math.round(memoryMiB / 8192) + (cluster?.gpus?.count ?? 0) * GPU_WEIGHT}`,
     ...more,
   ]
   return `-Z --conf '${node.join(' ')}'`
