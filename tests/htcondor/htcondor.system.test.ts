@@ -150,12 +150,11 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
   })
 
   test('an empty pool reports its first job, and the new worker runs it', async () => {
-    expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0, totals: { running: 0, pending: 0 } })
+    expect(await read()).toEqual({ waiting: [], machines: [], totals: { running: 0, pending: 0 } })
     await head.submit(`${jobUntil('first')}queue 1`)
     expect(await read()).toEqual({
-      waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }],
+      waiting: [{ slots: 1, jobs: 1, memoryMiB: 10, origin: expect.objectContaining({ job: '1' }) }],
       machines: [],
-      unfit: 0,
       totals: { running: 0, pending: 1 },
     })
     near = start('north', 'near', 'condor-worker')
@@ -223,9 +222,11 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     await head.submit(`${JOB}hold = true\nqueue 1`)
     await head.submit(`${JOB}deferral_time = 2000000000\nqueue 1`)
     await head.submit(`${JOB}requirements = Cloud == "west"\nqueue 3`)
-    const report = await untilReport('the jobs that nobody runs', ({ unfit }) => unfit === 3)
-    expect(report.waiting).toEqual([])
-    expect(usedOf(report, 'far')).toBe(0)
+    const before = await read()
+    const report = await untilReport('the idle worker', (next) => usedOf(next, 'far') === 0)
+    // The autoscaler recognizes these three by their origin, and stops launching workers for them.
+    expect(report.waiting).toMatchObject([{ jobs: 3, origin: before?.waiting[0]?.origin }])
+    expect(report.notices).toBeUndefined()
     await head.submit(`${JOB}requirements = Cloud == "south"\nqueue 1`)
     await untilReport('a job in the other cloud', (next) => usedOf(next, 'far') === 1)
   })

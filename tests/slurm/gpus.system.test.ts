@@ -3,7 +3,9 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { decodeSlurmQueue, SLURM_JOBS, SLURM_NODES } from '@muster/vm-agent/batch/slurm/parse-queue.ts'
+import { SLURM_JOBS } from '@muster/vm-agent/batch/slurm/parse-jobs.ts'
+import { SLURM_NODES } from '@muster/vm-agent/batch/slurm/parse-nodes.ts'
+import { decodeSlurmQueue } from '@muster/vm-agent/batch/slurm/parse-queue.ts'
 import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
@@ -74,8 +76,7 @@ describe.each(TESTED_RELEASES)(
 
     test('sbatch knows the largest worker and the most workers', async () => {
       await expect(submit('-c64')).rejects.toThrow('the largest worker has 8')
-      expect(await submit('-N5 --constraint=any-cloud 2>&1')).toContain('at most 4')
-      await head.must('scancel --user=root')
+      await expect(submit('-N5 --constraint=any-cloud')).rejects.toThrow('at most 4')
     })
 
     // Jobs get 85% of a flavor's memory, and a share that is above the smallest has a margin of 1%.

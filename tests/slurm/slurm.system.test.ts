@@ -66,7 +66,10 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     run: runInHead,
     connect: async () => undefined,
   }).readQueue
-  const read = () => readQueue({ source: 'slurm' }, signal)
+  const read = async () => {
+    const report = await readQueue({ source: 'slurm' }, signal)
+    return { ...report, waiting: report.waiting.map(({ origin, ...request }) => request) }
+  }
   const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
   const reconciler = createPlaceholderReconciler({ clock: systemClock, log: silentLog, run })
   /** As the head does it for a definition whose large workers have this flavor. */
@@ -100,7 +103,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     await reconcilePlaceholders(LARGE)
     expect(await submit('--constraint=south')).toContain('Submitted')
     const waiting = [{ slots: 1, jobs: 1, memoryMiB: 500, needs: [['south']] }]
-    expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [], totals: { running: 0, pending: 1 } })
+    expect(await read()).toEqual({ waiting, machines: [], awaited: [], totals: { running: 0, pending: 1 } })
     expect(await nodes()).toEqual([])
     await head.run('scancel --user=root')
   })
@@ -140,6 +143,19 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     await until('the array alone', async () => (await head.run('squeue -hr -t R,PD | wc -l')) === '9\n' || undefined)
     await head.run('scancel --user=root; scontrol update NodeName=near State=RESUME')
     await until('an empty queue', async () => (await head.run('squeue -h')) === '' || undefined)
+  })
+
+  test('before its end, a worker sends each job the signal that it has requested, and requeues it', async () => {
+    const script = join(folder, 'signaled')
+    const traps = ['USR1', 'USR2'].map((name) => `trap 'echo ${name} >>${script}.log; exit 0' ${name}`)
+    const lines = ['#!/bin/sh', '#SBATCH --signal=B:USR1@90', ...traps, `echo ready >>${script}.log`]
+    writeFileSync(script, [...lines, 'while :; do sleep 0.2; done'].join('\n'))
+    await head.run(`sbatch -D / -o /dev/null --nodelist=near ${script}`)
+    await until('its traps', () => existsSync(`${script}.log`) || undefined)
+    expect(await near.output(['sh', join(folder, 'near', requeueScriptOf('slurmd'))])).toBeDefined()
+    expect(readFileSync(`${script}.log`, 'utf8')).toBe('ready\nUSR1\n')
+    await until('it to be pending', async () => (await head.run('squeue -h -o %t')) === 'PD\n' || undefined)
+    await head.run('scancel --user=root; scontrol update NodeName=near State=RESUME')
   })
 
   test('drains a worker: its job runs to the end, the next one goes elsewhere, and then it is resumed', async () => {
@@ -268,7 +284,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     await head.run('scancel --user=root')
   })
 
-  test('refuses or warns of jobs that can never fit, also without memory or features to go by', async () => {
+  test('refuses jobs that can never fit, also without memory or features to go by', async () => {
     await head.run(`sh ${DEFAULTS_SCRIPT} limits 8 3`)
     expect(await submit('-c64 --mem=1')).toMatch(/the largest worker has 8.*submission failed/s)
     for (const options of ['-N5', '-n25', '-N1 -n9'])
@@ -295,9 +311,9 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     await reconcilePlaceholders({ cpus: 8, memoryMiB: 1000 })
     expect(await placeholders()).toBe(3 * (20 + 3))
     expect(await submit(job)).toContain('submission failed')
-    await until('the job to be held', async () => (await read()).unfit === 1 || undefined)
+    await until('the job to be held', async () => (await read()).blocked?.[0])
     await reconcilePlaceholders(LARGE)
-    expect(await read()).toMatchObject({ waiting: [{ memoryMiB: 1500 }], unfit: 0 })
+    expect(await read()).toMatchObject({ waiting: [{ memoryMiB: 1500 }] })
     // Its context takes the name of the cloud as a feature.
     const parts = { context: 'slurm-worker', cpus: 1, memoryMiB: 2000, values: valuesIn('fast') } as const
     const big = startSlurmMachine(lab.addHost('north', 'big'), folder, parts)

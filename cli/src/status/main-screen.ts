@@ -12,6 +12,7 @@ import {
   formatSums,
 } from '@muster/clusters/overview/format-overview.ts'
 import { type NamedGateway, withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
+import { formatQueueNotice } from '@muster/clusters/overview/job-list.ts'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { findLogins, formatLogin, isSimulated } from '@muster/clusters/status/logins.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
@@ -81,6 +82,7 @@ export function createMainScreen(
         formatMachines(deps, status, overview),
         volumes.length === 0 ? '' : formatTable(terminal, ...volumeTable(volumes)),
         ...jobLists(queue, overview).map((list) => formatQueuedJobs(deps, list)),
+        (overview.jobs?.notices ?? []).map((notice) => `queue: ${formatQueueNotice(notice)}`).join('\n'),
         ...(isRunning
           ? [
               formatScaling(scaling, definition.services, deployment),

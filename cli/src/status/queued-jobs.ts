@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { parseListedJob, selectJobs } from '@muster/clusters/overview/job-list.ts'
+import { formatPendingCause } from '@muster/clusters/queue/pending-reasons.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -122,7 +123,7 @@ export function formatQueuedJobs({ terminal, clock }: CliDeps, { jobs, more, pro
     name,
     state,
     formatDuration(clock.now() - Date.parse(since)),
-    where || reason,
+    where || formatPendingCause(reason),
   ])
   const table = formatTable(terminal, ['JOB', 'USER', 'NAME', 'STATE', 'FOR', 'WHERE OR WHY'], rows)
   return more === 0 ? table : `${table}\nand ${more} more`

@@ -1,4 +1,3 @@
-import { formatUnschedulableJobs } from '@muster/clusters/autoscaler/unschedulable-jobs.ts'
 import { expect, test } from 'vitest'
 import { formatWait } from '../../src/jobs/results/explain-wait.ts'
 import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.ts'
@@ -11,7 +10,7 @@ test('the cluster and coordinator of an ssh host are read back from its configur
 
 test('a wait is explained by the workers that are starting, and by what limits them', () => {
   const service = { service: 'worker', desired: 3, counts: { starting: 2 }, why: [], ways: [] }
-  expect(formatWait([{ ...service, obstacles: ['cern: quota'] }], 'lab')).toEqual([
+  expect(formatWait({ job: '7', workers: [{ ...service, obstacles: ['cern: quota'] }], queue: {} }, 'lab')).toEqual([
     expect.stringMatching(/^2 workers starting/),
     'Limited by: cern: quota',
     expect.stringContaining('muster status lab'),
@@ -19,21 +18,13 @@ test('a wait is explained by the workers that are starting, and by what limits t
 })
 
 test("a job is not given other jobs' obstacles", () => {
-  const service = { name: 'worker', min: 0, max: 2, slots: 1, idleMs: 1 }
-  const jobs = [{ slots: 64 }, { slots: 1, machines: 5 }, { slots: 1, gpus: { count: 1 } }].map((job) => ({
-    ...job,
-    jobs: 1,
-  }))
-  const obstacles = formatUnschedulableJobs(
-    jobs,
-    1,
-    [service],
-    [{ service, cloud: 'a', maxCount: 2, memoryMiB: 1, features: [] }],
-  )
-  const idle = { service: 'worker', desired: 0, counts: {}, why: ['No jobs are pending.'], ways: [], obstacles }
-  const gpu = { ...idle, service: 'gpu', obstacles: ['a: quota'] }
-  expect(formatWait([{ ...idle, why: ['Pending jobs need 1 slot.'] }, gpu], 'lab')).toEqual([])
+  const worker = { service: 'worker', desired: 0, counts: {}, why: [], ways: [], obstacles: [] }
+  const workers = [worker, { ...worker, service: 'gpu', obstacles: ['a: quota'] }]
+  const notices = [{ code: 'stalled', message: 'it did not start', job: '6' }]
+  const explain = (job: string, demanded: string[]) =>
+    formatWait({ job, workers, queue: { notices, demanded } }, 'lab').join()
+  expect(explain('7', ['worker'])).toBe('')
+  expect(explain('6', ['worker'])).toContain('did not start')
   // Without any demand, the job must be one of these.
-  expect(formatWait([idle], 'lab').join()).toContain('more machines needed')
-  expect(formatWait([idle], 'lab').join()).not.toContain('too large')
+  expect(explain('7', [])).toContain('did not start')
 })

@@ -8,16 +8,22 @@ import type { MachineStatus } from '../assignments/machine-statuses.ts'
  * Whether a joined worker can run jobs.
  * - `configuring`: its context is being applied
  * - `pending`: it is not in its queue yet, and nothing is known to be wrong
+ * - `cordoned`: an administrator has taken it out of service in its queue
  * - `cut-off`: it cannot reach a service that it needs, or the head cannot reach it
  * - `no-home`: the shared home is away, which no other worker would be spared
  * - `unusable`: something else is wrong
  */
 export type WorkerHealth =
   | { readonly state: 'working' }
-  | { readonly state: 'configuring' | 'pending' | 'cut-off' | 'no-home' | 'unusable'; readonly message: string }
+  | {
+      readonly state: 'configuring' | 'pending' | 'cordoned' | 'cut-off' | 'no-home' | 'unusable'
+      readonly message: string
+    }
 
 /** What the head has reported about a worker. Undefined in a cluster without `demand`. */
-export type QueueVerdict = { readonly isAccepting: boolean; readonly reason?: string | undefined } | undefined
+export type QueueVerdict =
+  | { readonly isAccepting: boolean; readonly isCordoned?: boolean; readonly reason?: string | undefined }
+  | undefined
 
 /** How long a worker may be `pending` before that counts as a failure. */
 const PENDING_TIMEOUT_MS = 90_000
@@ -36,6 +42,17 @@ const CONTEXT_FAILURES: ReadonlyMap<string | undefined, string> = new Map([
  * even if it cannot reach another service. Without one, a worker needs all the services that it depends on.
  */
 export function workerHealth(
+  status: MachineStatus | undefined,
+  service: Pick<ClusterService, 'context' | 'dependsOn'>,
+  verdict: QueueVerdict,
+): WorkerHealth {
+  // This comes first, because an administrator who has drained a worker may well stop its daemons next.
+  const reported = status?.health?.conditions.find(({ type }) => type === 'queue-cordoned')
+  const message = verdict?.isCordoned === true ? verdict.reason : reported?.message
+  return message === undefined ? healthInService(status, service, verdict) : { state: 'cordoned', message }
+}
+
+function healthInService(
   status: MachineStatus | undefined,
   service: Pick<ClusterService, 'context' | 'dependsOn'>,
   verdict: QueueVerdict,

@@ -196,7 +196,7 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
 
 /** Extracts the targets to store from a request. Returns undefined for a read-only request. */
 function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): StoredTargets | undefined {
-  const { targets, allowances, problem, phase, loads, workers, activity } = request
+  const { targets, allowances, stalled, problem, phase, loads, workers, activity } = request
   if (targets === undefined) return undefined
   const { evicted, queue } = context.targets.of(context.deployment.cluster) ?? {}
   const stored: StoredTargets = {
@@ -206,6 +206,7 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
   }
   if (context.specHashes !== undefined) stored.specHashes = context.specHashes
   if (allowances !== undefined) stored.allowances = allowances
+  if (stalled !== undefined) stored.stalled = stalled
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
   if (loads !== undefined) stored.loads = loads
@@ -258,6 +259,7 @@ function responseOf(context: ScaleContext): ScaleResponse {
   const services = scalable.map((service) => stateOf(service, recordsOfService(service.name), context))
   const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: active.length, services }
   if (stored?.allowances !== undefined) response.allowances = stored.allowances
+  if (stored?.stalled !== undefined) response.stalled = stored.stalled
   if (phase !== undefined) response.phase = phase
   if (deployment.evacuatingClouds.includes(deployment.cloud)) response.isLeaving = true
   if (deployment.preferredCloud === deployment.cloud) response.isDestination = true

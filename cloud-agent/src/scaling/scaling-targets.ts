@@ -6,6 +6,7 @@ import {
   QueueMembers,
   ScaleTarget,
   ServiceLoad,
+  StalledJobs,
 } from '@muster/protocol/wire/clusters/scaling.ts'
 import { type Static, Type } from 'typebox'
 import { boundTargets } from '../deployments/worker-bounds.ts'
@@ -29,6 +30,7 @@ const StoredTargetsSchema = Type.Object({
   specHashes: Type.Optional(Type.Record(Type.String(), Type.String())),
   /** The machine counts allowed in every cloud. */
   allowances: Type.Optional(Type.Array(Allowance)),
+  stalled: Type.Optional(StalledJobs),
   phase: Type.Optional(CloudPhase),
   loads: Type.Optional(Type.Array(ServiceLoad)),
   /** The head's latest report on the workers, and when it was received. */
@@ -88,6 +90,7 @@ export function openScalingTargets(
         item?.phase,
         item?.problem,
         item?.allowances,
+        item?.stalled,
         item?.evicted,
         item?.queue?.services,
       ]

@@ -217,7 +217,11 @@ function watchService(service: ClusterService, watched: WatchedCluster, inputs: 
     if (queueProblem !== undefined) return { isAccepting: false, reason: queueProblem }
     // An older report is about the previous machine in this slot.
     if ((targets?.queue?.at ?? 0) < since) return { isAccepting: false }
-    return { isAccepting: accepting.has(slot), reason: members?.unavailable.find((one) => one.slot === slot)?.reason }
+    return {
+      isAccepting: accepting.has(slot),
+      isCordoned: members?.cordoned?.includes(slot) === true,
+      reason: members?.unavailable.find((one) => one.slot === slot)?.reason,
+    }
   }
 
   const watch = (record: InstanceRecord): WatchedWorker | undefined => {
@@ -245,6 +249,7 @@ function watchService(service: ClusterService, watched: WatchedCluster, inputs: 
 }
 
 function conditionType({ state }: WorkerHealth, isLate: boolean): Condition['type'] {
+  if (state === 'cordoned') return 'queue-cordoned'
   if (state === 'no-home') return 'storage-unavailable'
   if (state === 'cut-off') return 'dependency-unreachable'
   return state === 'unusable' || isLate ? 'queue-unusable' : 'queue-pending'

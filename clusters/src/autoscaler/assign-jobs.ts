@@ -1,10 +1,12 @@
 import type { ScalableService } from '../definition/scalable-services.ts'
-import { bySize, serviceForJob, slotsIn } from '../definition/scalable-services.ts'
+import { byCost, serviceForJob, slotsIn } from '../definition/scalable-services.ts'
+import type { QueueWorker } from './autoscaler.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
 /** A group of identical pending jobs, and the service that is scaled up for them. */
 export interface AssignedJobs {
+  readonly request: WaitingJobs
   readonly service: ScalableService
   /** Clouds whose workers can run these jobs. Undefined if all clouds can. */
   readonly clouds?: readonly string[] | undefined
@@ -12,14 +14,6 @@ export interface AssignedJobs {
   readonly slots: number
   /** Total job slots that single-machine jobs have requested. Only set if the service's size differs between clouds. */
   readonly requestedSlots?: number
-  /** Memory required per job. */
-  readonly memoryMiB: number
-  /** GPUs that each job requires on a machine, and that all of them require together. */
-  readonly gpus?: { readonly each: number; readonly total: number }
-  /** True if each job needs several machines at the same time. */
-  readonly isParallel?: boolean
-  /** Set if all machines of a job must be in the same cloud, which `assignOneCloudJobs` then chooses. */
-  readonly inOneCloud?: { readonly machines: number; readonly jobs: number }
 }
 
 /** The result of assigning all pending jobs to services. */
@@ -30,9 +24,8 @@ export interface JobAssignment {
 }
 
 /**
- * Assigns each job to the service with the smallest machines that can run it. A service that can run the job in more
- * clouds is preferred even if its machines are larger. Otherwise the job would wait whenever the smaller service's few
- * clouds are full.
+ * Assigns each job to the cheapest service that can run it. One whose machines are not to be had in any cloud comes
+ * last, so that the job does not wait for them while another type would do.
  *
  * @param shapes - only needed if `dependsOnShape` is true for some job
  */
@@ -54,12 +47,12 @@ export function assignJobs(
 
 /** Whether the choice of a service for these jobs depends on what its workers provide in each cloud. */
 export function dependsOnShape(jobs: WaitingJobs, services: readonly ScalableService[]): boolean {
-  return hasConstraints(jobs) || services.some(({ slotsByCloud }) => slotsByCloud !== undefined)
+  return hasConstraints(jobs) || services.length > 1 || services.some(({ slotsByCloud }) => slotsByCloud !== undefined)
 }
 
-/** Whether the jobs require anything besides job slots: memory, GPUs, features or several machines. */
-function hasConstraints({ machines, memoryMiB, gpus, needs }: WaitingJobs): boolean {
-  return machines !== undefined || gpus !== undefined || memoryMiB !== undefined || needs !== undefined
+/** Whether the jobs require anything besides job slots. */
+function hasConstraints({ machines, memoryMiB, gpus, needs, only, isExclusive }: WaitingJobs): boolean {
+  return [machines, memoryMiB, gpus, needs, only, isExclusive].some((constraint) => constraint !== undefined)
 }
 
 /** Whether an empty worker has enough job slots and memory for a job. Unknown memory is assumed to be enough. */
@@ -73,24 +66,29 @@ export function matchesGpus(shape: WorkerShape, { gpus }: WaitingJobs): boolean 
   return (shape.gpus?.count ?? 0) >= gpus.count && (gpus.model === undefined || gpus.model === shape.gpus?.model)
 }
 
-/** Total job slots that these jobs require, rounded up. */
-export function slotsOf(jobs: readonly AssignedJobs[]): number {
-  // Round off floating-point error first: three thirds can add up to slightly more than one.
-  return Math.ceil(Math.round(jobs.reduce((sum, { slots }) => sum + slots, 0) * 1000) / 1000)
-}
-
-function assignBySlots({ slots, jobs }: WaitingJobs, services: readonly ScalableService[]): AssignedJobs | undefined {
-  const service = serviceForJob(services, slots)
-  return service && { service, slots: slots * jobs, memoryMiB: 0 }
+function assignBySlots(request: WaitingJobs, services: readonly ScalableService[]): AssignedJobs | undefined {
+  const service = serviceForJob(services, request.slots)
+  return service && { request, service, slots: request.slots * request.jobs }
 }
 
 /** Whether a worker of this shape can run the job, or its share of a multi-machine job. */
 export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
-  const { needs = [[]] } = jobs
+  const { service, cloud, features } = shape
   return (
     isLargeEnough(shape, jobs) &&
     matchesGpus(shape, jobs) &&
-    needs.some((featureSet) => featureSet.every((feature) => shape.features.includes(feature)))
+    isEligible({ service: service.name, cloud, features }, jobs)
+  )
+}
+
+/** Whether a worker has the type and the features that a job requires. Unknown features are assumed to match. */
+export function isEligible(
+  { service, cloud, features }: Pick<QueueWorker, 'service' | 'cloud' | 'features'>,
+  { needs = [[]], only }: WaitingJobs,
+): boolean {
+  return (
+    only?.some((type) => type.service === service && type.cloud === cloud) !== false &&
+    needs.some((featureSet) => featureSet.every((feature) => features?.includes(feature) !== false))
   )
 }
 
@@ -120,13 +118,13 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
     ),
     ({ service }) => service,
   )
+  const rankOf = (group: readonly WorkerShape[]) => Number(group.every(({ isUnobtainable }) => isUnobtainable))
   // A multi-machine job needs capacity for all its machines up front. A single-machine job can simply wait for
   // capacity.
   const [best] = [...shapesByService]
     .filter(([, group]) => machines === 1 || maxConcurrentWorkers(group, 'maxCountNow') >= machines)
     .toSorted(
-      ([left, leftShapes], [right, rightShapes]) =>
-        (left.gpus ?? 0) - (right.gpus ?? 0) || rightShapes.length - leftShapes.length || bySize(left, right),
+      ([left, leftShapes], [right, rightShapes]) => rankOf(leftShapes) - rankOf(rightShapes) || byCost(left, right),
     )
   if (best === undefined) return undefined
   const [service, group] = best
@@ -140,15 +138,17 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
   const clouds = isEverywhere ? undefined : group.map(({ cloud }) => cloud)
   // Parallel jobs can share workers with each other, but each one needs `machines` distinct workers.
   const minSlots = machines > 1 ? machines * service.slots : 0
-  const requiredSlots = Math.max(minSlots, Math.max(slots, slotsByMemory, slotsByGpus) * machines * jobs)
+  const slotsPerMachine = waiting.isExclusive === true ? service.slots : Math.max(slots, slotsByMemory, slotsByGpus)
   return {
+    request: waiting,
     service,
     clouds,
-    slots: requiredSlots,
+    slots: Math.max(minSlots, slotsPerMachine * machines * jobs),
     ...(service.slotsByCloud !== undefined && machines === 1 && { requestedSlots: slots * jobs }),
-    memoryMiB,
-    ...(gpus && { gpus: { each: gpus.count, total: gpus.count * machines * jobs } }),
-    isParallel: machines > 1,
-    ...(isInOneCloud && { inOneCloud: { machines, jobs } }),
   }
+}
+
+/** Whether each of these jobs needs several machines at the same time. */
+export function isParallel({ request: { machines = 1 } }: AssignedJobs): boolean {
+  return machines > 1
 }

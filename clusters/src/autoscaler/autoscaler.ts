@@ -1,7 +1,9 @@
+import { shorten } from '@muster/protocol/encoding/printable.ts'
 import type { Stretchable } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
+import { MAX_QUEUE_NOTICES, type QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
 import {
   type Allowance,
   type CloudPhase,
@@ -34,13 +36,15 @@ import {
 } from './migrate-workers.ts'
 import { assignOneCloudJobs } from './one-cloud-jobs.ts'
 import { decidePhases, INITIAL_PHASE_STATE, type PhaseState } from './overflow-clouds.ts'
+import { type PackedJobs, packJobs } from './pack-jobs.ts'
 import type { QueueReport, WaitingJobs } from './queue-report.ts'
 import { buildQueueView } from './queue-view.ts'
 import { idleWorkers, isIdle, timesUntilIdleTimeout } from './scale-down.ts'
 import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from './scale-up.ts'
 import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
 import type { CloudView, QueueView, ScalingView } from './scaling-view.ts'
-import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
+import { NO_STALLS, nextStalls, type StallState, splitStalledJobs } from './stalled-jobs.ts'
+import { explainUnservedJobs } from './unschedulable-jobs.ts'
 import { unlistedToRemove, withoutUnusableWorkers } from './unusable-workers.ts'
 import { findWarmWorker, formatWarmWorker } from './warm-worker.ts'
 import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
@@ -70,6 +74,8 @@ export interface QueueWorker extends WorkerId {
 export interface UnlistedWorker extends WorkerId {
   /** Why not, if the queue knows. */
   readonly reason?: string
+  /** True if it is out of service on purpose, or in an unrecognized state. It is neither deleted nor waited for. */
+  readonly isCordoned?: boolean
 }
 
 /** One snapshot of the batch queue: the pending jobs that more machines would help, and the registered workers. */
@@ -77,8 +83,10 @@ export interface QueueSnapshot {
   /** Epoch milliseconds. */
   readonly readAt: number
   readonly waiting: readonly WaitingJobs[]
-  /** Number of jobs that the queue itself reports as unable to run on any machine of the cluster. */
-  readonly unfit?: number | undefined
+  readonly blocked?: QueueReport['blocked'] | undefined
+  readonly notices?: QueueReport['notices'] | undefined
+  /** True if some of the queue's output was not understood, so any worker may have a job. */
+  readonly isIncomplete?: boolean | undefined
   /** Which jobs are missing from `waiting`, and why. */
   readonly skipped?: string | undefined
   readonly totals?: QueueReport['totals'] | undefined
@@ -98,8 +106,8 @@ export interface CloudSnapshot {
 }
 
 /**
- * State that the autoscaler carries between decisions. It is not persisted, so a restart resets the idle timers and
- * idle machines run a little longer.
+ * State that the autoscaler carries between decisions. Only the stalled jobs are persisted, so a restart resets the
+ * idle timers and idle machines run a little longer.
  */
 export interface AutoscalerState {
   /** When each worker became idle, keyed by `SERVICE CLOUD SLOT`. */
@@ -113,6 +121,7 @@ export interface AutoscalerState {
   readonly surges: Surges
   readonly shapes: ObservedShapes
   readonly ceilings: Ceilings
+  readonly stalls: StallState
 }
 
 export const INITIAL_AUTOSCALER_STATE: AutoscalerState = {
@@ -124,6 +133,7 @@ export const INITIAL_AUTOSCALER_STATE: AutoscalerState = {
   surges: new Map(),
   shapes: new Map(),
   ceilings: new Map(),
+  stalls: NO_STALLS,
 }
 
 /** Everything that the autoscaler knows when it makes a decision. */
@@ -148,6 +158,11 @@ export interface ScalingDecision {
   readonly allowances: readonly Allowance[]
   /** Demand by service name; empty while the queue is not responding. */
   readonly queues: ReadonlyMap<string, QueueView>
+  readonly notices: readonly QueueNotice[]
+  /** Number of jobs that wait for a worker and will not get one as they are. They do not keep the cluster awake. */
+  readonly stuckJobs: number
+  /** The origins' digests of the stalled and the unschedulable jobs. */
+  readonly unserved: ReadonlySet<string>
   readonly state: AutoscalerState
   /** Milliseconds until the next decision. */
   readonly nextMs: number
@@ -181,7 +196,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
     .map((cloud) => blockBlackHoleLaunches(cloud, blackHoles, now))
   const shapes = queue === undefined ? state.shapes : nextObservedShapes(state.shapes, workers, input)
   const ceilings = nextCeilings(state.ceilings, input)
-  const { queues, notes } = demandOf(input, { services, clouds }, shapes, ceilings)
+  const { queues, packed, ...findings } = demandOf(input, { services, clouds }, { ...state, shapes, ceilings })
   const view = { now, services, queues, clouds }
   const migration = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
   const { drainingMigrations, waiting, surges } = migration
@@ -195,11 +210,12 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   // workers.
   const servicesInDemand = new Set([...scaleUp.requests, ...drainingMigrations].map(({ service }) => service))
   const warm = findWarmWorker(input)
+  const awaited = awaitedWorkers(packed, input)
   const idleWorkersToRemove = services.flatMap((service) =>
-    servicesInDemand.has(service.name)
+    servicesInDemand.has(service.name) || queue?.isIncomplete === true
       ? []
       : idleWorkers(service, {
-          workers: workersWithoutJobs.filter((worker) => worker !== warm),
+          workers: workersWithoutJobs.filter((worker) => worker !== warm && !awaited.has(worker)),
           clouds,
           idleSince,
           recentlyRemoved: removedLastMinute,
@@ -208,7 +224,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   )
   const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleWorkersToRemove])]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
-  const removals = { toRemove, unregistered, drainingMigrations, waiting, notes, warm }
+  const removals = { toRemove, unregistered, drainingMigrations, waiting, warm }
   const byService = services.map((service) => {
     const desired = new Map(responsiveClouds.map((cloud) => [cloud, scaleTargetOf(service, cloud, scaleUp, removals)]))
     return limitTargets(service, clouds, desired, surges.has(service.name))
@@ -236,6 +252,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
     phases: phaseDecision.phases,
     allowances: allowancesAfter(clouds, targets),
     queues,
+    ...findings,
     state: {
       idleSince,
       unlistedSince,
@@ -245,6 +262,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
       surges,
       shapes,
       ceilings,
+      stalls: nextStalls(state.stalls, input, packed),
     },
     nextMs: Math.min(scaleUp.nextMs, untilDueMs),
     quietMs: toRemove.length + drainingMigrations.length > 0 ? 0 : quietMs,
@@ -285,12 +303,10 @@ function scaleTargetOf(
     unregistered,
     drainingMigrations,
     waiting,
-    notes,
     warm,
   }: Record<'toRemove' | 'unregistered', readonly WorkerId[]> & {
     readonly drainingMigrations: readonly DrainingMigration[]
     readonly waiting: readonly PendingMigration[]
-    readonly notes: readonly string[]
     readonly warm: QueueWorker | undefined
   },
 ): ScaleTarget {
@@ -332,9 +348,7 @@ function scaleTargetOf(
       },
     }),
     ...migrationStatus(waiting.filter(isMatchingWorker)),
-    why: [demand, ...messages, ...notes, ...obstacles]
-      .slice(0, MAX_REASONS)
-      .map((text) => text.slice(0, MAX_REASON_LENGTH)),
+    why: [demand, ...messages, ...obstacles].slice(0, MAX_REASONS).map((text) => text.slice(0, MAX_REASON_LENGTH)),
   }
 }
 
@@ -352,25 +366,42 @@ function allowancesAfter(
   )
 }
 
-/** Computes the demand for each service, plus messages about jobs that no service can run. */
+/**
+ * The workers that pending jobs are about to use. Removing one as idle would only launch another. A pause, a budget and
+ * an evacuation win.
+ */
+function awaitedWorkers(packed: readonly PackedJobs[], { clouds }: AutoscalerInput): ReadonlySet<QueueWorker> {
+  const mayStay = ({ service, cloud }: QueueWorker) => {
+    const { isLeaving, services = [] } = clouds.get(cloud)?.response ?? {}
+    return isLeaving !== true && !services.some((state) => state.service === service && state.isSuspended)
+  }
+  return new Set(packed.flatMap(({ workers }) => workers).filter(mayStay))
+}
+
+/** Computes the demand for each service, plus notices about the jobs that cause none. */
 function demandOf(
   input: AutoscalerInput,
   { services, clouds }: Pick<ScalingView, 'services' | 'clouds'>,
-  observed: ObservedShapes,
-  ceilings: Ceilings,
-) {
+  state: Pick<AutoscalerState, 'shapes' | 'ceilings' | 'stalls'>,
+): Pick<ScalingDecision, 'queues' | 'notices' | 'stuckJobs' | 'unserved'> & { readonly packed: readonly PackedJobs[] } {
   const { queue } = input
-  if (queue === undefined) return { queues: new Map<string, QueueView>(), notes: [] }
-  const shapes = queue.waiting.some((jobs) => dependsOnShape(jobs, services))
-    ? withCurrentCapacity(workerShapes(input, observed), input, ceilings)
+  if (queue === undefined) return { queues: new Map(), packed: [], notices: [], stuckJobs: 0, unserved: new Set() }
+  const { workers, blocked = [], skipped } = queue
+  const { waiting, stalled } = splitStalledJobs(state.stalls, input)
+  const shapes = waiting.some((jobs) => dependsOnShape(jobs, services))
+    ? withCurrentCapacity(workerShapes(input, state.shapes), input, state.ceilings)
     : []
-  const { assigned, unschedulable } = assignJobs(queue.waiting, services, shapes)
-  const placed = assignOneCloudJobs(assigned, { shapes, clouds, workers: queue.workers })
+  const { assigned, unschedulable } = assignJobs(waiting, services, shapes)
+  const packed = packJobs(assignOneCloudJobs(assigned, { shapes, clouds, workers }), workers)
+  const { notices, stuckJobs } = explainUnservedJobs({ unschedulable, stalled, blocked }, services, shapes)
+  const ofQueue = [...(queue.notices ?? []), ...(skipped === undefined ? [] : [{ code: 'skipped', message: skipped }])]
   return {
-    queues: new Map(services.map(({ name }) => [name, buildQueueView(name, placed, queue)])),
-    notes: [
-      ...(queue.skipped === undefined ? [] : [queue.skipped]),
-      ...formatUnschedulableJobs(unschedulable, queue.unfit ?? 0, services, shapes),
-    ],
+    queues: new Map(services.map(({ name }) => [name, buildQueueView(name, packed, queue)])),
+    packed,
+    notices: [...ofQueue, ...notices]
+      .slice(0, MAX_QUEUE_NOTICES)
+      .map((notice) => ({ ...notice, message: shorten(notice.message, MAX_REASON_LENGTH) })),
+    stuckJobs,
+    unserved: new Set([...unschedulable, ...stalled].flatMap(({ origin }) => origin?.digest ?? [])),
   }
 }

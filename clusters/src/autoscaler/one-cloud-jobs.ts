@@ -26,17 +26,18 @@ interface Candidate {
 export function assignOneCloudJobs(assigned: readonly AssignedJobs[], input: OneCloudInput): readonly AssignedJobs[] {
   const known = new Map<ScalableService, readonly Candidate[]>()
   return assigned.flatMap((group) => {
-    const { service, clouds: eligible, inOneCloud } = group
-    if (inOneCloud === undefined) return [group]
+    const { service, clouds: eligible, request } = group
+    const { machines = 1 } = request
+    if (request.inOneCloud !== true || machines === 1) return [group]
     const all = known.get(service) ?? rankClouds(service, input)
     known.set(service, all)
     const candidates = all.filter(({ cloud }) => eligible?.includes(cloud) !== false)
-    const slotsPerJob = group.slots / inOneCloud.jobs
-    const slotsFor = (jobs: number) => Math.max(inOneCloud.machines * service.slots, jobs * slotsPerJob)
+    const slotsPerJob = group.slots / request.jobs
+    const slotsFor = (jobs: number) => Math.max(machines * service.slots, jobs * slotsPerJob)
     const counts = new Map<string, number>()
-    let left = inOneCloud.jobs
+    let left = request.jobs
     for (const candidate of candidates) {
-      if (left === 0 || candidate.available < inOneCloud.machines) continue
+      if (left === 0 || candidate.available < machines) continue
       const jobs = Math.min(left, Math.max(1, Math.floor((candidate.available * service.slots) / slotsPerJob)))
       candidate.available -= Math.ceil(slotsFor(jobs) / service.slots)
       counts.set(candidate.cloud, jobs)
@@ -46,7 +47,12 @@ export function assignOneCloudJobs(assigned: readonly AssignedJobs[], input: One
     const [fallback = largestOf(candidates, service, input.clouds)] = counts.keys()
     if (fallback === undefined) return []
     if (left > 0) counts.set(fallback, (counts.get(fallback) ?? 0) + left)
-    return Array.from(counts, ([cloud, jobs]) => ({ ...group, clouds: [cloud], slots: slotsFor(jobs) }))
+    return Array.from(counts, ([cloud, jobs]) => ({
+      ...group,
+      request: { ...request, jobs },
+      clouds: [cloud],
+      slots: slotsFor(jobs),
+    }))
   })
 }
 

@@ -1,3 +1,4 @@
+import { MAX_QUEUE_NOTICES, QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
 import { type Static, Type } from 'typebox'
 
 /** Maximum number of groups of pending jobs in one report. */
@@ -21,6 +22,19 @@ const gpus = (description: string) =>
 const features = (description: string) =>
   Type.Array(Type.String({ minLength: 1, maxLength: 100 }), { maxItems: 64, description })
 
+const Origin = Type.Object(
+  {
+    job: Type.String({ maxLength: 40, description: 'The ID of one of the jobs, for messages.' }),
+    digest: Type.String({
+      maxLength: 40,
+      description: 'Changes with the jobs and with the settings of the queue. Stalled jobs are then tried again.',
+    }),
+  },
+  { description: 'Identifies the jobs from one report to the next. Without it, their requirements and number do.' },
+)
+/** Identifies a group of pending jobs. */
+export type Origin = Static<typeof Origin>
+
 /** A group of pending jobs with identical requirements. */
 export const WaitingJobs = Type.Object({
   slots: slots('Job slots that each job needs on one machine.'),
@@ -43,8 +57,30 @@ export const WaitingJobs = Type.Object({
       description: 'Alternative sets of features; any one set is enough. Omit for jobs that can run on any worker.',
     }),
   ),
+  isExclusive: Type.Optional(Type.Boolean({ description: 'Whether each job needs its machines to itself.' })),
+  only: Type.Optional(
+    Type.Array(Type.Object({ service: Type.String({ maxLength: 100 }), cloud: Type.String({ maxLength: 100 }) }), {
+      maxItems: 4096,
+      description: 'The types of workers that the jobs may use, as in a partition. Omit if they may use all.',
+    }),
+  ),
+  excluded: Type.Optional(
+    Type.Array(Type.String({ maxLength: 200 }), {
+      maxItems: 20_000,
+      description: 'Names of existing machines that the jobs may not use.',
+    }),
+  ),
+  origin: Type.Optional(Origin),
 })
 export type WaitingJobs = Static<typeof WaitingJobs>
+
+/** A group of pending jobs that cannot start until somebody changes them or the cluster. */
+export const BlockedJobs = Type.Object({
+  cause: Type.String({ maxLength: 80, description: 'A code such as no-fit or time-limit, or a short explanation.' }),
+  jobs: jobs('Number of such jobs.'),
+  origin: Type.Optional(Origin),
+})
+export type BlockedJobs = Static<typeof BlockedJobs>
 
 const QueueMachine = Type.Object({
   address: Type.Optional(Type.String({ maxLength: 100, description: 'IP address of the machine inside the cluster.' })),
@@ -82,6 +118,9 @@ const UnavailableMachine = Type.Object({
   address: QueueMachine.properties.address,
   name: QueueMachine.properties.name,
   reason: Type.String({ maxLength: 1000, description: 'Why it gets no jobs. Shown to the cluster owner.' }),
+  isCordoned: Type.Optional(
+    Type.Boolean({ description: 'Whether that is intended. It is then kept, and other machines take its jobs.' }),
+  ),
 })
 
 /**
@@ -103,8 +142,17 @@ export const QueueReport = Type.Object({
       description: 'Machines that must not be deleted as broken or empty, for example because they still have a job.',
     }),
   ),
-  unfit: Type.Optional(
-    jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
+  blocked: Type.Optional(
+    Type.Array(BlockedJobs, {
+      maxItems: MAX_WAITING,
+      description: 'Jobs that cannot start as they are. They are reported to the cluster owner.',
+    }),
+  ),
+  notices: Type.Optional(
+    Type.Array(QueueNotice, { maxItems: MAX_QUEUE_NOTICES, description: 'Further messages for the cluster owner.' }),
+  ),
+  isIncomplete: Type.Optional(
+    Type.Boolean({ description: 'Whether part of the queue could not be understood. No machine is removed then.' }),
   ),
   totals: Type.Optional(
     Type.Object(

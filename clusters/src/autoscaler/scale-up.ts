@@ -15,9 +15,6 @@ import {
   serviceIn,
 } from './scaling-view.ts'
 
-/** Starts the reason for the count of a service that can run none of the pending jobs. */
-export const NO_DEMAND = 'no jobs are pending'
-
 /** Normal interval between scaling decisions. */
 const DECISION_INTERVAL_MS = 15_000
 /** Shorter interval, used when the batch limit deferred some launches. It leaves time for a fresh queue report. */
@@ -190,7 +187,7 @@ function computeDemand(
 
 function formatDemand({ waiting, waitingGpus, free }: QueueView, provisioning: number, isRefused: boolean): string {
   const gpus = waitingGpus === undefined ? '' : ` and ${formatCount(waitingGpus, 'GPU')}`
-  const demand = waiting === 0 ? NO_DEMAND : `pending jobs need ${formatCount(waiting, 'slot')}${gpus}`
+  const demand = waiting === 0 ? 'no jobs are pending' : `pending jobs need ${formatCount(waiting, 'slot')}${gpus}`
   const slots = free === 0 ? 'no slot is free' : `${formatCount(free, 'slot')} ${free === 1 ? 'is' : 'are'} free`
   if (provisioning === 0) return `${demand}; ${slots}`
   return `${demand}; ${slots}; ${formatCount(provisioning, 'machine')} ${provisioning === 1 ? 'is' : 'are'} ${isRefused ? 'already requested' : 'starting'}`

@@ -1,71 +1,102 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
+import type { QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
 import { formatGpus } from '../definition/gpus.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import { serviceForJob, slotsIn } from '../definition/scalable-services.ts'
+import { formatPendingCause } from '../queue/pending-reasons.ts'
 import { canRun, isLargeEnough, matchesGpus, maxConcurrentWorkers } from './assign-jobs.ts'
-import type { WaitingJobs } from './queue-report.ts'
+import type { BlockedJobs, WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
-/** Starts the message about jobs that need more CPUs or memory than any worker has. */
-export const TOO_LARGE = 'too large for every worker'
+const TOO_LARGE = 'too large for every worker'
 const LARGER_FLAVOR_HINT = 'Give a service a larger flavor, or request fewer resources'
 
-/**
- * Formats messages about unschedulable jobs. These jobs trigger no scale-up, so without a message they would stay
- * pending unnoticed.
- *
- * @param unschedulable - as returned by `assignJobs`
- * @param reportedByQueue - number of additional jobs that the queue itself reports as unschedulable
- */
-export function formatUnschedulableJobs(
-  unschedulable: readonly WaitingJobs[],
-  reportedByQueue: number,
-  services: readonly ScalableService[],
+type Formatter = (
+  jobs: readonly WaitingJobs[],
   shapes: readonly WorkerShape[],
-): readonly string[] {
-  const { gpus, noGpus, slots, memory, machines, oneCloud, quota, features } = Object.groupBy(unschedulable, (jobs) => {
-    const mismatch = findMismatch(jobs, services, shapes)
-    if (mismatch !== undefined) return mismatch
-    const fittingShapes = shapesFor(jobs, shapes)
-    if (jobs.inOneCloud === true && maxConcurrentWorkers(fittingShapes, 'maxCountNow') >= (jobs.machines ?? 1))
-      return 'oneCloud'
-    if (fittingShapes.length > 0)
-      return maxConcurrentWorkers(fittingShapes, 'maxCount') < (jobs.machines ?? 1) ? 'machines' : 'quota'
-    return shapes.some((shape) => matchesGpus(shape, jobs) && isLargeEnough(shape, jobs)) ? 'features' : 'memory'
-  })
-  const count = reportedByQueue + countOf(features ?? [])
-  const example = features?.[0]?.needs?.map((featureSet) => featureSet.join(' and ')).join(' or ')
-  const jobs = `${formatCount(count, 'job')}${example ? ` (such as ${example})` : ''}`
-  return [
-    ...(gpus === undefined ? [] : [formatMissingGpus(gpus, shapes)]),
-    ...(noGpus === undefined ? [] : [formatOnlyGpuWorkers(noGpus)]),
-    ...(slots === undefined ? [] : [formatTooManySlots(slots, services)]),
-    ...(memory === undefined ? [] : [formatTooMuchMemory(memory, shapes)]),
-    ...(machines === undefined ? [] : [formatTooManyMachines(machines)]),
-    ...(oneCloud === undefined ? [] : [formatNoSingleCloud(oneCloud)]),
-    ...(quota === undefined ? [] : [formatNoCapacity(quota, shapes)]),
-    ...(count === 0
-      ? []
-      : [`no worker meets the requirements of ${jobs}. Compare what the jobs request with what the workers provide`]),
-  ]
+  services: readonly ScalableService[],
+) => string
+
+/** The ways in which a job can be unschedulable, by the code of their notice. */
+const FORMATTERS = {
+  'missing-gpus': formatMissingGpus,
+  'only-gpu-workers': formatOnlyGpuWorkers,
+  'too-many-cpus': (jobs, _, services) => formatTooManySlots(jobs, services),
+  'too-much-memory': formatTooMuchMemory,
+  'too-many-machines': formatTooManyMachines,
+  'no-single-cloud': formatNoSingleCloud,
+  'no-capacity': formatNoCapacity,
+  'missing-features': formatMissingFeatures,
+} satisfies Record<string, Formatter>
+
+type Mismatch = keyof typeof FORMATTERS
+
+/** The pending jobs that launch no workers. */
+export interface UnservedJobs {
+  /** As returned by `assignJobs`. */
+  readonly unschedulable: readonly WaitingJobs[]
+  readonly stalled: readonly WaitingJobs[]
+  readonly blocked: readonly BlockedJobs[]
 }
 
-/** Whether a message comes from `formatUnschedulableJobs`, and so concerns only some of the pending jobs. */
-export function isAboutUnschedulableJobs(message: string): boolean {
-  return /^(no worker (has|meets) |only workers with GPUs |too large for every worker|more machines needed )/.test(
-    message,
+/**
+ * Explains the jobs that launch no workers, which would otherwise stay pending unnoticed.
+ * @returns the notices, and how many jobs seem to wait for a worker although time will not bring them one
+ */
+export function explainUnservedJobs(
+  { unschedulable, stalled, blocked }: UnservedJobs,
+  services: readonly ScalableService[],
+  shapes: readonly WorkerShape[],
+): { readonly notices: readonly QueueNotice[]; readonly stuckJobs: number } {
+  const byMismatch = Map.groupBy(
+    unschedulable,
+    (jobs) => findMismatch(jobs, services, shapes) ?? findShortage(jobs, shapes),
   )
+  const byCause = Map.groupBy(blocked, ({ cause }) => cause)
+  const notices = [
+    ...Array.from(byMismatch, ([code, jobs]) => noticeOf(code, jobs, FORMATTERS[code](jobs, shapes, services))),
+    ...(stalled.length === 0 ? [] : [noticeOf('stalled', stalled, formatStalled(stalled))]),
+    ...Array.from(byCause, ([cause, jobs]) =>
+      noticeOf(cause, jobs, `${formatCount(countOf(jobs), 'job')} cannot start: ${formatPendingCause(cause)}`),
+    ),
+  ]
+  // A cloud's capacity may return.
+  const retried = [...(byMismatch.get('no-capacity') ?? []), ...(byMismatch.get('no-single-cloud') ?? [])]
+  return { notices, stuckJobs: countOf(unschedulable) + countOf(stalled) - countOf(retried) }
+}
+
+function noticeOf(code: string, [first]: readonly Pick<WaitingJobs, 'origin'>[], message: string): QueueNotice {
+  return { code, message, ...(first?.origin && { job: first.origin.job }) }
+}
+
+function findShortage(jobs: WaitingJobs, shapes: readonly WorkerShape[]): Mismatch {
+  const { machines = 1, inOneCloud } = jobs
+  const fitting = shapesFor(jobs, shapes)
+  if (inOneCloud === true && maxConcurrentWorkers(fitting, 'maxCountNow') >= machines) return 'no-single-cloud'
+  if (fitting.length > 0)
+    return maxConcurrentWorkers(fitting, 'maxCount') < machines ? 'too-many-machines' : 'no-capacity'
+  const isAnyLargeEnough = shapes.some((shape) => matchesGpus(shape, jobs) && isLargeEnough(shape, jobs))
+  return isAnyLargeEnough ? 'missing-features' : 'too-much-memory'
+}
+
+function formatStalled(jobs: readonly WaitingJobs[]): string {
+  return `${formatCount(countOf(jobs), 'job')} did not start on idle workers, so no more are launched. Check the requirements and the user's limits, then change the job or submit it again`
+}
+
+function formatMissingFeatures(jobs: readonly WaitingJobs[]): string {
+  const example = jobs[0]?.needs?.map((featureSet) => featureSet.join(' and ')).join(' or ')
+  return `no worker meets the requirements of ${formatCount(countOf(jobs), 'job')}${example ? ` (such as ${example})` : ''}. Compare what the jobs request with what the workers provide`
 }
 
 /** Finds out whether no service has the right GPUs for the jobs, or enough job slots among those that do. */
 function findMismatch(jobs: WaitingJobs, services: readonly ScalableService[], shapes: readonly WorkerShape[]) {
   if (jobs.gpus === undefined) {
     if (serviceForJob(services, jobs.slots) !== undefined) return undefined
-    return services.some(({ slots, max }) => slots >= jobs.slots && max > 0) ? 'noGpus' : 'slots'
+    return services.some(({ slots, max }) => slots >= jobs.slots && max > 0) ? 'only-gpu-workers' : 'too-many-cpus'
   }
   const matching = shapes.filter((shape) => matchesGpus(shape, jobs))
-  if (matching.length === 0) return 'gpus'
-  return matching.some(({ service, cloud }) => slotsIn(service, cloud) >= jobs.slots) ? undefined : 'slots'
+  if (matching.length === 0) return 'missing-gpus'
+  return matching.some(({ service, cloud }) => slotsIn(service, cloud) >= jobs.slots) ? undefined : 'too-many-cpus'
 }
 
 function formatMissingGpus(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
@@ -122,6 +153,6 @@ function formatTooMuchMemory(jobs: readonly WaitingJobs[], shapes: readonly Work
   return `${TOO_LARGE}: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${LARGER_FLAVOR_HINT}`
 }
 
-function countOf(waiting: readonly WaitingJobs[]): number {
+function countOf(waiting: readonly Pick<WaitingJobs, 'jobs'>[]): number {
   return waiting.reduce((sum, { jobs }) => sum + jobs, 0)
 }

@@ -10,14 +10,16 @@ const CROWDING_TIMEOUT_MS = 60_000
 
 /**
  * Moves the workers that their agents report as unusable from the queue's workers to its unlisted ones. A queue may
- * list such a worker as idle for a long time.
+ * list such a worker as idle for a long time. Cordoned workers count as unusable too, so that no job waits for them.
  */
 export function withoutUnusableWorkers(input: AutoscalerInput): {
   readonly input: AutoscalerInput
   readonly unusable: readonly WorkerId[]
 } {
   const { queue } = input
-  const unusable = reportedWorkers(input, 'unusable')
+  const cordoned = queue?.unlisted.filter(({ isCordoned }) => isCordoned) ?? []
+  const reported = [...reportedWorkers(input, 'unusable'), ...cordoned]
+  const unusable = [...new Map(reported.map((worker) => [workerKey(worker), worker])).values()]
   if (queue === undefined || unusable.length === 0) return { input, unusable: [] }
   const keys = new Set(unusable.map(workerKey))
   const isOther = (worker: WorkerId) => !keys.has(workerKey(worker))
@@ -39,13 +41,14 @@ export function unlistedToRemove(
   unlistedSince: ReadonlyMap<string, number>,
 ): readonly WorkerId[] {
   const { now, queue } = input
+  if (queue?.isIncomplete === true) return []
   const crowded = unusable.length === 0 ? [] : crowdedServices(input)
   const crowding = new Set(unusable.filter(({ service }) => crowded.includes(service)).map(workerKey))
   const installing = new Set(reportedWorkers(input, 'installing').map(workerKey))
   const retained = new Set(queue?.retained?.map(workerKey))
   return (queue?.unlisted ?? []).filter((worker) => {
     const key = workerKey(worker)
-    if (installing.has(key) || retained.has(key)) return false
+    if (installing.has(key) || retained.has(key) || worker.isCordoned === true) return false
     return (
       now - (unlistedSince.get(key) ?? now) >=
       stretched(input, crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)

@@ -13,6 +13,8 @@ export interface WorkerShape {
   readonly maxCount: number
   /** Maximum number that the cloud currently has capacity for; absent if unknown. */
   readonly maxCountNow?: number
+  /** True if the cloud has no such worker, and cannot launch one now. */
+  readonly isUnobtainable?: boolean
   /** CPUs of the cloud's flavor, which can exceed the service's job slots; absent if unknown. */
   readonly cpus?: number
   /** Memory available to jobs; undefined if unknown. */
@@ -65,8 +67,13 @@ export function sizedServices(input: ShapeInput): readonly ScalableService[] {
     const slotsByCloud = new Map(clouds.map((cloud) => [cloud, slotsPerVm ?? (flavorIn(cloud)?.cpus || service.slots)]))
     const slotCounts = new Set(slotsByCloud.values())
     const memories = clouds.flatMap((cloud) => flavorIn(cloud)?.memoryMiB ?? [])
+    const prices = clouds.flatMap((cloud) => {
+      const price = flavorIn(cloud)?.price
+      return price === undefined ? [] : [[cloud, price] as const]
+    })
     return {
       ...service,
+      ...(prices.length > 0 && { prices: new Map(prices) }),
       slots: Math.max(...slotCounts),
       ...(slotCounts.size > 1 && { slotsByCloud }),
       ...(memories.length > 0 && { memoryMiB: Math.min(...memories) }),
@@ -89,9 +96,16 @@ export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonl
           const expected = expectedResources(service.name, cloud, input)
           const observed = shapes.get(`${service.name} ${cloud}`)
           const seen = observed?.expected === JSON.stringify(expected) ? observed.seen : undefined
-          const { cpus } = reportedState(service.name, cloud, input) ?? {}
+          const { cpus, refusal, live = 0, provisioning = 0 } = reportedState(service.name, cloud, input) ?? {}
           const maxCount = Math.min(max, service.max)
-          return { service, cloud, maxCount, ...(cpus !== undefined && { cpus }), ...(seen ?? expected) }
+          return {
+            service,
+            cloud,
+            maxCount,
+            ...(cpus !== undefined && { cpus }),
+            ...(refusal !== undefined && live + provisioning === 0 && { isUnobtainable: true }),
+            ...(seen ?? expected),
+          }
         }),
     )
 }

@@ -10,6 +10,8 @@ export interface ScalableService {
   readonly slots: number
   /** Job slots per machine by cloud name; absent if they are the same in all clouds. */
   readonly slotsByCloud?: ReadonlyMap<string, number>
+  /** Hourly price of one machine by cloud name, each in its cloud's currency; absent if no cloud has one. */
+  readonly prices?: ReadonlyMap<string, number>
   /** Minimum memory of the service's flavor. */
   readonly memoryMiB?: number | undefined
   /** Minimum number of GPUs. Only jobs that request GPUs start such a service. */
@@ -50,17 +52,21 @@ export function slotsIn(service: ScalableService, cloud: string): number {
   return service.slotsByCloud?.get(cloud) ?? service.slots
 }
 
-/** The smallest service without GPUs whose machines have at least this many job slots; undefined if there is none. */
+/** The cheapest service without GPUs whose machines have at least this many job slots; undefined if there is none. */
 export function serviceForJob(services: readonly ScalableService[], slots: number): ScalableService | undefined {
   return services
     .filter((service) => service.slots >= slots && service.max > 0 && service.gpus === undefined)
-    .toSorted(bySize)[0]
+    .toSorted(byCost)[0]
 }
 
-/** Sorts services by GPUs, then by job slots per machine, then by memory. */
-export function bySize(left: ScalableService, right: ScalableService): number {
+/** Sorts services by their price in the first cloud that has one for both, and otherwise by GPUs, job slots and memory. */
+export function byCost(left: ScalableService, right: ScalableService): number {
+  const cloud = left.prices?.keys().find((name) => right.prices?.has(name)) ?? ''
   return (
-    (left.gpus ?? 0) - (right.gpus ?? 0) || left.slots - right.slots || (left.memoryMiB ?? 0) - (right.memoryMiB ?? 0)
+    (left.prices?.get(cloud) ?? 0) - (right.prices?.get(cloud) ?? 0) ||
+    (left.gpus ?? 0) - (right.gpus ?? 0) ||
+    left.slots - right.slots ||
+    (left.memoryMiB ?? 0) - (right.memoryMiB ?? 0)
   )
 }
 

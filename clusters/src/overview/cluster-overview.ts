@@ -78,10 +78,10 @@ function jobsOf({ definition, deployment, status, now }: OverviewInput): Cluster
   const reports = deployment.clouds.flatMap((cloud) => {
     if (cloud.queue === undefined) return []
     const staleSince = cloud.queue.staleSince ?? offlineSince(cloud, deployment) ?? downSince
-    const { jobs, list, usage } = cloud.queue
+    const { jobs, list, usage, notices } = cloud.queue
     // A head that sleeps into the next month leaves its last report behind.
     const isThisMonth = `${usage?.month}-01` === firstDayOf({ per: 'month' }, now)
-    return [{ ...jobs, ...withoutUndefined({ list, usage: isThisMonth ? usage : undefined, staleSince }) }]
+    return [{ ...jobs, ...withoutUndefined({ list, notices, usage: isThisMonth ? usage : undefined, staleSince }) }]
   })
   const timeOf = (staleSince?: string) => (staleSince === undefined ? Number.MAX_SAFE_INTEGER : Date.parse(staleSince))
   return reports.toSorted((left, right) => timeOf(right.staleSince) - timeOf(left.staleSince))[0]

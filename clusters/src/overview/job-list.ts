@@ -1,22 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { type ListedJob, MAX_JOB_TEXT, MAX_LISTED_JOBS } from '@muster/protocol/wire/clusters/jobs.ts'
-
-/** Slurm's reasons for a pending job. Its own text is not passed on, because that can be a message with a path. */
-const REASONS: readonly (readonly [RegExp, string])[] = [
-  [
-    /^(None|Resources|PartitionConfig|PartitionNodeLimit|ReqNodeNotAvail|NodeDown|Nodes required)/,
-    'waits for a worker',
-  ],
-  [/^Priority/, 'other jobs are ahead of it'],
-  [/^DependencyNever/, 'a job that it depends on has failed'],
-  [/^Dependency/, 'waits for another job'],
-  [/^BeginTime/, 'waits for its start time'],
-  [/held|^JobHold/i, 'held until it is released'],
-  [/^BadConstraints/, 'no worker fits it'],
-  [/^PartitionTimeLimit/, 'its time limit is too long'],
-  [/^JobArrayTaskLimit/, 'its array is at its limit of running tasks'],
-  [/^(Assoc|QOS)/, 'its user has reached a limit'],
-]
+import { type ListedJob, MAX_JOB_TEXT, MAX_LISTED_JOBS, type QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
+import { parsePendingReason } from '../queue/pending-reasons.ts'
 
 /**
  * Parses a job's ID, user, state, times of submission and start in epoch seconds, machines and reason. They are in
@@ -33,8 +17,8 @@ export function parseListedJob(fields: readonly string[]): ListedJob | undefined
   if (!/^[A-Z_]+$/.test(state)) return undefined
   const job = { id, user, state: state.toLowerCase(), since: new Date(Number(seconds) * 1000).toISOString() }
   if (!isPending) return { ...job, where, reason: '' }
-  const explained = REASONS.find(([pattern]) => pattern.test(reason))?.[1]
-  return { ...job, where: '', reason: explained ?? /^[A-Za-z]+$/.exec(reason)?.[0] ?? 'see "squeue" on the head' }
+  // Of an unknown reason, only the start is passed on, because it can be a message with a path.
+  return { ...job, where: '', reason: parsePendingReason(reason) ?? /^[A-Za-z ]*/.exec(reason)?.[0] ?? '' }
 }
 
 /** Takes jobs from each user and state in turn, so that a sweep hides nobody. They keep their order, with the pending ones last. */
@@ -44,4 +28,10 @@ export function selectJobs<Job extends ListedJob>(jobs: readonly Job[]): Job[] {
   const chosen = new Set(turns.flat().slice(0, MAX_LISTED_JOBS))
   const rank = ({ state }: Job) => Number(state === 'pending')
   return jobs.filter((job) => chosen.has(job)).sort((left, right) => rank(left) - rank(right))
+}
+
+/** Formats a notice about the queue as a sentence. */
+export function formatQueueNotice({ message, job }: QueueNotice): string {
+  const sentence = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.?$/, '.')}`
+  return printable(job === undefined ? sentence : `${sentence} See job ${job}.`)
 }

@@ -317,6 +317,11 @@ function assessHealth(machine: MachineReport, inputs: MachineInputs): Assessment
       ? assess('starting', 'progress', closed.message, closed.since)
       : assess('degraded', 'fault', closed.message, closed.since, { text })
   }
+  const cordoned = conditionOf(machine, 'queue-cordoned')
+  if (cordoned !== undefined) {
+    const text = 'It keeps running, and counts against "max", until you resume it in the batch system or replace it.'
+    return assess('degraded', 'fine', cordoned.message, cordoned.since, { text })
+  }
   const pending = conditionOf(machine, 'probe-pending', 'queue-pending')
   const timeoutMs = stretched(inputs, pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS)
   const overdue = pending !== undefined && now - Date.parse(pending.since) >= timeoutMs ? pending : undefined

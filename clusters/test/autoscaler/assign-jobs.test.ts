@@ -7,7 +7,7 @@ import {
   INITIAL_AUTOSCALER_STATE,
   type QueueWorker,
 } from '../../src/autoscaler/autoscaler.ts'
-import type { WaitingJobs } from '../../src/autoscaler/queue-report.ts'
+import type { BlockedJobs, WaitingJobs } from '../../src/autoscaler/queue-report.ts'
 import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
 /** The workers have 6800 and 54,400 MiB available for jobs. */
@@ -32,6 +32,7 @@ interface Scene {
   readonly responses?: Readonly<Record<string, Partial<ScaleResponse>>>
   readonly state?: AutoscalerState
   readonly now?: number
+  readonly blocked?: BlockedJobs[]
 }
 
 function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
@@ -48,13 +49,17 @@ function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
       { at: now, response: { number: 0, isReady: true, machines: 0, services, ...responses[name] } },
     ] as const
   })
-  const queue = { readAt: now, waiting, workers, unlisted: [] }
+  const queue = { readAt: now, waiting, blocked: scene.blocked, workers, unlisted: [] }
   const view = { now, startedAt: 0, definition: DEFINITION, queue, clouds: new Map(snapshot) }
   const decision = decideScaling(view, state)
   const counts = [...decision.targets].flatMap(([cloud, targets]) =>
     targets.flatMap(({ service, count }) => (count === 0 ? [] : [[`${service} ${cloud}`, count]])),
   )
-  return { ...decision, counts: Object.fromEntries(counts), why: decision.targets.get('a')?.[1]?.why }
+  return {
+    ...decision,
+    counts: Object.fromEntries(counts),
+    why: [...(decision.targets.get('a')?.[1]?.why ?? []), ...decision.notices.map(({ message }) => message)],
+  }
 }
 
 const jobs = (count: number, more: Partial<WaitingJobs> = {}): WaitingJobs => ({ slots: 1, jobs: count, ...more })
@@ -244,5 +249,58 @@ describe('features', () => {
   test('a feature that the workers turn out to lack launches no more of them', () => {
     const { state } = decide([], { workers: [worker({ service: 'large', cloud: 'b', features: ['b'] })] })
     expect(decide([jobs(1, { needs: [['b', 'fast']] })], { state }).counts).toEqual({})
+  })
+})
+
+describe('jobs of mixed sizes', () => {
+  const workersWith = (service: string, ...used: number[]) =>
+    used.map((usedSlots, slot) => ({ service, cloud: 'a', slot, slots: 4, usedSlots }))
+
+  test.each<[string, Partial<WaitingJobs>, number[], number]>([
+    ['free slots that are scattered', { slots: 3 }, [3, 3, 3], 4],
+    ['an exclusive job', { isExclusive: true }, [1], 2],
+    ['an excluded worker', { excluded: ['small-a-0'] }, [0], 2],
+    ['a parallel job that fits beside others', { machines: 2 }, [3, 3], 2],
+    ['a parallel job that lacks one worker', { machines: 3 }, [3, 0, 4], 4],
+  ])('%s', (_, job, used, count) => {
+    expect(decide([jobs(1, job)], { workers: workersWith('small', ...used) }).counts).toEqual({ 'small a': count })
+  })
+
+  test('a job uses a free slot of another type instead of a new worker', () => {
+    expect(decide([jobs(2)], { workers: workersWith('large', 2) }).counts).toEqual({ 'large a': 1 })
+  })
+
+  test('a job gets the cheapest type that its partition allows, and that is to be had', () => {
+    const prices = { 'large a': { price: 1 }, 'small a': { price: 2 } }
+    const refusals = Object.fromEntries(['a', 'b', 'c'].map((cloud) => [`small ${cloud}`, { refusal: 'no capacity' }]))
+    expect(decide([jobs(1)], { states: prices }).counts).toEqual({ 'large a': 1 })
+    expect(decide([jobs(1)], { states: refusals }).counts).toEqual({ 'large a': 1 })
+    expect(decide([jobs(1, { only: [{ service: 'large', cloud: 'b' }] })]).counts).toEqual({ 'large b': 1 })
+  })
+
+  const origin = { job: '7', digest: 'first' }
+  const anHourOf = (waiting: readonly WaitingJobs[], scene: Scene) =>
+    decide(waiting, { ...scene, state: decide(waiting, scene).state, now: 3_600_000 })
+
+  test('a job that stays pending beside an idle worker launches no other until it changes, even under a new head', () => {
+    const job = jobs(1, { origin })
+    const { state } = anHourOf([job], { workers: workersWith('small', 0) })
+    const later = decide([job], { state, now: 99_000_000 })
+    expect(later).toMatchObject({ notices: [{ code: 'stalled', job: '7' }], stuckJobs: 1 })
+    expect(later.counts).toEqual({})
+    expect(decide([job], { responses: { b: { stalled: [...(state.stalls.stalled ?? [])] } } }).counts).toEqual({})
+    expect(decide([jobs(1, { origin: { ...origin, digest: 'changed' } })], { state }).counts).toEqual({ 'small a': 1 })
+  })
+
+  test('a job that exceeded a limit launches nothing when its reason disappears with the last worker', () => {
+    const { state } = decide([], { blocked: [{ cause: 'exceeds-limit', jobs: 1, origin }] })
+    expect(decide([jobs(1, { origin })], { state, now: 25_000 }).counts).toEqual({})
+    expect(decide([jobs(1, { origin })], { state, now: 5_000 }).counts).toEqual({ 'small a': 1 })
+  })
+
+  test('while a parallel job gathers its workers, they stay, and no job stalls', () => {
+    const scene = { workers: workersWith('small', 0), states: { 'small a': { provisioning: 2 } } }
+    const { state, targets } = anHourOf([jobs(1), jobs(1, { machines: 2, origin })], scene)
+    expect([state.stalls.stalled?.size, targets.get('a')?.[1]?.idle]).toEqual([0, []])
   })
 })

@@ -77,7 +77,7 @@ test('jobs launch the smallest machines that can run them, spread by weight', ()
 })
 
 test('jobs that no worker can run launch nothing, and the reason is reported', () => {
-  const queue = { ...waiting(17, 3), unfit: 1 }
+  const queue = { ...waiting(17, 3), blocked: [{ cause: 'no-fit', jobs: 1 }] }
   const { counts, targets } = decide({ queue, clouds: new Map([['a', snapshot()]]) })
   expect(counts).toEqual({ a: { small: 0, large: 0 } })
   expect(targets.get('a')?.[0]?.why).toEqual([

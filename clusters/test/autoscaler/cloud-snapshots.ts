@@ -79,7 +79,7 @@ export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation:
   return {
     ...decision,
     counts: Object.fromEntries(targets.map(({ cloud, count }) => [cloud, count])),
-    why: targets[0]?.why,
+    why: [...(targets[0]?.why ?? []), ...decision.notices.map(({ message }) => message)],
   }
 }
 

@@ -23,14 +23,15 @@ function jobDetails(): JobDetails {
   const since = new Date(Date.now() - 3 * 3_600_000).toISOString()
   const jobs = [
     { id: '41_7', user: 'ann', state: 'running', since, where: 'worker-north-7', reason: '' },
-    { id: '41_[401-1649]', user: 'ann', state: 'pending', since, where: '', reason: 'other jobs are ahead of it' },
-    { id: '42', user: 'emmy', state: 'pending', since, where: '', reason: 'waits for a worker' },
+    { id: '41_[401-1649]', user: 'ann', state: 'pending', since, where: '', reason: 'priority' },
+    { id: '42', user: 'emmy', state: 'pending', since, where: '', reason: 'worker' },
   ]
   const people = [
     { user: 'ann', coreSeconds: 4_320_000 },
     { user: 'emmy', coreSeconds: 9000 },
   ]
-  return { list: { jobs, more: 399 }, usage: { month: new Date().toISOString().slice(0, 7), people } }
+  const notices = [{ code: 'partition-closed', message: '1 job cannot start: its partition is closed', job: '43' }]
+  return { list: { jobs, more: 399 }, notices, usage: { month: new Date().toISOString().slice(0, 7), people } }
 }
 
 /** In each cloud, workers 0 to 199 are busy, 200 has failed, 201 to 205 are starting, and the others are idle. */

@@ -25,6 +25,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     await page.goto(`/clusters/${lab.id}`)
     expect(await region('Connect').textContent()).toContain('@192.0.2.1')
     expect(await region('Jobs').textContent()).toMatch(/400 running.*1,250 pending/)
+    await page.getByText('its partition is closed. See job 43.').waitFor()
     expect(await region('Queue').textContent()).toMatch(/annrunning for 3 hworker-north-7.*emmy.*waits for a worker/)
     expect(await region('Usage by person').textContent()).toContain('ann1,200 core-hours')
     expect(await region('Cost now').textContent()).toMatch(/5.00 EUR\/h.*At most 8.00 EUR\/h/)

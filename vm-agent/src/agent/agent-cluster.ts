@@ -176,7 +176,10 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch })
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })
-  const sleep = createSleepService({ ...batchDeps, setup, isApplying: gate.isApplying }, membership)
+  const sleep = createSleepService(
+    { ...batchDeps, setup, isApplying: gate.isApplying, stuckJobs: demand.stuckJobs },
+    membership,
+  )
   const lease = openLease(deps, gate, membership)
   const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(
     ({ service }) => service,

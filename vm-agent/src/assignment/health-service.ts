@@ -47,6 +47,7 @@ const MAX_PORTS = 64
 
 const CONDITION_TYPES = {
   pending: 'queue-pending',
+  cordoned: 'queue-cordoned',
   'cut-off': 'dependency-unreachable',
   unusable: 'queue-unusable',
 } as const satisfies Record<Exclude<WorkerCheck['state'], 'usable'>, Condition['type']>
@@ -54,7 +55,7 @@ const CONDITION_TYPES = {
 type Finding = Omit<Condition, 'since'>
 
 function isFailing(type: Condition['type']): boolean {
-  return type !== 'queue-pending' && type !== 'backup-scheduled' && type !== 'storage-low'
+  return type !== 'queue-pending' && type !== 'queue-cordoned' && type !== 'backup-scheduled' && type !== 'storage-low'
 }
 
 /** Missing limits are reported, but are no failure. */

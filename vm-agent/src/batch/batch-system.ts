@@ -47,8 +47,12 @@ export interface QueueDeps {
 
 /** The head's access to a batch system. It may keep state between calls. */
 export interface BatchQueue {
-  /** Lists the pending jobs and the machines. Called every few seconds. @throws {QueueError} */
-  read(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
+  /**
+   * Lists the pending jobs and the machines. Called every few seconds.
+   * @param unserved - the origins' digests of the jobs that get no workers, and so must not use up their users' limits
+   * @throws {QueueError}
+   */
+  read(demand: Demand, signal: AbortSignal, unserved?: ReadonlySet<string>): Promise<QueuePoll>
   /** Without it, the Overview shows only how many jobs there are. */
   readonly describe?: DescribeJobs
   /**

@@ -7,7 +7,7 @@ import { batchSystemFor } from './registry.ts'
 /** Forwards each call to the `BatchQueue` of the batch system that `demand` names. Unsupported calls do nothing. */
 export interface QueueClient {
   /** See `BatchQueue.read`. */
-  readQueue(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
+  readQueue(demand: Demand, signal: AbortSignal, unserved?: ReadonlySet<string>): Promise<QueuePoll>
   /** See `BatchQueue.describe`. */
   describeJobs(demand: Demand, totals: QueuePoll['totals'], signal: AbortSignal): Promise<JobDetails | undefined>
   /** See `BatchQueue.removeMachines`. */
@@ -25,7 +25,7 @@ export function createQueueClient(deps: QueueDeps): QueueClient {
     return queue
   }
   return {
-    readQueue: async (demand, signal) => (await queueFor(demand)).read(demand, signal),
+    readQueue: async (demand, signal, unserved) => (await queueFor(demand)).read(demand, signal, unserved),
     describeJobs: async (demand, totals, signal) => (await queueFor(demand)).describe?.(totals, signal),
     removeMachines: async (demand, addresses, signal) => (await queueFor(demand)).removeMachines?.(addresses, signal),
     reconcilePlaceholders: async (demand, shapes, signal) =>

@@ -15,7 +15,17 @@ export interface SummedJobs {
 export function sumWaiting(waiting: readonly WaitingJobs[]): SummedJobs {
   const kinds = new Map<string, WaitingJobs>()
   for (const one of waiting) {
-    const key = JSON.stringify([one.slots, one.machines, one.inOneCloud, one.memoryMiB, one.gpus, one.needs])
+    const key = JSON.stringify([
+      one.slots,
+      one.machines,
+      one.inOneCloud,
+      one.memoryMiB,
+      one.gpus,
+      one.needs,
+      one.isExclusive,
+      one.only,
+      one.origin ?? one.excluded,
+    ])
     kinds.set(key, { ...one, jobs: one.jobs + (kinds.get(key)?.jobs ?? 0) })
   }
   const kept: WaitingJobs[] = []

@@ -21,6 +21,12 @@ export interface DemandDeps {
   readonly isApplying: () => boolean
 }
 
+/** The autoscaler's service. */
+export interface DemandService extends Service {
+  /** See `ScalingDecision`. */
+  stuckJobs(): number
+}
+
 /** Interval at which a machine of a fixed service polls a queue that has no `demand`, or checks whether it has one. */
 const UNSCALED_INTERVAL_MS = 5_000
 
@@ -28,10 +34,21 @@ const UNSCALED_INTERVAL_MS = 5_000
  * Runs the autoscaler if this machine is the head. Other machines never load its code. A head without `demand` only
  * polls its queue; see `BatchSystem.isHead`.
  */
-export function createDemandService({ clock, log, root, batchCommands, membership, isApplying }: DemandDeps): Service {
+export function createDemandService({
+  clock,
+  log,
+  root,
+  batchCommands,
+  membership,
+  isApplying,
+}: DemandDeps): DemandService {
+  let stuckJobs = 0
+  const onStuckJobs = (count: number) => {
+    stuckJobs = count
+  }
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
-    return openQueueFollower(clock, log, isApplying, batchCommands)
+    return openQueueFollower({ clock, log, isApplying, onStuckJobs }, batchCommands)
   }
   let pollUnscaled: ReturnType<typeof import('./open-queue-follower.ts').openUnscaledQueue> | undefined
   const pollOwnQueues = async (signal: AbortSignal) => {
@@ -46,6 +63,7 @@ export function createDemandService({ clock, log, root, batchCommands, membershi
   }
   return {
     name: 'demand',
+    stuckJobs: () => stuckJobs,
     async run({ signal, ready }) {
       const changed = createNotifier()
       const stop = membership.onChange(changed.notify)

@@ -3,21 +3,18 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createQueueClient } from '../batch/queue-client.ts'
 import { createQueueProgramRunner, QueueError } from '../batch/queue-program.ts'
 import { createScaleRequestSender } from './peer-requests.ts'
-import { createQueueFollower, type FollowQueue } from './queue-follower.ts'
+import { createQueueFollower, type FollowQueue, type QueueFollowerDeps } from './queue-follower.ts'
 import { createDefinitionReader } from './read-definition.ts'
 
 /** Creates the queue follower that uses this machine's batch system and mesh. */
 export function openQueueFollower(
-  clock: Clock,
-  log: Log,
-  isApplying: () => boolean,
+  deps: Pick<QueueFollowerDeps, 'clock' | 'log' | 'isApplying' | 'onStuckJobs'>,
   batchCommands?: string,
 ): FollowQueue {
+  const { clock, log } = deps
   const run = createQueueProgramRunner(clock, batchCommands)
   return createQueueFollower({
-    clock,
-    log,
-    isApplying,
+    ...deps,
     readDefinition: createDefinitionReader(clock),
     sendScaleRequest: createScaleRequestSender(clock),
     ...createQueueClient({ clock, log, run }),

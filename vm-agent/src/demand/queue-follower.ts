@@ -12,7 +12,8 @@ import { findQueueService } from '@muster/clusters/definition/scalable-services.
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { JobDetails } from '@muster/protocol/wire/clusters/jobs.ts'
+import { MAX_STALLED, type ScaleRequest, type ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -42,6 +43,8 @@ export interface QueueFollowerDeps {
   readonly describeJobs?: QueueClient['describeJobs']
   /** Whether a context is being applied, which may be installing the batch system. */
   readonly isApplying?: () => boolean
+  /** Receives `stuckJobs` of each decision. */
+  readonly onStuckJobs?: (count: number) => void
 }
 
 /** When to poll the queue next. */
@@ -85,6 +88,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   const { clock, log, readDefinition, sendScaleRequest, readQueue, removeMachines, reconcilePlaceholders } = deps
   const snapshots = new Map<string, CloudSnapshot>()
   let memory: AutoscalerState = INITIAL_AUTOSCALER_STATE
+  let unserved: ScalingDecision['unserved'] = new Set()
   let problem = ''
   let hasResponded = false
   /** From the last poll; see `unreachableMachines`. */
@@ -97,6 +101,12 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let decideAt = startedMs
   /** Set while all cloud agents have acknowledged the current decision. */
   let settled: SettledClouds | undefined
+
+  const adopt = (decision: ScalingDecision) => {
+    memory = decision.state
+    unserved = decision.unserved
+    deps.onStuckJobs?.(decision.stuckJobs)
+  }
 
   /** Tries a cloud's agents in turn until one responds. */
   const sendToCloud = async (
@@ -119,7 +129,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     unreachable = []
     if (demand === undefined) return undefined
     try {
-      const report = await readQueue(demand, signal)
+      const report = await readQueue(demand, signal, unserved)
       const members = withClusterAddresses(session.mesh.members(), session.mesh.definition()?.network)
       const reading = queueReading(report, members, clock.now())
       unreachable = unreachableMachines(report.awaited ?? [], members)
@@ -182,7 +192,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       { now, timeoutFactor: clock.timeoutFactor, startedAt, definition, queue: reading, clouds: snapshots },
       memory,
     )
-    memory = decision.state
+    adopt(decision)
+    const stalled = [...(memory.stalls.stalled ?? [])].slice(0, MAX_STALLED)
     const explain = (target: ScaleTarget) =>
       problem === '' ? target : { ...target, why: [problem.slice(0, MAX_REASON_LENGTH), ...target.why.slice(1)] }
     await sendToAll((cloud) => {
@@ -197,13 +208,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
         targets: targets.map(explain),
         allowances: [...decision.allowances],
         ...(phase === undefined ? {} : { phase }),
-        ...(reading === undefined
-          ? {}
-          : {
-              loads: serviceLoads(decision, reading, cloud),
-              workers: queueMembersIn(reading, cloud),
-              activity: { ...queueActivityIn(reading, cloud), ...details },
-            }),
+        ...(stalled.length > 0 && { stalled }),
+        ...(reading && describeQueue(decision, reading, cloud, details)),
         ...(problem === '' ? {} : { problem: problem.slice(0, 1000) }),
       }
     })
@@ -230,7 +236,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     )
     if (decision.quietMs === 0 || !isSameJson(decisionKeyOf(definition, decision, reading), settled?.decisionKey))
       return undefined
-    memory = decision.state
+    adopt(decision)
     return Math.min(decision.quietMs, leftMs)
   }
 
@@ -256,6 +262,23 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     }
     return nextPoll(restMs, nextMs)
   }
+}
+
+function describeQueue(
+  decision: ScalingDecision,
+  reading: QueueSnapshot,
+  cloud: string,
+  details: JobDetails | undefined,
+): Pick<ScaleRequest, 'loads' | 'workers' | 'activity'> {
+  const loads = serviceLoads(decision, reading, cloud)
+  const demanded = loads.filter(({ waiting }) => waiting > 0).map(({ service }) => service)
+  const activity = {
+    ...queueActivityIn(reading, cloud),
+    ...details,
+    ...(decision.notices.length > 0 && { notices: [...decision.notices] }),
+    ...(demanded.length > 0 && { demanded }),
+  }
+  return { loads, workers: queueMembersIn(reading, cloud), activity }
 }
 
 function nextPoll(restMs: number, decideMs: number): NextPoll {
@@ -291,7 +314,7 @@ interface SettledClouds {
  */
 function decisionKeyOf(
   { services }: ClusterDefinition,
-  { targets, phases, allowances, queues }: ScalingDecision,
+  { targets, phases, allowances, queues, notices }: ScalingDecision,
   reading: QueueSnapshot | undefined,
 ): unknown {
   const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
@@ -306,7 +329,19 @@ function decisionKeyOf(
   const isShort = Array.from(queues.values(), ({ waiting, free }) => waiting > free)
   // Small job counts are displayed promptly. Large ones change with every poll, and can wait for the next regular request.
   const jobs = [reading?.totals?.running, reading?.totals?.pending].map((count = 0) => count.toPrecision(1))
-  return [jobs, counts, [...phases], allowances, unused, isShort, onSpot, reading?.workers.length, reading?.unlisted]
+  const codes = notices.map(({ code }) => code)
+  return [
+    jobs,
+    codes,
+    counts,
+    [...phases],
+    allowances,
+    unused,
+    isShort,
+    onSpot,
+    reading?.workers.length,
+    reading?.unlisted,
+  ]
 }
 
 /** Whether every cloud has responded since `since` and acknowledged the last targets. */

@@ -32,7 +32,7 @@ export function withClusterAddresses<Member extends Pick<MemberView, 'slot' | 'a
  * slot.
  */
 export function queueReading(
-  { waiting, machines, unfit, skipped, totals, unavailable = [], retained }: QueueReport,
+  { waiting, machines, blocked, notices, isIncomplete, skipped, totals, unavailable = [], retained }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
 ): QueueSnapshot {
@@ -52,7 +52,12 @@ export function queueReading(
     const there = address === '' ? undefined : byAddress.get(address)
     return there?.length === 1 ? there[0] : memberNamed(name)
   }
-  const reasons = new Map(unavailable.map(({ address = '', name = '', reason }) => [memberOf(address, name), reason]))
+  const reasons = new Map(
+    unavailable.map(({ address = '', name = '', reason, isCordoned }) => [
+      memberOf(address, name),
+      { reason, ...(isCordoned && { isCordoned }) },
+    ]),
+  )
   const known = new Map<Pick<MemberView, 'slot'>, QueueWorker>()
   for (const {
     address = '',
@@ -91,17 +96,16 @@ export function queueReading(
   return {
     readAt,
     waiting,
-    unfit,
+    blocked,
+    notices,
+    isIncomplete,
     skipped,
     totals,
     workers: [...known.values()],
     retained: retained?.flatMap(({ address = '', name = '' }) => memberOf(address, name) ?? []).map(slotOf),
     unlisted: workers
       .filter((member) => isReachable(member) && !known.has(member))
-      .map((member) => {
-        const reason = reasons.get(member)
-        return reason === undefined ? slotOf(member) : { ...slotOf(member), reason }
-      }),
+      .map((member) => ({ ...slotOf(member), ...reasons.get(member) })),
   }
 }
 
@@ -109,6 +113,8 @@ export function queueReading(
 export function queueMembersIn({ workers, unlisted }: QueueSnapshot, cloud: string): QueueMembers[] {
   const isHere = (worker: WorkerId) => worker.cloud === cloud
   const [listed, missing] = [workers.filter(isHere), unlisted.filter(isHere)]
+  const cordonedOf = (service: string) =>
+    missing.flatMap((worker) => (worker.service === service && worker.isCordoned ? worker.slot : []))
   return Array.from(new Set([...listed, ...missing].map(({ service }) => service)), (service) => ({
     service,
     accepting: listed
@@ -119,11 +125,15 @@ export function queueMembersIn({ workers, unlisted }: QueueSnapshot, cloud: stri
         own === service && reason !== undefined ? { slot, reason: shorten(printable(reason), MAX_REASON_LENGTH) } : [],
       )
       .slice(0, MAX_UNAVAILABLE),
+    ...(cordonedOf(service).length > 0 && { cordoned: cordonedOf(service) }),
   }))
 }
 
 /** Counts the cluster's jobs, and lists the busy workers of one cloud. */
-export function queueActivityIn({ totals, waiting, unfit = 0, workers }: QueueSnapshot, cloud: string): QueueActivity {
+export function queueActivityIn(
+  { totals, waiting, blocked = [], workers }: QueueSnapshot,
+  cloud: string,
+): QueueActivity {
   const byService = Map.groupBy(
     workers.filter((worker) => worker.cloud === cloud),
     ({ service }) => service,
@@ -131,7 +141,7 @@ export function queueActivityIn({ totals, waiting, unfit = 0, workers }: QueueSn
   return {
     jobs:
       totals === undefined
-        ? { pending: waiting.reduce((sum, { jobs }) => sum + jobs, unfit) }
+        ? { pending: [...waiting, ...blocked].reduce((sum, { jobs }) => sum + jobs, 0) }
         : { running: totals.running, pending: totals.pending },
     workers: Array.from(byService, ([service, members]) => ({
       service,

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { findQueueUse, QUEUE_USE_COMMANDS } from './queue-use.ts'
 
 /** Dependencies of `createUseCheck`. */
 export interface UseDeps {
@@ -11,6 +12,8 @@ export interface UseDeps {
   /** Runs a program. @returns its output; undefined if it failed */
   run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
   isApplying(): boolean
+  /** See `findQueueUse`. @default 0 */
+  stuckJobs?(): number
 }
 
 /** Finds what a shutdown would interrupt or miss. Undefined if the machine is idle. */
@@ -32,8 +35,6 @@ const IDLE_LOGIN = /^sshd[\w-]*: (?!root\b)[\w.-]+(@notty| \[(priv|postauth)\])?
 const MAINTENANCE = /^(muster-backup|restic|apt|apt-get|apt\.systemd\.dai|unattended-upgr|dpkg|dnf.*|yum|rpm)$/
 /** Where cron and at keep users' jobs, on Debian and on Enterprise Linux. */
 const SPOOLS = ['cron/crontabs', 'cron/atjobs', 'cron', 'at']
-/** Slurm's reasons for jobs that start only after somebody has logged in. */
-const BLOCKED = /held|DependencyNeverSatisfied|JobHoldMaxRequeue/i
 
 /** Creates the check. Work takes precedence over brief use, and that over what is scheduled. */
 export function createUseCheck(deps: UseDeps): CheckUse {
@@ -78,24 +79,17 @@ async function readProcesses(root: string): Promise<readonly Process[]> {
 }
 
 async function findJobs(
-  { run }: UseDeps,
+  { run, stuckJobs }: UseDeps,
   processes: readonly Process[],
   signal: AbortSignal,
 ): Promise<MachineUse | undefined> {
   const isRunning = (daemon: string) => processes.some(({ name }) => name === daemon)
-  const unfinished = 'JobStatus < 3 || JobStatus > 5'
-  const lists = [
-    isRunning('slurmctld') ? await run(['squeue', '--noheader', '--all', '--format=%T %r'], signal) : '',
-    isRunning('condor_schedd')
-      ? await run(['condor_q', '-allusers', '-constraint', unfinished, '-autoformat', 'JobStatus'], signal)
-      : '',
-  ]
-  if (lists.includes(undefined)) return { kind: 'brief', reason: 'its queue does not respond' }
-  const jobs = lists
-    .flatMap((text) => text?.match(/\S.*/g) ?? [])
-    .filter((job) => job.startsWith('RUNNING') || !BLOCKED.test(job))
-  if (jobs.length === 0) return undefined
-  return jobs.every((job) => job === 'PENDING BeginTime')
+  const slurm = isRunning('slurmctld') ? await run(QUEUE_USE_COMMANDS.slurm, signal) : ''
+  const htcondor = isRunning('condor_schedd') ? await run(QUEUE_USE_COMMANDS.htcondor, signal) : ''
+  if (slurm === undefined || htcondor === undefined) return { kind: 'brief', reason: 'its queue does not respond' }
+  const use = findQueueUse(slurm, htcondor, stuckJobs?.() ?? 0)
+  if (use === undefined) return undefined
+  return use === 'scheduled'
     ? { kind: 'scheduled', reason: 'a job is waiting for its start time' }
     : { kind: 'work', reason: 'jobs are pending or running' }
 }

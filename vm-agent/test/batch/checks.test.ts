@@ -41,7 +41,8 @@ test.each<[Partial<Machine>, string, string?]>([
   [{ node: undefined }, 'unusable', 'MUNGE keys'],
   [{ node: '' }, 'pending', 'not registered'],
   [{ node: 'inval 0/0/2/2 Low RealMemory' }, 'unusable', 'invalid: Low RealMemory'],
-  [{ node: 'drained 0/0/2/2 broken disk' }, 'unusable', 'drained: broken disk'],
+  [{ node: 'drained 0/0/2/2 broken disk' }, 'cordoned', 'drained: broken disk'],
+  [{ node: 'drained 0/0/2/2 Epilog error' }, 'unusable', 'drained: Epilog error'],
   [{ node: 'idle* 0/2/0/2 none' }, 'unusable', 'not responding'],
 ])('a Slurm worker with %j is %s', async (change, state, message) => {
   const check = await createSlurmCheck(depsOf({ ...SLURM, ...change }))(signal)
@@ -135,7 +136,7 @@ test.each<[Partial<Machine>, string, string?]>([
   [{ programs: [], isInstalled: false }, 'unusable', 'not installed'],
   [{ node: undefined }, 'unusable', 'secrets'],
   [{ node: '' }, 'pending', 'not registered'],
-  [{ node: 'Drained\n' }, 'pending', 'Drained'],
+  [{ node: 'Drained\n' }, 'cordoned', 'condor_drain'],
 ])('an HTCondor worker with %j is %s', async (change, state, message) => {
   const machine = { programs: ['condor_master', 'condor_startd'], node: 'Unclaimed\n', ...change }
   const check = await createCondorCheck(depsOf(machine))(signal)
@@ -150,7 +151,7 @@ function startHead(source: string, outputs: Record<string, string>, blocked: Set
     ...{ clock, log: silentLog },
     connect: async ({ address }) => (blocked.has(address) ? 'timed out' : undefined),
     async run(argv) {
-      if (argv[0] === 'scontrol') updates.push(argv.slice(2).join(' '))
+      if (argv[1] === 'update') updates.push(argv.slice(2).join(' '))
       return outputs[argv.includes('--format=%t') ? 'states' : (argv[0] ?? '')] ?? ''
     },
   })

@@ -5,9 +5,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { createGpuCheck } from '../../src/batch/gpu-check.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../src/batch/htcondor/queue-report.ts'
 import { decodeSlurmQueue } from '../../src/batch/slurm/parse-queue.ts'
+import { jobLine, requestsIn } from './slurm/slurm-output.ts'
 
-const job = (state: string, cpus: number, nodes: number, fields: string) =>
-  `${state}|1|${cpus}|${nodes}|None|100M|cpu=1,mem=100M,node=1;${fields}|(null)\n`
+const job = (state: string, cpus: number, nodes: number, gpus: string) =>
+  jobLine({ state, nodeList: 'w1', cpus, nodes, gpus, memory: '100M', tres: 'cpu=1,mem=100M,node=1' })
 
 /** The fields are as Slurm 22.05.8 and 24.11.5 print them. */
 test.each([
@@ -26,7 +27,7 @@ test.each([
   ['--cpus-per-gpu=2', 1, 1, 'N/A;gres:gpu:2;N/A;N/A;gres:gpu:2;N/A;1;*', { slots: 4, gpus: { count: 2 } }],
   ['--mem-per-gpu=1G', 1, 1, 'gres/gpu:2;N/A;N/A;N/A;N/A;gres/gpu:1024;1;*', { memoryMiB: 2048, gpus: { count: 2 } }],
 ])('a Slurm job with %s', (_, cpus, nodes, fields, expected) => {
-  const { waiting } = decodeSlurmQueue(job('PD|', cpus, nodes, fields), '').report
+  const waiting = requestsIn(decodeSlurmQueue(job('PENDING', cpus, nodes, fields), '').report)
   expect(waiting).toEqual([{ slots: 1, jobs: 1, memoryMiB: 100, ...expected }])
 })
 
@@ -34,8 +35,8 @@ test("a Slurm node's GPUs are in use once their job is listed as running", () =>
   const node = 'w1|mix|1/1/0/2;gpu:t4:2;gpu:t4:1(IDX:0)|10.0.0.2|3000|100|(null)|6818|none\n'
   const machinesWith = (state: string) =>
     decodeSlurmQueue(job(state, 1, 1, 'N/A;gres:gpu:1;N/A;N/A;N/A;N/A;1;*'), node).report.machines
-  expect(machinesWith('PD|')).toMatchObject([{ gpus: { count: 2, model: 't4' }, usedGpus: 0 }])
-  expect(machinesWith('R|w1')).toMatchObject([{ slots: 2, usedGpus: 1 }])
+  expect(machinesWith('PENDING')).toMatchObject([{ gpus: { count: 2, model: 't4' }, usedGpus: 0 }])
+  expect(machinesWith('RUNNING')).toMatchObject([{ slots: 2, usedGpus: 1 }])
 })
 
 test('HTCondor jobs and machines report their GPUs', () => {

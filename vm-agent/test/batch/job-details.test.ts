@@ -30,7 +30,7 @@ test('a sweep hides nobody, no message is passed on, and a database that hangs d
   expect(details?.list?.jobs.at(-2)).toMatchObject({
     user: 'emmy',
     since: '1970-01-01T00:02:00.000Z',
-    reason: 'waits for a worker',
+    reason: 'worker',
   })
   expect(JSON.stringify(details)).not.toContain('sesame')
 })

@@ -7,6 +7,7 @@ import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../src/batch/htcondo
 import { formatNodeState } from '../../src/batch/slurm/node.ts'
 import { decodeSlurmQueue } from '../../src/batch/slurm/parse-queue.ts'
 import { queueReading } from '../../src/demand/queue-workers.ts'
+import { jobLine } from './slurm/slurm-output.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [{ name: 'worker', kind: 'scalable', max: 3 }],
@@ -35,9 +36,9 @@ function isRemoved(report: QueueReport, unusable: number[] = []): boolean {
   return target?.count === 0 || target?.idle.length !== 0
 }
 
-const slurmJob = (state: string) => `${state}|worker-a-0|7|1|1|None|1G|cpu=1,mem=1G,node=1|(null)\n`
-const slurm = (state: string, jobs = '', cpus = '0/2/0/2') =>
-  decodeSlurmQueue(jobs, `worker-a-0|${state}|${cpus}|10.0.0.2|4000|0|a|6818|none\n`).report
+const slurmJob = (state: string) => jobLine({ state, nodeList: 'worker-a-0' })
+const slurm = (state: string, jobs = '', cpus = '0/2/0/2', reason = 'none') =>
+  decodeSlurmQueue(jobs, `worker-a-0|${state}|${cpus}|10.0.0.2|4000|0|a|6818|${reason}\n`).report
 
 test.each(['mix-', 'mixed-', 'alloc+', 'mix@', 'alloc!', 'plnd', 'resv', 'block'])(
   'a Slurm node in the state %s accepts jobs',
@@ -49,7 +50,7 @@ test.each(['mix-', 'mixed-', 'alloc+', 'mix@', 'alloc!', 'plnd', 'resv', 'block'
 test.each(['mix-', 'mix*', 'alloc$', 'drng', 'drng@', 'failg', 'inval'])(
   'a Slurm node in the state %s is kept while either command shows a job',
   (state) => {
-    expect(isRemoved(slurm(state, slurmJob('R')))).toBe(false)
+    expect(isRemoved(slurm(state, slurmJob('RUNNING')))).toBe(false)
     expect(isRemoved(slurm(state, '', '1/1/0/2'))).toBe(false)
   },
 )
@@ -65,15 +66,31 @@ test.each(['maint', 'maint*', 'boot^', 'drain$', 'idle#', 'novel', 'novel*', 'id
 test.each(['down', 'down*', 'drain', 'drng', 'idle*', 'inval', 'fail', 'unk'])(
   'a Slurm node in the state %s is removed once its jobs have ended',
   (state) => {
-    expect(isRemoved(slurm(state, slurmJob('CG')))).toBe(true)
+    expect(isRemoved(slurm(state, slurmJob('COMPLETING')))).toBe(true)
   },
 )
 
 test('a suspended job keeps its node, and so does a job on a node that sinfo omits', () => {
   expect(isRemoved(slurm('idle'))).toBe(true)
-  expect(isRemoved(slurm('idle', slurmJob('S')))).toBe(false)
-  expect(isRemoved(decodeSlurmQueue(slurmJob('R'), '').report)).toBe(false)
+  expect(isRemoved(slurm('idle', slurmJob('SUSPENDED')))).toBe(false)
+  expect(isRemoved(decodeSlurmQueue(slurmJob('RUNNING'), '').report)).toBe(false)
 })
+
+test.each(['drain', 'down', 'down*', 'fail'])(
+  'a node in the state %s is kept if that was an administrator',
+  (state) => {
+    expect(isRemoved(slurm(state, '', '0/0/2/2', 'checking its disk'), [0])).toBe(false)
+    expect(isRemoved(slurm(state, '', '0/0/2/2', 'Kill task failed'), [0])).toBe(true)
+  },
+)
+
+test.each([slurmJob('NOVEL'), slurmJob('RUNNING').slice(0, 12), '{"jobs": []}'])(
+  'the output %j is quoted, and removes nothing',
+  (jobs) => {
+    expect([isRemoved(slurm('idle', jobs)), isRemoved(slurm('down', jobs))]).toEqual([false, false])
+    expect(slurm('idle', jobs).notices?.[0]?.message).toContain(jobs.slice(0, 5))
+  },
+)
 
 test('an unrecognized state is quoted', () => {
   expect(formatNodeState({ state: 'mix&', reason: 'none' })).toBe('the Slurm node is in the unrecognized state "mix&"')
@@ -89,7 +106,7 @@ test.each([
   ['Novel false 2 2 true', '', false],
   ['Owner false 2 2 true', '1 7 2 5 1 1 0 0 0 100/0 slot1_1@worker-a-0.lab - 0 -', false],
   ['Owner false 2 2 true', '', true],
-  ['Drained true 2 2 true', '', true],
+  ['Drained true 2 2 true', '', false],
 ])('an HTCondor slot "%s" with the jobs "%s" is removed: %s', (slot, jobs, expected) => {
   const machines = `worker-a-0.lab <10.0.0.2:9618> ${slot} 4000 4000 0 0\n`
   expect(isRemoved(decodeCondorQueue({ machines, jobs }, INITIAL_CONDOR_STATE, 0).report)).toBe(expected)

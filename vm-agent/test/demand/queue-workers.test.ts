@@ -117,7 +117,11 @@ test('each agent learns its busy workers, and running jobs are not guessed from 
     { address: '10.0.0.2', slots: 4, usedSlots: 0 },
     { address: '10.0.0.3', slots: 4, usedSlots: 3 },
   ]
-  const reading = queueReading({ waiting: [{ slots: 2, jobs: 5 }], unfit: 1, machines }, MEMBERS, 0)
+  const reading = queueReading(
+    { waiting: [{ slots: 2, jobs: 5 }], blocked: [{ cause: 'no-fit', jobs: 1 }], machines },
+    MEMBERS,
+    0,
+  )
   expect(queueActivityIn(reading, 'a')).toEqual({ jobs: { pending: 6 }, workers: [{ service: 'worker', busy: [1] }] })
   expect(queueActivityIn(reading, 'b').workers).toEqual([])
 })

@@ -76,9 +76,9 @@ test.each<[string, Files, (string | undefined)[]]>([
 })
 
 test.each([
-  ['PENDING JobHeldUser\nPENDING Resources\n', 'work'],
-  ['PENDING JobHeldUser\n', undefined],
-  ['PENDING BeginTime\n', 'scheduled'],
+  ['PENDING|1||JobHeldUser\nPENDING|2||Resources\n', 'work'],
+  ['PENDING|1||JobHeldUser\n', undefined],
+  ['PENDING|1||BeginTime\n', 'scheduled'],
   [null, 'brief'],
 ])('the use by the jobs %j', async (jobs, kind) => {
   const { isReady, use } = await startHead({}, jobs).check()

@@ -1,3 +1,4 @@
+import { formatPendingCause, needOf, parsePendingReason } from '@muster/clusters/queue/pending-reasons.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
@@ -100,13 +101,9 @@ function endOfCommand(exitCode: number): JobEnd {
   return { exitCode, message: `failed with exit code ${exitCode}`, ...(hint !== undefined && { hint }) }
 }
 
-/** Reasons for which the autoscaler launches a worker. An empty cluster reports PartitionConfig for every job. */
-const NEEDS_WORKER =
-  /^(None|Resources|Priority|PartitionConfig|PartitionNodeLimit|ReqNodeNotAvail|NodeDown|Nodes required|$)/
-
 /** Whether a job waits for a free or a new worker. */
 export function needsWorker({ state, reason }: JobStatus): boolean {
-  return state === 'PENDING' && NEEDS_WORKER.test(reason)
+  return state === 'PENDING' && (reason === '' || needOf(parsePendingReason(reason)) === 'worker')
 }
 
 /** Completes "Job 12 …" for a job that has not ended. Returns undefined for a passing state. */
@@ -119,16 +116,29 @@ export function formatProgress(status: JobStatus): string | undefined {
   if (state !== 'PENDING') return `is ${state.toLowerCase()}`
   // Between two tasks, none may be running.
   if (status.tasks !== undefined && status.tasks.done + status.tasks.failed > 0) return undefined
-  if (needsWorker(status)) return 'is waiting for a worker'
-  if (reason === 'BadConstraints') return 'cannot start: no worker of this cluster fits it. Cancel it, and request less'
-  if (reason === 'PartitionTimeLimit') return 'cannot start: its --time is longer than the partition allows. Cancel it'
   if (reason.startsWith('NoMatch'))
     return 'is waiting for a worker. "condor_q -better-analyze" on the cluster shows which ones match'
-  if (reason === 'JobHeld') return 'is held. It starts after "condor_release" on the cluster'
-  if (reason.startsWith('JobHeld')) return 'is held. It starts after "scontrol release" on the cluster'
-  if (reason === 'BeginTime') return 'is waiting for its start time'
-  if (/^(Assoc|QOS)/.test(reason)) return `is waiting, because you have reached a limit in Slurm (${reason})`
-  return `is waiting (${reason})`
+  return needsWorker(status) ? 'is waiting for a worker' : formatPending(reason)
+}
+
+function formatPending(reason: string): string {
+  const cause = parsePendingReason(reason)
+  switch (cause) {
+    case undefined:
+      return `is waiting (${reason})`
+    case 'no-fit':
+      return 'cannot start: no worker of this cluster fits it. Cancel it, and request less'
+    case 'time-limit':
+      return 'cannot start: its --time is longer than the partition allows. Cancel it'
+    case 'on-hold':
+      return `is held. It starts after "${reason === 'JobHeld' ? 'condor_release' : 'scontrol release'}" on the cluster`
+    case 'start-time':
+      return 'is waiting for its start time'
+    case 'at-limit':
+      return `is waiting, because you have reached a limit in Slurm (${reason})`
+    default:
+      return `${needOf(cause) === 'person' ? 'cannot start' : 'is pending'}: ${formatPendingCause(cause)} (${reason})`
+  }
 }
 
 /** Explains why none of the jobs that a job has submitted is running. Undefined if one is, or if there are none. */
@@ -136,10 +146,10 @@ export function explainPendingChildren({ state, children = [] }: JobStatus): str
   if (children.length === 0 || children.some((child) => child.state !== 'PENDING')) return undefined
   const reasons = [...new Set(children.map(({ reason }) => reason))].slice(0, 3)
   const pending = `None of the jobs that it has submitted can start yet (${reasons.join(', ')}).`
-  if (reasons.includes('DependencyNeverSatisfied'))
+  const causes = children.map(({ reason }) => parsePendingReason(reason))
+  if (causes.includes('failed-dependency'))
     return `${pending} One depends on a job that has failed, so cancel this run.`
-  const mayBlock =
-    state === 'RUNNING' && reasons.some((reason) => NEEDS_WORKER.test(reason) || /^(Assoc|QOS)/.test(reason))
+  const mayBlock = state === 'RUNNING' && causes.some((cause) => needOf(cause) === 'worker' || cause === 'at-limit')
   return mayBlock
     ? `${pending} If their parents occupy all job slots, they never will: run fewer parents at once.`
     : pending

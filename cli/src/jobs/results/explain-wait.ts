@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { NO_DEMAND } from '@muster/clusters/autoscaler/scale-up.ts'
-import { isAboutUnschedulableJobs, TOO_LARGE } from '@muster/clusters/autoscaler/unschedulable-jobs.ts'
+import { formatQueueNotice } from '@muster/clusters/overview/job-list.ts'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import type { QueueActivity } from '@muster/protocol/wire/clusters/scaling.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
@@ -16,7 +16,7 @@ import { isLocalCluster } from '../cluster/local-connection.ts'
 const TIMEOUT_MS = 10_000
 
 /** Returns what the coordinator knows about new workers, which the queue does not. Empty if it cannot be reached. */
-export async function explainWait(deps: CliDeps, host: string): Promise<readonly string[]> {
+export async function explainWait(deps: CliDeps, host: string, job: string): Promise<readonly string[]> {
   if (await isInvited(deps.environment.home, host)) return []
   const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
   try {
@@ -29,7 +29,9 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
     const isWorker = ({ service }: ServiceExplanation) =>
       definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
     const workers = explainCluster(definition, deployment, deployment.status).filter(isWorker)
-    return formatWait(workers, reference, await isLocalCluster(deps, host))
+    const queues = deployment.clouds.flatMap(({ queue, isOnline }) => (isOnline && queue ? queue : []))
+    const queue = queues.find(({ staleSince }) => staleSince === undefined) ?? {}
+    return formatWait({ workers, queue, job }, reference, await isLocalCluster(deps, host))
   } catch {
     // The job does not depend on the coordinator, and the user may have no account there.
     return []
@@ -38,30 +40,32 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
   }
 }
 
+/** What is known about the wait of one job. */
+interface Wait {
+  readonly job: string
+  readonly workers: readonly ServiceExplanation[]
+  readonly queue: Pick<QueueActivity, 'demanded' | 'notices'>
+}
+
 /**
- * Leaves out the obstacles of other jobs. The reports name no jobs, but a waiting job is known to be unschedulable if no
- * service has any demand. It is never too large, because it would have been refused.
+ * Leaves out the obstacles of other jobs. A notice names only one of its jobs, but if no service is in demand, one of
+ * the notices must be about this job.
  */
-function findObstacles(workers: readonly ServiceExplanation[]): readonly string[] {
-  const needed = workers.filter(({ why: [demand = ''] }) => !demand.toLowerCase().startsWith(NO_DEMAND))
-  if (needed.length === 0)
-    return workers.flatMap(({ obstacles }) => obstacles).filter((text) => !text.startsWith(TOO_LARGE))
+function findObstacles({ job, workers, queue: { demanded = [], notices = [] } }: Wait): readonly string[] {
+  const own = notices.filter((notice) => notice.job === job)
+  if (own.length > 0) return own.map(({ message }) => message)
+  const needed = workers.filter(({ service }) => demanded.includes(service))
+  if (needed.length === 0) return [...notices.map(formatQueueNotice), ...workers.flatMap(({ obstacles }) => obstacles)]
   return needed.flatMap(({ service, obstacles }) =>
-    obstacles
-      .filter((text) => !isAboutUnschedulableJobs(text))
-      .map((text) => (needed.length > 1 ? `${text} (for ${service})` : text)),
+    obstacles.map((text) => (needed.length > 1 ? `${text} (for ${service})` : text)),
   )
 }
 
 /** Formats the workers that are starting, and what keeps more from starting. */
-export function formatWait(
-  workers: readonly ServiceExplanation[],
-  cluster: string,
-  isLocal = false,
-): readonly string[] {
+export function formatWait(wait: Wait, cluster: string, isLocal = false): readonly string[] {
   const duration = isLocal ? '' : ' This usually takes a few minutes.'
-  const starting = workers.reduce((sum, { counts }) => sum + (counts.starting ?? 0), 0)
-  const obstacles = [...new Set(findObstacles(workers))]
+  const starting = wait.workers.reduce((sum, { counts }) => sum + (counts.starting ?? 0), 0)
+  const obstacles = [...new Set(findObstacles(wait))]
   return [
     ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting.${duration}`]),
     ...obstacles.map((obstacle) => `Limited by: ${printable(obstacle)}`),

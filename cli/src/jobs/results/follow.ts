@@ -80,7 +80,11 @@ export async function followJob(
 
   async function explain(): Promise<void> {
     explainAt = Number.POSITIVE_INFINITY
-    const lines = await explainWait({ ...deps, signal: AbortSignal.any([signal, done.signal]) }, connection.host)
+    const lines = await explainWait(
+      { ...deps, signal: AbortSignal.any([signal, done.signal]) },
+      connection.host,
+      run.job,
+    )
     explainAt = clock.monotonic() + EXPLAIN_MS.next
     if (done.signal.aborted || status === undefined || !needsWorker(status) || lines.length === 0) return
     for (const line of lines) if (!explained.includes(line)) terminal.note(`  ${printable(line)}`)

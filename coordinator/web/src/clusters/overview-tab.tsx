@@ -15,7 +15,7 @@ import { ClusterLog } from '../deployment/cluster-log.tsx'
 import { BudgetMeter } from '../overview/budget-meter.tsx'
 import { CloudPicture } from '../overview/cloud-picture.tsx'
 import { GatewaySection, IncludedGateways, useGateways } from '../overview/gateways.tsx'
-import { JobSection, UsageSection } from '../overview/jobs.tsx'
+import { JobSection, QueueNotices, UsageSection } from '../overview/jobs.tsx'
 import { Detail, Figure, StatCard } from '../overview/stat-card.tsx'
 import { CommandLine } from '../status/status-view.tsx'
 import { UsageGraph } from '../usage/usage-graph.tsx'
@@ -65,6 +65,7 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
       <CloudPicture clouds={overview.clouds} paths={overview.paths} />
       {jobs !== undefined && (
         <Group align="flex-start" className="hidden-if-empty">
+          <QueueNotices jobs={jobs} />
           <JobSection jobs={jobs} />
           <UsageSection jobs={jobs} />
         </Group>

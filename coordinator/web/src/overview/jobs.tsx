@@ -1,5 +1,7 @@
-import { Paper, Stack, Table, Title } from '@mantine/core'
+import { Alert, Paper, Stack, Table, Title } from '@mantine/core'
 import { formatCoreHours } from '@muster/clusters/costs/format-costs.ts'
+import { formatQueueNotice } from '@muster/clusters/overview/job-list.ts'
+import { formatPendingCause } from '@muster/clusters/queue/pending-reasons.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
@@ -11,6 +13,15 @@ interface JobsProps {
   readonly jobs: NonNullable<ClusterOverview['jobs']>
 }
 
+/** Warnings about the queue, such as jobs that cannot start. */
+export function QueueNotices({ jobs: { notices = [] } }: JobsProps) {
+  return notices.map((notice) => (
+    <Alert key={notice.message} color="yellow" role="status" flex="1 1 100%">
+      {formatQueueNotice(notice)}
+    </Alert>
+  ))
+}
+
 /** A card with the first jobs of each user. Renders nothing if there are none. */
 export function JobSection({ jobs: { list, staleSince } }: JobsProps) {
   const now = useNow(5000)
@@ -20,7 +31,10 @@ export function JobSection({ jobs: { list, staleSince } }: JobsProps) {
     { label: 'Job', cell: ({ id }) => <span className="breakable">{id}</span> },
     { label: 'User', cell: ({ user }) => user },
     { label: 'State', cell: ({ state, since }) => `${state} for ${formatDuration(until - Date.parse(since))}` },
-    { label: 'Where or why', cell: ({ where, reason }) => <span className="breakable">{where || reason}</span> },
+    {
+      label: 'Where or why',
+      cell: ({ where, reason }) => <span className="breakable">{where || formatPendingCause(reason)}</span>,
+    },
   ]
   return (
     <Paper component="section" withBorder p="md" aria-label="Queue" data-stale={staleSince} flex="2 1 520px" miw={0}>

@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { Timestamp } from '../common.ts'
+import { MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 
 /** Maximum number of jobs that are listed. */
 export const MAX_LISTED_JOBS = 15
@@ -21,7 +21,7 @@ export const ListedJob = Type.Object({
   since: Timestamp,
   /** Its machines. Empty while it is pending. */
   where: Text,
-  /** Why it is pending. Otherwise empty. */
+  /** Why it is pending: a code such as `dependency`, or else the batch system's own text. Otherwise empty. */
   reason: Text,
 })
 export type ListedJob = Static<typeof ListedJob>
@@ -37,6 +37,23 @@ export const UsageByPerson = Type.Object({
 })
 export type UsageByPerson = Static<typeof UsageByPerson>
 
-/** What a head reports about its users' work. A part is absent if its batch system does not provide it. */
-export const JobDetails = Type.Object({ list: Type.Optional(JobList), usage: Type.Optional(UsageByPerson) })
+/** Maximum number of notices about a queue. */
+export const MAX_QUEUE_NOTICES = 32
+
+/** Something about the queue that its owner should know, such as jobs that cannot start. */
+export const QueueNotice = Type.Object({
+  /** Such as `too-many-cpus`, `stalled` or `unrecognized`. Newer heads may add codes. */
+  code: Text,
+  message: Type.String({ maxLength: MAX_REASON_LENGTH }),
+  /** The ID of one of the jobs that it is about. */
+  job: Type.Optional(Text),
+})
+export type QueueNotice = Static<typeof QueueNotice>
+
+/** What a head reports about its users' work. A part is absent if it is empty, or its batch system lacks it. */
+export const JobDetails = Type.Object({
+  list: Type.Optional(JobList),
+  usage: Type.Optional(UsageByPerson),
+  notices: Type.Optional(Type.Array(QueueNotice, { maxItems: MAX_QUEUE_NOTICES })),
+})
 export type JobDetails = Static<typeof JobDetails>

@@ -86,6 +86,8 @@ export const QueueMembers = Type.Object({
   unavailable: Type.Array(Type.Object({ slot: Count, reason: Type.String({ maxLength: MAX_REASON_LENGTH }) }), {
     maxItems: MAX_UNAVAILABLE,
   }),
+  /** Slots of the unavailable workers that are out of service on purpose, or in an unrecognized state. */
+  cordoned: Type.Optional(AllMachineNumbers),
 })
 export type QueueMembers = Static<typeof QueueMembers>
 
@@ -99,6 +101,8 @@ export type JobCounts = Static<typeof JobCounts>
 export const QueueActivity = Type.Object({
   jobs: JobCounts,
   ...JobDetails.properties,
+  /** The services whose workers the pending jobs need. Absent if there are none. */
+  demanded: Type.Optional(Type.Array(ClusterLabel, { maxItems: 64 })),
   /** The slots of the workers that run jobs, for each service with workers in the agent's cloud. */
   workers: Type.Array(Type.Object({ service: ClusterLabel, busy: AllMachineNumbers }), { maxItems: 64 }),
 })
@@ -121,6 +125,11 @@ export const Allowance = Type.Object({
 export type Allowance = Static<typeof Allowance>
 const Allowances = Type.Array(Allowance, { maxItems: 4096 })
 
+/** Maximum number of groups of stalled jobs that an agent stores. */
+export const MAX_STALLED = 500
+/** Digests of the jobs that did not start on idle workers, and therefore launch no more. */
+export const StalledJobs = Type.Array(Type.String({ maxLength: 64 }), { maxItems: MAX_STALLED })
+
 /** A request from the head: a poll, optionally with new targets. */
 export const ScaleRequest = Type.Object({
   /**
@@ -134,6 +143,8 @@ export const ScaleRequest = Type.Object({
    * Sent with the targets, for all clouds. Each agent stores them for the next head, which may not reach every cloud.
    */
   allowances: Type.Optional(Allowances),
+  /** Sent and stored like `allowances`, so that a head that wakes up does not try these jobs again. */
+  stalled: Type.Optional(StalledJobs),
   /** Sent with the targets if the agent's cloud is an overflow cloud. */
   phase: Type.Optional(CloudPhase),
   /** Sent with the targets, unless the queue is not responding. */
@@ -215,6 +226,8 @@ export const ScaleResponse = Type.Object({
   number: ResponseNumber,
   /** The allowances last received from any head; absent before the first targets. */
   allowances: Type.Optional(Allowances),
+  /** As last received from any head. */
+  stalled: Type.Optional(StalledJobs),
   /** True if the cloud's fixed services are ready, so workers can be launched. */
   isReady: Type.Boolean(),
   /** Absent unless this is an overflow cloud. */

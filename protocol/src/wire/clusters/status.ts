@@ -32,6 +32,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `dependency-unreachable`: it cannot connect to a service that it needs
  * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
  * - `queue-unusable`: it is a worker on which its queue cannot run jobs
+ * - `queue-cordoned`: it is a worker that is out of service in its queue on purpose, or in an unrecognized state
  * - `limits-unenforced`: it is a worker whose kernel does not limit its jobs; it is ready nevertheless
  * - `backup-failing`: one of its volumes is not being backed up
  * - `backup-scheduled`: says when a volume was last backed up; the machine is ready nevertheless
@@ -56,6 +57,7 @@ export const Condition = conditionOf([
   'dependency-unreachable',
   'queue-pending',
   'queue-unusable',
+  'queue-cordoned',
   'limits-unenforced',
   'backup-failing',
   'backup-scheduled',

@@ -1,7 +1,7 @@
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
-import { acceptsJobs } from './slot-state.ts'
+import { acceptsJobs, whyCordoned } from './slot-state.ts'
 
 /** Dependencies of `createCondorCheck`. */
 export interface CondorCheckDeps extends Pick<CheckDeps, 'processes' | 'run' | 'connect'> {
@@ -33,11 +33,17 @@ export function createCondorCheck({ settings, processes, run, connect }: CondorC
       const message = `head:${COLLECTOR_PORT} (${head.address}) rejects or ignores its requests; compare their secrets and clocks`
       return { state: 'unusable', message }
     }
-    if (states.split('\n').some(acceptsJobs)) return { state: 'usable' }
-    const [state = ''] = states.trim().split('\n')
-    // A new slot is in the state Owner for a moment.
-    const message =
-      state === '' ? 'condor_startd has not registered with the head' : `its slots are in the state ${state}`
-    return { state: 'pending', message }
+    return checkSlots(states)
   }
+}
+
+function checkSlots(states: string): WorkerCheck {
+  if (states.split('\n').some(acceptsJobs)) return { state: 'usable' }
+  const [state = ''] = states.trim().split('\n')
+  const cordoned = state === '' ? undefined : whyCordoned(state)
+  if (cordoned !== undefined) return { state: 'cordoned', message: cordoned }
+  // A new slot is in the state Owner for a moment.
+  const message =
+    state === '' ? 'condor_startd has not registered with the head' : `its slots are in the state ${state}`
+  return { state: 'pending', message }
 }

@@ -1,6 +1,8 @@
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { CONDOR_ACTIVE, parseCondorJobStatus } from '@muster/clusters/queue/job-states.ts'
 import type { TcpTarget } from '../../probes/connect-tcp.ts'
 import type { JobCommands } from '../job-lister.ts'
-import { acceptsJobs, parseSlotState } from './slot-state.ts'
+import { acceptsJobs, parseSlotState, whyCordoned } from './slot-state.ts'
 
 /** Returns an expression for a job attribute as an integer. A job's user can set most attributes to any value. */
 export function asInteger(expression: string): string {
@@ -12,7 +14,6 @@ export function asText(expression: string, length: number): string {
   return `replaceall("[[:cntrl:]]", substr(string(${expression}), 0, ${length}), "?")`
 }
 
-const ACTIVE = '(JobStatus == 1 || JobStatus == 2)'
 const JOB_COLUMNS = [
   ...[
     ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
@@ -20,7 +21,7 @@ const JOB_COLUMNS = [
     'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
     'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
   ].map(asInteger),
-  `strcat(${asInteger('RequestMemory ?: 0')}, "/", ${asInteger('RequestGPUs ?: 0')})`,
+  `strcat(${asInteger('RequestMemory ?: 0')}, "/", ${asInteger('RequestGPUs ?: 0')}, "/", size(unparse(Requirements)))`,
   // Only a running parallel job has a list of hosts.
   `JobStatus == 2 && JobUniverse == 11 ? ${asText('RemoteHosts ?: (RemoteHost ?: "-")', 1_000_000)} : ${asText('RemoteHost ?: "-"', 300)}`,
   asText('StartdIpAddr ?: "-"', 64),
@@ -33,11 +34,15 @@ function condorJobs(constraint: string, columns: readonly string[]): readonly st
 }
 
 /** Command that lists idle and running jobs, one per line. Each column has a bounded length. */
-export const CONDOR_JOBS = condorJobs(ACTIVE, JOB_COLUMNS)
+export const CONDOR_JOBS = condorJobs(CONDOR_ACTIVE, JOB_COLUMNS)
 /** Command that lists the jobs for `parseListedJob`. It omits `HoldReason`, which often has the job's command. */
 export const CONDOR_LISTED_JOBS = [
-  ...['condor_q', '-allusers', '-constraint', `${ACTIVE} || JobStatus == 5`, '-autoformat:t'],
-  ...['strcat(ClusterId, ".", ProcId)', 'Owner', 'JobStatus == 2 ? "RUNNING" : "PENDING"'],
+  ...['condor_q', '-allusers', '-constraint', `${CONDOR_ACTIVE} || JobStatus == 5`, '-autoformat:t'],
+  ...[
+    'strcat(ClusterId, ".", ProcId)',
+    'Owner',
+    'JobStatus == 1 || JobStatus == 5 ? "PENDING" : JobStatus == 7 ? "SUSPENDED" : "RUNNING"',
+  ],
   ...['QDate', 'EnteredCurrentStatus'].map(asInteger),
   asText('RemoteHost ?: "-"', 300),
   'JobStatus == 5 ? "JobHeld" : "Resources"',
@@ -45,8 +50,8 @@ export const CONDOR_LISTED_JOBS = [
 /** The commands that list jobs, together or per user. */
 export const CONDOR_JOB_COMMANDS: JobCommands = {
   all: CONDOR_JOBS,
-  users: condorJobs(ACTIVE, ['Owner']),
-  ofUser: (user) => condorJobs(`${ACTIVE} && Owner =?= "${user}"`, JOB_COLUMNS),
+  users: condorJobs(CONDOR_ACTIVE, ['Owner']),
+  ofUser: (user) => condorJobs(`${CONDOR_ACTIVE} && Owner =?= "${user}"`, JOB_COLUMNS),
 }
 /**
  * Command that lists the machines. Dynamic slots are excluded, because their partitionable parent reports what is free.
@@ -63,7 +68,11 @@ export interface CondorJob {
   readonly kind: number
   /** Cluster ID, shared by jobs that were submitted together. */
   readonly cluster: number
+  readonly status: number
+  /** True unless it is known to be pending. */
   readonly isRunning: boolean
+  /** The length of its `Requirements`, which shows most edits of them. */
+  readonly requirements: number
   readonly universe: number
   /** CPUs per machine. */
   readonly slots: number
@@ -107,16 +116,23 @@ export interface CondorMachine {
 export function decodeCondorJobs(text: string): readonly CondorJob[] {
   return text.split('\n').flatMap((line): readonly CondorJob[] => {
     const tokens = line.trim().split(' ')
-    const [kind = 0, cluster = 0, status, universe = 0, slots = 0, machines = 1, ...times] = tokens
+    const [kind = 0, cluster = 0, status = 0, universe = 0, slots = 0, machines = 1, ...times] = tokens
       .slice(0, 9)
       .map(Number)
     const [beginsAt = 0, toCome = 0, limit = 0] = times
-    const [memory = 0, gpus = 0] = (tokens[9] ?? '').split('/').map(Number)
+    const [memory = 0, gpus = 0, requirements = 0] = (tokens[9] ?? '').split('/').map(Number)
     const [hosts = '', contact = '', refusedAt = '0', ...refusal] = tokens.slice(10)
     if (!(cluster >= 1) || !(slots >= 1)) return []
     return [
       {
-        ...{ kind, cluster, isRunning: status === 2, universe, slots: Math.ceil(slots), machines: machines || 1 },
+        kind,
+        cluster,
+        status,
+        isRunning: parseCondorJobStatus(status) !== 'pending',
+        requirements,
+        universe,
+        slots: Math.ceil(slots),
+        machines: machines || 1,
         ...{ beginsAt: beginsAt * 1000, toCome, limit, hosts: hosts.split(',').map(hostOf) },
         ...{ memoryMiB: memory > 0 ? Math.ceil(memory) : 0, gpus: Math.max(0, gpus || 0), address: addressOf(contact) },
         ...{ refusedAt: Number(refusedAt) * 1000, refusal: refusal.join(' ') },
@@ -180,6 +196,25 @@ export function retainedMachines(
     if (use === 'busy' || use === 'unrecognized' || Number(freeCpus) < Math.floor(Number(cpus))) hosts.add(host)
   }
   return Array.from(hosts, (host) => ({ name: host.split('.')[0] ?? host, address: addresses.get(host) ?? '' }))
+}
+
+/** Lists the machines that `condor_drain` has taken out of service, and those in an unrecognized state. */
+export function cordonedMachines(machines: string): NonNullable<QueueReport['unavailable']> {
+  return machines.split('\n').flatMap((line) => {
+    const [host = '', contact = '', state = '', isDraining] = line.trim().split(' ')
+    const reason = host === '' ? undefined : whyCordoned(isDraining === 'true' ? 'Drained' : state)
+    return reason === undefined
+      ? []
+      : { name: host.split('.')[0] ?? host, address: addressOf(contact), reason, isCordoned: true }
+  })
+}
+
+/** Lists the lines of `CONDOR_JOBS` and `CONDOR_MACHINES` that lack columns. A job's user cannot cause that. */
+export function findMalformedLines(jobs: string, machines: string): readonly string[] {
+  const shorterThan = (text: string, columns: number) =>
+    text.split('\n').filter((line) => line.trim() !== '' && line.split(' ').length < columns)
+  const machineColumns = CONDOR_MACHINES.length - CONDOR_MACHINES.indexOf('Machine')
+  return [...shorterThan(jobs, JOB_COLUMNS.length - 1), ...shorterThan(machines, machineColumns)]
 }
 
 /** Returns the addresses of all machines that HTCondor still tracks, including unavailable and unresponsive ones. */

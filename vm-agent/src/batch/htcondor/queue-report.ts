@@ -1,8 +1,17 @@
-import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { Origin, QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
+import { parseCondorJobStatus } from '@muster/clusters/queue/job-states.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
+import { quoteUnrecognized } from '../unrecognized.ts'
 import { sumUse, type Unexplained, withUseOfJobs } from '../used-slots.ts'
 import { sumWaiting } from '../waiting-jobs.ts'
-import { type FailedMatches, NO_FAILED_MATCHES, nextFailedMatches } from './failed-matches.ts'
-import { type CondorJob, decodeCondorJobs, decodeCondorMachines, retainedMachines } from './parse-jobs-and-slots.ts'
+import {
+  type CondorJob,
+  cordonedMachines,
+  decodeCondorJobs,
+  decodeCondorMachines,
+  findMalformedLines,
+  retainedMachines,
+} from './parse-jobs-and-slots.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
 export const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
@@ -17,12 +26,11 @@ export interface CondorTexts {
 
 /** State carried from one poll to the next. */
 export interface CondorState {
-  readonly refusals: FailedMatches
   /** See `withUseOfJobs`. */
   readonly unexplained: Unexplained
 }
 
-export const INITIAL_CONDOR_STATE: CondorState = { refusals: NO_FAILED_MATCHES, unexplained: new Map() }
+export const INITIAL_CONDOR_STATE: CondorState = { unexplained: new Map() }
 
 /**
  * Builds a queue report from one poll of an HTCondor pool.
@@ -37,25 +45,46 @@ export function decodeCondorQueue(
   const jobs = decodeCondorJobs(texts.jobs).filter(({ universe }) => ON_WORKERS.has(universe))
   const running = sumUse(jobs.filter(({ isRunning }) => isRunning).flatMap(sharesOf))
   const { machines, unexplained } = withUseOfJobs(decodeCondorMachines(texts.machines), running, memory.unexplained)
-  // A machine that was just matched to a job is not idle.
-  const settled = [...machines].flatMap(([host, machine]) => (unexplained.has(host) ? [] : machine))
-  const refusals = nextFailedMatches(memory.refusals, { jobs, machines: settled, now })
-  const limited = limitedKinds(jobs, now)
-  const waiting: WaitingJobs[] = []
-  let unfit = 0
-  for (const [cluster, own] of Map.groupBy(jobs, (job) => job.cluster)) {
-    const ready = own.filter((job) => !job.isRunning && job.beginsAt <= now && !limited.has(job.kind))
-    for (const [index, job] of ready.entries()) {
-      const count = job.machines + (index === 0 ? unmaterializedJobs(job, own.length) : 0)
-      if (refusals.unfit.has(cluster)) unfit += count
-      else waiting.push({ ...requestsOf(job), jobs: count })
-    }
-  }
   const pending = jobs.filter(({ isRunning }) => !isRunning).length
-  const totals = { running: jobs.length - pending, pending }
-  const report = { ...sumWaiting(waiting), machines: [...machines.values()], unfit, totals }
-  const retained = retainedMachines(texts.machines, jobs)
-  return { report: retained.length === 0 ? report : { ...report, retained }, memory: { refusals, unexplained } }
+  const [retained, unavailable] = [retainedMachines(texts.machines, jobs), cordonedMachines(texts.machines)]
+  const malformed = findMalformedLines(texts.jobs, texts.machines)
+  const statuses = jobs.flatMap(({ status }) => (parseCondorJobStatus(status) === undefined ? `${status}` : []))
+  const notices = [
+    ...quoteUnrecognized("HTCondor's output", malformed, 'It removes no workers meanwhile'),
+    ...quoteUnrecognized('the JobStatus', statuses, 'It keeps the workers of such jobs, and launches none'),
+  ]
+  const report = {
+    ...sumWaiting(waitingOf(jobs, now)),
+    machines: [...machines.values()],
+    totals: { running: jobs.length - pending, pending },
+    ...(retained.length > 0 && { retained }),
+    ...(unavailable.length > 0 && { unavailable }),
+    ...(notices.length > 0 && { notices }),
+    ...(malformed.length > 0 && { isIncomplete: true }),
+  }
+  return { report, memory: { unexplained } }
+}
+
+function waitingOf(jobs: readonly CondorJob[], now: number): readonly WaitingJobs[] {
+  const limited = limitedKinds(jobs, now)
+  const counts = new Map<CondorJob, number>()
+  for (const own of Map.groupBy(jobs, ({ cluster }) => cluster).values()) {
+    const ready = own.filter((job) => !job.isRunning && job.beginsAt <= now && !limited.has(job.kind))
+    for (const [index, job] of ready.entries())
+      counts.set(job, job.machines + (index === 0 ? unmaterializedJobs(job, own.length) : 0))
+  }
+  const kinds = Map.groupBy(counts.keys(), (job) => JSON.stringify([job.kind, job.requirements, requestsOf(job)]))
+  return [...kinds.values()].flatMap((group) => {
+    const origin = originOf(group)
+    return group.map((job) => ({ ...requestsOf(job), origin, jobs: counts.get(job) ?? 0 }))
+  })
+}
+
+/** The autocluster ID is left out, because HTCondor assigns new ones whenever other attributes become significant. */
+function originOf(group: readonly CondorJob[]): Origin {
+  const [first, ...others] = group.toSorted((left, right) => left.cluster - right.cluster)
+  const facts = [first?.cluster, others.at(-1)?.cluster, group.length, first?.requirements, first && requestsOf(first)]
+  return { job: `${first?.cluster}`, digest: digestText(JSON.stringify(facts)).slice(0, 16) }
 }
 
 function requestsOf({ slots, memoryMiB, gpus }: CondorJob): Omit<WaitingJobs, 'jobs'> {

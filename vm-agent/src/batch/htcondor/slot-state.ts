@@ -28,3 +28,9 @@ export function acceptsJobs(state: string): boolean {
   const use = parseSlotState(state)
   return use === 'free' || use === 'busy'
 }
+
+/** Explains why Muster leaves a machine with such a slot alone. Undefined if it does not. */
+export function whyCordoned(state: string): string | undefined {
+  if (state === 'Drained') return 'it was drained with condor_drain'
+  return parseSlotState(state) === 'unrecognized' ? `its slots are in the unrecognized state "${state}"` : undefined
+}

@@ -5,7 +5,7 @@ import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
 import { formatNodeState, readNode, type SlurmNode } from './node.ts'
-import { parseNodeState } from './node-state.ts'
+import { isCordoned, parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmCheck`. */
 export interface SlurmCheckDeps extends Omit<CheckDeps, 'root' | 'hasBatchSystem'> {
@@ -152,6 +152,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     }
     await reconcileRegistration(node !== undefined, signal)
     if (node === undefined) return { state: 'pending', message: 'slurmd has not registered with the head' }
+    // A reload would make the node register, which returns it to service.
+    if (isCordoned(node)) return { state: 'cordoned', message: formatNodeState(node) }
     contact = continueContact(previous, slurmd.pid)
     await reconcileResponse(slurmd.pid, node, signal)
     await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)

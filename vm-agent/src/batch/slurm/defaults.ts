@@ -4,7 +4,7 @@ import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { slotsIn } from '@muster/clusters/definition/scalable-services.ts'
 import { DEFAULTS_SCRIPT, MAX_WORKERS } from '@muster/contexts/plugins/slurm/layout.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
-import type { QueueDeps } from '../batch-system.ts'
+import { ANY_MEMORY_MIB, type QueueDeps } from '../batch-system.ts'
 import { QueueError } from '../queue-program.ts'
 
 /** The workers that exist, and those that could be launched. */
@@ -64,11 +64,12 @@ export function createJobDefaults({ clock, log, run }: QueueDeps): JobDefaults {
   }
 }
 
-/** Returns the most CPUs per node and the most nodes that a job can get, or nothing while they are unknown. */
+/** Returns the most CPUs per node, nodes and MiB per node that a job can get, or nothing while they are unknown. */
 function limitsOf({ machines, shapes }: KnownWorkers): readonly number[] {
   if (shapes.length === 0) return []
   const cpus = Math.max(...machines.map(({ slots }) => slots), ...shapes.map(({ service }) => service.slots))
-  return [cpus, Math.min(MAX_WORKERS, Math.max(machines.length, maxConcurrentWorkers(shapes, 'maxCount')))]
+  const nodes = Math.min(MAX_WORKERS, Math.max(machines.length, maxConcurrentWorkers(shapes, 'maxCount')))
+  return [cpus, nodes, Math.max(...[...machines, ...shapes].map(({ memoryMiB = ANY_MEMORY_MIB }) => memoryMiB))]
 }
 
 /** Lists the sizes of the workers whose memory is known. */

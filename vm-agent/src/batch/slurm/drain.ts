@@ -4,7 +4,7 @@ import type { DrainDeps } from '../batch-system.ts'
 import { type BatchJobs, createBatchJobs, createStopwatch } from '../drain-service.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
 import { readNode, type SlurmNode } from './node.ts'
-import { parseNodeState } from './node-state.ts'
+import { isCordoned, parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmJobs`. */
 export interface SlurmJobsDeps
@@ -35,6 +35,9 @@ export function nextSlurmStep(
   const isInvalid = name === 'inval'
   const isDrained = name === 'draining' || name === 'drained' || (isInvalid && isOurs)
   if (!isDraining) return isDrained && isOurs ? 'RESUME' : undefined
+  // Replacing an administrator's reason would resume the node if this drain is canceled.
+  if (isCordoned(node) && (name === 'down' || name === 'fail' || name === 'failing'))
+    return node.isBusy ? 'wait' : undefined
   // The head resumes a node that it has drained itself, so that reason must be replaced.
   if (!isDrained || node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return 'DRAIN'
   return name === 'drained' || (isInvalid && !node.isBusy) ? undefined : 'wait'

@@ -1,3 +1,6 @@
+import { DRAIN_REASON } from '@muster/contexts/plugins/slurm/layout.ts'
+import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
+
 /**
  * What a node's state means for Muster.
  * - `accepting`: Slurm schedules jobs on it, now or when their turn comes
@@ -9,7 +12,7 @@ export type NodeAvailability = 'accepting' | 'paused' | 'unusable' | 'unrecogniz
 
 /**
  * Every state that `sinfo` prints, as its long name, short name and meaning. See `node_state_string` and
- * `node_state_string_compact` in `src/common/slurm_protocol_defs.c` of Slurm 24.11. `perfctrs` is from older releases.
+ * `node_state_string_compact` in `src/common/slurm_protocol_defs.c` of Slurm 22.05 to 26.05.
  */
 const STATES = [
   ['idle', 'idle', 'accepting'],
@@ -26,6 +29,9 @@ const STATES = [
   ['cancel_reboot', 'canc_r', 'paused'],
   ['resume', 'resm', 'paused'],
   ['undrain', 'undrain', 'paused'],
+  ['external', 'ext', 'paused'],
+  ['dynamic_future', 'dynamic_future', 'paused'],
+  ['dynamic_norm', 'dynamic_norm', 'paused'],
   ['cloud', 'cloud', 'paused'],
   ['power_up', 'pow_up', 'paused'],
   ['powering_up', 'powering_up', 'paused'],
@@ -78,4 +84,38 @@ export function parseNodeState(text: string): NodeState {
   // A node is not expected to respond during maintenance or a reboot.
   const availability = ofSuffix === 'unchanged' || ofName === 'paused' ? ofName : ofSuffix
   return { name, availability, isResponding, isInService: ofName === 'accepting' && availability !== 'paused' }
+}
+
+/**
+ * How the reasons begin with which Slurm or Muster takes a node out of service. Slurm's are from the callers of
+ * `drain_nodes`, `set_node_down`, `set_node_reason` and `stepd_drain_node`. Those of a node in the state `inval` are left out.
+ */
+const AUTOMATIC_REASONS = [
+  'Not responding',
+  'Node unexpectedly rebooted',
+  'reboot timed out',
+  'ResumeTimeout reached',
+  'Prolog error',
+  'Epilog error',
+  'Prolog/Epilog failure',
+  'Job env setup error',
+  'Duplicate jobid',
+  'batch job complete failure',
+  'Kill task failed',
+  'Job not running',
+  'SlurmdSpoolDir is full',
+  'switch_g_job_postfini failed',
+  DRAIN_REASON,
+  UNREACHABLE_FROM_HEAD,
+  'deleted by Muster',
+  'replaced by Muster',
+  'its cluster was deleted',
+]
+
+/** Whether an administrator has taken a node out of service, or its state is not recognized. Muster leaves it alone. */
+export function isCordoned({ state, reason }: { readonly state: string; readonly reason: string }): boolean {
+  const { name = '', availability } = parseNodeState(state)
+  if (availability !== 'unusable') return availability !== 'accepting'
+  const hasOwnReason = !['', 'none'].includes(reason) && !AUTOMATIC_REASONS.some((start) => reason.startsWith(start))
+  return hasOwnReason && ['draining', 'drained', 'failing', 'fail', 'down'].includes(name)
 }

@@ -1,8 +1,10 @@
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { slotsIn } from '@muster/clusters/definition/scalable-services.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { DEFAULTS_SCRIPT } from '@muster/contexts/plugins/slurm/layout.ts'
 import { ANY_MEMORY_MIB, type QueueDeps } from '../batch-system.ts'
 import { QueueError, type RunQueueProgram } from '../queue-program.ts'
+import type { KnownWorkers } from './defaults.ts'
 
 /**
  * Reconciles Slurm's placeholder nodes with the workers that could be launched. Failures are logged and retried.
@@ -16,11 +18,16 @@ interface Placeholders {
   readonly prefix: string
   readonly count: number
   readonly options: readonly string[]
+  readonly gpus: WorkerShape['gpus']
 }
 
 /** Command that lists all nodes, including FUTURE nodes, which `sinfo` hides. */
 const ALL_NODES = ['scontrol', '--future', '--oneliner', 'show', 'nodes'] as const
 const PLACEHOLDER = /^NodeName=((placeholder-\S+-)\d+) .* State=FUTURE/gm
+/** A visible placeholder in the output of `SLURM_NODES`. */
+const CLOUD_NODE = /^(on-demand-[^|\s]+-[\da-f]{8}-)\d+(?=\|)/gm
+/** Slurm prefers nodes with a low weight, and this is above that of every worker. */
+const CLOUD_NODE_WEIGHT = 100_000_000
 /** Reasons are cut to the length of `BadConstraints`, so that a full queue stays within the output limit. */
 const PENDING_JOBS = ['squeue', '--noheader', '--all', '--states=PENDING', '--format=%F|%14r'] as const
 /** Maximum number of placeholders per group. Slurm accepts a multi-node job only if enough nodes could run it. */
@@ -43,7 +50,7 @@ const RELEASE_BATCH_SIZE = 5_000
 export function createPlaceholderReconciler({ clock, log, run }: QueueDeps): ReconcilePlaceholders {
   let last = { text: '', nextAt: 0, problem: '' }
   return async (shapes, signal) => {
-    const desired = placeholdersFor(shapes)
+    const desired = placeholdersFor(shapes, 'placeholder')
     const text = desired.map(({ prefix }) => prefix).join()
     if (text === last.text && clock.monotonic() < last.nextAt) return
     try {
@@ -64,7 +71,66 @@ export function createPlaceholderReconciler({ clock, log, run }: QueueDeps): Rec
   }
 }
 
-function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[] {
+/**
+ * Slurm hides `FUTURE` nodes, so clients that inspect a cluster without workers would find it broken. For as long as no
+ * worker accepts jobs, this adds a copy of the placeholders as `CLOUD` nodes, which Slurm lists but may not power up.
+ * They must not stay beside workers, because Slurm would plan jobs on them. Failures are logged and retried.
+ *
+ * @returns a function that takes the workers and the output of `SLURM_NODES`
+ */
+export function createCloudNodeReconciler({ clock, log, run }: QueueDeps) {
+  let createAt = Number.NEGATIVE_INFINITY
+  /** @returns whether the head is set up for such nodes */
+  const declare = async (groups: readonly Placeholders[], signal: AbortSignal) => {
+    const values = groups.map(
+      ({ prefix, count, gpus }) => `${prefix}:${count}:${gpus?.count ?? 0}:${gpus?.model ?? ''}`,
+    )
+    const script = ['sh', '-c', '[ ! -e "$0" ] || exec sh "$0" "$@"', DEFAULTS_SCRIPT]
+    return (await run([...script, 'on-demand', ...values], signal)).includes('enabled')
+  }
+  const create = async (all: readonly Placeholders[], missing: readonly Placeholders[], signal: AbortSignal) => {
+    createAt = clock.monotonic() + RETRY_MS
+    if (!(await declare(all, signal))) return
+    for (const { prefix, count, options } of missing) {
+      const node = [`NodeName=${prefix}[1-${count}]`, ...options, `Weight=${CLOUD_NODE_WEIGHT}`]
+      await run(['scontrol', 'create', ...node, 'State=CLOUD'], signal)
+    }
+    createAt = Number.NEGATIVE_INFINITY
+  }
+  return async ({ machines, shapes }: KnownWorkers, nodes: string, signal: AbortSignal): Promise<void> => {
+    if (machines.length + shapes.length === 0) return
+    const desired = machines.length > 0 ? [] : placeholdersFor(shapes, 'on-demand')
+    const present = [...nodes.matchAll(CLOUD_NODE)]
+    const old = present.filter(([, own]) => !desired.some(({ prefix }) => prefix === own)).map(([name]) => name)
+    const missing = desired.filter(({ prefix }) => !present.some(([, own]) => prefix === own))
+    try {
+      if (old.length > 0) {
+        await run(['scontrol', 'delete', `NodeName=${[...new Set(old)].join(',')}`], signal)
+        await declare(desired, signal)
+      }
+      if (missing.length > 0 && clock.monotonic() >= createAt) await create(desired, missing, signal)
+    } catch (error) {
+      if (!(error instanceof QueueError)) throw error
+      log.warn({ error }, 'cannot update the on-demand nodes; retrying')
+    }
+  }
+}
+
+/** Whether a node is a placeholder of either kind. */
+export function isPlaceholder(name: string): boolean {
+  return /^(placeholder|on-demand)-.+-[\da-f]{8}-\d+$/.test(name)
+}
+
+/** Whether a node is a `FUTURE` placeholder for workers of this shape. */
+export function isPlaceholderOf(shape: WorkerShape, name: string): boolean {
+  return name.replace(/-[\da-f]{8}-\d+$/, '') === `placeholder-${labelOf(shape)}`
+}
+
+function labelOf({ service, cloud }: Pick<WorkerShape, 'service' | 'cloud'>): string {
+  return `${service.name.slice(0, 16)}-${cloud.slice(0, 16)}`
+}
+
+function placeholdersFor(shapes: readonly WorkerShape[], kind: 'placeholder' | 'on-demand'): readonly Placeholders[] {
   const share = Math.max(1, Math.floor(MAX_PLACEHOLDERS / shapes.length))
   return shapes
     .slice(0, MAX_PLACEHOLDERS)
@@ -77,7 +143,7 @@ function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[
         ...(tokens.length === 0 ? [] : [`Feature=${tokens.join(',')}`]),
       ]
       const digest = digestText(JSON.stringify([service.name, cloud, count, options])).slice(0, 8)
-      return { prefix: `placeholder-${service.name.slice(0, 16)}-${cloud.slice(0, 16)}-${digest}-`, count, options }
+      return { prefix: `${kind}-${labelOf({ service, cloud })}-${digest}-`, count, options, gpus }
     })
 }
 

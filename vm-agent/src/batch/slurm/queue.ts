@@ -1,4 +1,8 @@
+import { readFile } from 'node:fs/promises'
 import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
+import { isEditedConfig } from '@muster/contexts/plugins/slurm/config.ts'
+import { SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
+import type { QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
 import { createRunTracker, ENDED_OPTIONS, withEndedJobs, withoutPredecessors } from '../ended-jobs.ts'
 import { createJobDescriber } from '../job-details.ts'
@@ -8,8 +12,11 @@ import type { Unexplained } from '../used-slots.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createJobDefaults, type KnownWorkers } from './defaults.ts'
 import { decodeSlurmEnded, decodeSlurmRun, SLURM_ENDED, SLURM_ENDED_ENVIRONMENT } from './parse-history.ts'
-import { decodeSlurmQueue, SLURM_JOB_COMMANDS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
-import { createPlaceholderReconciler } from './placeholders.ts'
+import { SLURM_JOB_COMMANDS } from './parse-jobs.ts'
+import { SLURM_NODES } from './parse-nodes.ts'
+import { decodeSlurmQueue } from './parse-queue.ts'
+import { createCloudNodeReconciler, createPlaceholderReconciler } from './placeholders.ts'
+import { createPolicyReader } from './policy.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 import { readSlurmUsage } from './usage.ts'
 
@@ -33,23 +40,29 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const lister = createJobLister(deps, SLURM_JOB_COMMANDS)
   const defaults = createJobDefaults(deps)
   const reconcilePlaceholders = createPlaceholderReconciler(deps)
+  const reconcileCloudNodes = createCloudNodeReconciler(deps)
+  const readPolicy = createPolicyReader(deps)
   let workers: KnownWorkers = { machines: [], shapes: [] }
   let unexplained: Unexplained = new Map()
   return {
-    async read(_demand, signal) {
+    async read(_demand, signal, unserved = new Set()) {
       // List jobs first, so that the node list includes every node that they run on.
       const { text: jobs, skipped } = await lister.list(signal)
       const nodes = await run(SLURM_NODES, signal)
-      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained)
+      const policy = await readPolicy(/^PENDING/m.test(jobs), signal)
+      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained, { policy, shapes: workers.shapes, unserved })
       unexplained = snapshot.unexplained
       if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
       const history = await run(SLURM_ENDED, signal, { ...ENDED_OPTIONS, environment: SLURM_ENDED_ENVIRONMENT })
       const ended = decodeEnded(history, snapshot.report)
-      const report = await guardNodes(withLastRuns(snapshot.report, history), nodes, signal)
+      const report = await guardNodes(withLastRuns(snapshot.report, history), snapshot.nodes, signal)
       workers = { ...workers, machines: snapshot.report.machines }
       await defaults.updateMemory(workers, signal)
       await defaults.updateClouds(workers, signal)
-      return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: slurmAddresses(nodes) }
+      await reconcileCloudNodes(workers, nodes, signal)
+      const awaited = [...new Set(snapshot.nodes.map(({ address }) => address))]
+      const notices = [...(report.notices ?? []), ...(await findConfigEdits())]
+      return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited, ...(notices.length > 0 && { notices }) }
     },
     describe: createJobDescriber(deps, LIST_JOBS, (signal) => readSlurmUsage(deps, signal)),
     removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
@@ -62,6 +75,13 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       await defaults.updateClouds(workers, signal)
     },
   }
+}
+
+/** Warns of changes that the next apply or the next head would undo. */
+async function findConfigEdits(): Promise<readonly QueueNotice[]> {
+  if (!isEditedConfig(await readFile(SLURM_CONFIG, 'utf8').catch(() => ''))) return []
+  const message = `${SLURM_CONFIG} was edited on the head, and Muster will replace it. To keep the changes, move them to the head's parameter "settings"`
+  return [{ code: 'config-edited', message }]
 }
 
 async function removeNodes(run: RunQueueProgram, addresses: ReadonlySet<string>, signal: AbortSignal) {

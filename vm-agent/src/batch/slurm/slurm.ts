@@ -33,7 +33,7 @@ export const slurm: BatchSystem = {
     }),
   async isHead(root) {
     const config = await readConfig(root)
-    return config.startsWith(`ClusterName=muster\nSlurmctldHost=${await nodeName(root)}(`)
+    return config.includes(`ClusterName=muster\nSlurmctldHost=${await nodeName(root)}(`)
   },
   jobProcess: 'slurmstepd',
   requeueScript: requeueScriptOf('slurmd'),

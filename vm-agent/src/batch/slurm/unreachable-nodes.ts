@@ -1,18 +1,10 @@
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
-import type { TcpTarget } from '../../probes/connect-tcp.ts'
 import type { QueueDeps } from '../batch-system.ts'
 import { QueueError } from '../queue-program.ts'
 import { createWorkerProbes, UNREACHABLE_FROM_HEAD, withProbeResults } from '../worker-probes.ts'
 import { formatNodeState } from './node.ts'
-import { parseNodeState } from './node-state.ts'
-
-interface Node extends TcpTarget {
-  readonly name: string
-  /** Such as `idle`, `drng` or `down`, followed by `*` if the node is not responding. */
-  readonly state: string
-  readonly hasAllocatedCpus: boolean
-  readonly reason: string
-}
+import { isCordoned, parseNodeState } from './node-state.ts'
+import type { ListedNode } from './parse-nodes.ts'
 
 /** Each update starts a program, so hundreds would delay the queue report. The rest follow with the next poll. */
 const UPDATE_BUDGET_MS = 10_000
@@ -22,31 +14,30 @@ const UPDATE_BUDGET_MS = 10_000
  * waits for them in the state COMPLETING. The node is drained, with a reason that the worker reads and reports, and is
  * resumed once it is reachable.
  *
- * @returns a function that takes a report and the output of `SLURM_NODES`, and returns the corrected report
+ * @returns a function that takes a report and its nodes, and returns the corrected report
  */
 export function createUnreachableNodeGuard(deps: QueueDeps) {
   const { clock, log, run } = deps
   const probeWorkers = createWorkerProbes('slurmd', deps)
 
-  const update = async ({ name }: Node, state: string, reason: string | undefined, signal: AbortSignal) => {
+  const update = async ({ name }: ListedNode, state: string, reason: string | undefined, signal: AbortSignal) => {
     log.info({ name, state, reason }, 'updating the node state in Slurm')
     const reasons = reason === undefined ? [] : [`Reason=${reason}`]
     await run(['scontrol', 'update', `NodeName=${name}`, `State=${state}`, ...reasons], signal)
   }
 
-  const reconcile = async (node: Node, failure: string | null, signal: AbortSignal) => {
+  const reconcile = async (node: ListedNode, failure: string | null, signal: AbortSignal) => {
     if (failure === null) return isDrainedAsUnreachable(node) ? update(node, 'RESUME', undefined, signal) : undefined
     const state = parseNodeState(node.state)
     if (state.isInService) return update(node, 'DRAIN', failure, signal)
-    if (state.name !== 'draining' || node.hasAllocatedCpus) return
+    if (state.name !== 'draining' || node.usedCpus > 0) return
     // DOWN releases completing jobs, but it would also kill suspended ones.
     const states = await run(['squeue', '--noheader', '--all', `--nodelist=${node.name}`, '--format=%t'], signal)
     if (/^(CG\s+)+$/.test(states)) await update(node, 'DOWN', node.reason, signal)
   }
 
-  return async (report: QueueReport, text: string, signal: AbortSignal): Promise<QueueReport> => {
-    const nodes = new Map(text.split('\n').flatMap(decodeNode))
-    const probed = new Map([...nodes].filter(([, node]) => needsProbe(node)))
+  return async (report: QueueReport, nodes: readonly ListedNode[], signal: AbortSignal): Promise<QueueReport> => {
+    const probed = new Map(nodes.filter(needsProbe).map((node) => [node.name, node]))
     const results = await probeWorkers(probed, signal)
     const deadline = clock.monotonic() + UPDATE_BUDGET_MS
     for (const node of probed.values()) {
@@ -58,25 +49,23 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
         log.warn({ name: node.name, error }, 'cannot update the node state in Slurm; retrying')
       })
     }
-    const unavailable = [...nodes.values()]
+    const unavailable = nodes
       .filter((node) => parseNodeState(node.state).availability !== 'accepting' && !isDrainedAsUnreachable(node))
-      .map((node) => ({ name: node.name, address: node.address, reason: formatNodeState(node) }))
+      .map((node) => ({
+        name: node.name,
+        address: node.address,
+        reason: formatNodeState(node),
+        ...(isCordoned(node) && { isCordoned: true }),
+      }))
     return withProbeResults(unavailable.length === 0 ? report : { ...report, unavailable }, probed, results)
   }
 }
 
-function needsProbe(node: Node): boolean {
+function needsProbe(node: ListedNode): boolean {
   const { name, isInService } = parseNodeState(node.state)
   return isInService || name === 'draining' || isDrainedAsUnreachable(node)
 }
 
-function isDrainedAsUnreachable({ reason }: Node): boolean {
+function isDrainedAsUnreachable({ reason }: ListedNode): boolean {
   return reason.startsWith(UNREACHABLE_FROM_HEAD)
-}
-
-function decodeNode(line: string): readonly (readonly [string, Node])[] {
-  const [name = '', state = '', cpus = '', address = '', , , , port = '', ...reason] = line.split('|')
-  if (!(Number(port) > 0)) return []
-  const hasAllocatedCpus = !cpus.startsWith('0/')
-  return [[name, { name, state, address, port: Number(port), hasAllocatedCpus, reason: reason.join('|').trim() }]]
 }

@@ -29,36 +29,35 @@ w2 <10.99.0.3:5955?addrs=10.99.0.3-5955&alias=w2> Unclaimed false 0 4 true 0 400
 const poll = (jobs: string, machines = '', memory = INITIAL_CONDOR_STATE, now = NOW) =>
   decodeCondorQueue({ jobs, machines }, memory, now)
 const pollTwice = (jobs: string, machines: string) => poll(jobs, machines, poll(jobs, machines).memory)
-const waitingOf = (jobs: string) => poll(jobs).report.waiting
+const waitingOf = (jobs: string) => poll(jobs).report.waiting.map(({ origin, ...request }) => request)
 
 test('jobs are counted by processors, factories include their future jobs, and licenses are not counted', () => {
-  expect(pollTwice(JOBS, MACHINES).report).toEqual({
+  expect(pollTwice(JOBS, MACHINES).report).toMatchObject({
     retained: [
       { name: 'w1', address: '10.99.0.2' },
       { name: 'w2', address: '10.99.0.3' },
     ],
     // Two of the parallel job, three of a factory that may have 42 more, two of the other.
     waiting: [
-      { slots: 1, jobs: 2 + 3 + 42 + 2, memoryMiB: 128 },
+      { slots: 1, jobs: 2 + 3 + 42, memoryMiB: 128 },
+      { slots: 1, jobs: 2, memoryMiB: 128 },
       { slots: 4, jobs: 1, memoryMiB: 128 },
     ],
     machines: [
       { name: 'w1', address: '10.99.0.2', slots: 2, usedSlots: 2, memoryMiB: 2000, usedMemoryMiB: 2000 },
       { name: 'w2', address: '10.99.0.3', slots: 4, usedSlots: 4, memoryMiB: 4000, usedMemoryMiB: 4000 },
     ],
-    unfit: 0,
     totals: { running: 6, pending: 9 },
   })
 })
 
 test('the first job in an empty pool is detected, and an empty queue prints nothing', () => {
-  expect(poll('1 1 1 5 1 1 0 0 0 128 - - 0 -\n').report).toEqual({
+  expect(poll('1 1 1 5 1 1 0 0 0 128 - - 0 -\n').report).toMatchObject({
     waiting: [{ slots: 1, jobs: 1, memoryMiB: 128 }],
     machines: [],
-    unfit: 0,
     totals: { running: 0, pending: 1 },
   })
-  expect(poll('').report).toEqual({ waiting: [], machines: [], unfit: 0, totals: { running: 0, pending: 0 } })
+  expect(poll('').report).toEqual({ waiting: [], machines: [], totals: { running: 0, pending: 0 } })
 })
 
 test('jobs that are deferred, run on the head or belong to other queues launch no machines', () => {
@@ -118,38 +117,20 @@ test("the queue's known machines are those it lists plus those with running jobs
   expect(condorAddresses(MACHINES + drained, JOBS + lost + former)).toEqual(addresses)
 })
 
-test('a job that matches no idle machine is reported and launches no more; another is tried after an hour', () => {
-  const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
-  const jobs = (refusedAt: number) =>
-    `3 7 1 5 1 1 0 0 0 128 - - ${refusedAt} no match found \n3 7 1 5 1 1 0 0 0 128 - - 0 -\n4 8 1 5 8 1 0 0 0 128 - - ${refusedAt} no match found \n`
-  const all = [
-    { slots: 1, jobs: 2, memoryMiB: 128 },
-    { slots: 8, jobs: 1, memoryMiB: 128 },
-  ]
-  const at = (seconds: number) => NOW + seconds * 1000
-  const before = poll(jobs(NOW / 1000 - 5), machines)
-  expect(before.report.waiting).toEqual(all)
-  // The machine may have been given to another job at that moment.
-  const suspected = poll(jobs(NOW / 1000 + 10), machines, before.memory, at(15))
-  expect(suspected.report.waiting).toEqual(all)
-  const taken = poll(jobs(NOW / 1000 + 10), machines.replace('4 4', '3 4'), suspected.memory, at(30))
-  expect(taken.report.waiting).toEqual(all)
-  const sure = poll(jobs(NOW / 1000 + 10), machines, suspected.memory, at(30))
-  // The larger job may fit a larger machine.
-  expect(sure.report).toMatchObject({ waiting: [{ slots: 8, jobs: 1, memoryMiB: 128 }], unfit: 2 })
-  const alone = poll(jobs(NOW / 1000 + 10), '', sure.memory, at(600))
-  expect(alone.report).toMatchObject({ waiting: [{ slots: 8, jobs: 1, memoryMiB: 128 }], unfit: 2 })
-  expect(poll(jobs(NOW / 1000 + 10), '', alone.memory, at(3700)).report).toMatchObject({ waiting: all, unfit: 0 })
+test("a job's digest follows its requirements, but not its autocluster", () => {
+  const digestOf = (kind: number, requirements: number) =>
+    poll(`${kind} 7 1 5 1 1 0 0 0 128/0/${requirements} - - 0 -\n`).report.waiting[0]?.origin?.digest
+  expect(digestOf(1, 200)).toBe(digestOf(2, 200))
+  expect(digestOf(1, 200)).not.toBe(digestOf(1, 180))
 })
 
-test('memory is counted too, and a machine with too little memory does not make a job unschedulable', () => {
-  const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
-  const jobs = `3 7 1 5 1 1 0 0 0 16000 - - ${NOW / 1000 + 10} no match found \n4 7 1 5 1 1 0 0 0 error - - 0 -\n`
-  let last = poll(jobs, machines)
-  for (const ms of [15_000, 30_000]) last = poll(jobs, machines, last.memory, NOW + ms)
-  expect(last.report.unfit).toBe(0)
-  expect(last.report.waiting).toEqual([
-    { slots: 1, jobs: 1, memoryMiB: 16_000 },
-    { slots: 1, jobs: 1, memoryMiB: 0 },
-  ])
+test('memory that depends on the machine counts as none', () => {
+  expect(waitingOf('4 7 1 5 1 1 0 0 0 error - - 0 -\n')).toEqual([{ slots: 1, jobs: 1, memoryMiB: 0 }])
+})
+
+test('a line that is cut off is quoted', () => {
+  expect(poll('4 7 2 5').report).toMatchObject({
+    isIncomplete: true,
+    notices: [{ message: expect.stringContaining('4 7 2 5') }],
+  })
 })
