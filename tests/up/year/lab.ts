@@ -1,3 +1,4 @@
+import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
 import { until } from '../../until.ts'
 import { hostNameOf, type Instance, listInstances } from '../instances.ts'
@@ -18,6 +19,11 @@ export interface Lab {
   readonly batchJobs: string[]
   /** The names of Emmy's jobs by ID, until she has fetched their results. */
   readonly runs: Map<string, string>
+  /** The jobs that were in the queue when the test ended a machine. Only these may start more than once. */
+  readonly endangered: Set<string>
+  /** The name of every instance that has been seen. */
+  readonly instances: Set<string>
+  readonly random: Random
   version: string
 }
 
@@ -63,22 +69,46 @@ export async function invite({ ada, emmy }: Lab): Promise<void> {
  * Submits a job as Ada. On SIGTERM it saves a checkpoint and exits with 0, but without its result.
  * @param work - a shell command
  */
-export async function submitBatchJob(lab: Lab, work: string): Promise<{ id: string; name: string }> {
+export async function submitBatchJob(lab: Lab, work: string, options = ''): Promise<{ id: string; name: string }> {
   const name = `job-${lab.batchJobs.length}`
   const script = `trap "sleep 2; touch checkpoints/${name}; exit 0" TERM; uname -n >>starts/${name}; ${work}; touch results/${name}`
   const id = await ssh(
     lab.ada,
-    `mkdir -p checkpoints starts results; sbatch --parsable --job-name=${name} --output=/dev/null --wrap '${script}'`,
+    `mkdir -p checkpoints starts results; sbatch --parsable --job-name=${name} --output=/dev/null ${options} --wrap '${script}'`,
   )
   lab.batchJobs.push(name)
   return { id, name }
+}
+
+/** Options of `sbatch` from each row of the table in docs/reference/slurm.md that two small workers can run. */
+const JOB_OPTIONS = [
+  '--cpus-per-task=2 --time=60',
+  '--ntasks=3 --time=5:00:00',
+  '--mincpus=2 --mem=1G',
+  '--ntasks=8 --overcommit',
+  '--nodes=2',
+  '--nodes=1-4 --spread-job',
+  '--exclusive',
+  '--exclusive=user',
+  '--mem=0',
+  '--constraint=cloud-a --partition=main',
+  '--account=elsewhere --qos=long',
+  '--begin=now+20 --time-min=5',
+  '--dependency=singleton',
+  '--prefer=cloud-a --nice=100 --hint=nomultithread',
+]
+
+/** Allows the jobs that are in the queue now to start again. */
+export async function endangerJobs({ ada, endangered }: Lab): Promise<void> {
+  for (const name of (await ssh(ada, 'squeue -h -o %j')).split('\n')) endangered.add(name)
 }
 
 /** Submits one job for each user. */
 export async function submitJobs(lab: Lab): Promise<void> {
   const name = `run-${lab.batchJobs.length}`
   const run = `mkdir -p project; cd project; muster run --detach -- sh -c 'sleep 8; id -un >${name}'`
-  const [id] = await Promise.all([lab.emmy.run(run), submitBatchJob(lab, 'sleep 8')])
+  const options = JOB_OPTIONS[lab.random.integer(JOB_OPTIONS.length)]
+  const [id] = await Promise.all([lab.emmy.run(run), submitBatchJob(lab, 'sleep 8', options)])
   lab.runs.set(id, name)
 }
 
@@ -88,12 +118,17 @@ export async function finishJobs(lab: Lab): Promise<void> {
   await checkJobs(lab)
 }
 
-/** Every job is either in the queue, or has its result. */
-async function checkJobs({ ada, emmy, batchJobs, runs }: Lab): Promise<void> {
+/** Every job is either in the queue, or has its result, and Muster has not ended any. */
+async function checkJobs({ ada, emmy, batchJobs, runs, endangered }: Lab): Promise<void> {
   const known = (await ssh(ada, 'squeue -h -o "%i %j"; ls results')).split(/\s+/)
   expect(
     batchJobs.filter((name) => !known.includes(name)),
     'lost jobs',
+  ).toEqual([])
+  const restarted = await ssh(ada, `cd starts; awk 'FNR == 2 { print FILENAME }' /dev/null $(ls)`)
+  expect(
+    restarted.split('\n').filter((name) => name !== '' && !endangered.has(name)),
+    'restarted jobs',
   ).toEqual([])
   for (const [id, name] of runs) {
     if (known.includes(id)) continue

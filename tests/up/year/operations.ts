@@ -2,6 +2,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
 import { findInstance, inCloud, listInstances } from '../instances.ts'
 import {
+  endangerJobs,
   eventually,
   finishJobs,
   invite,
@@ -48,6 +49,7 @@ function underJob(operation: Operation): Operation {
 function loseWorker(command: string, ...options: readonly string[]): Operation {
   return async (lab) => {
     const { id, name, worker, release } = await occupyWorker(lab)
+    await endangerJobs(lab)
     await inCloud(lab, command, ...options, (await findInstance(lab, worker)).name)
     const isRequeued = `scontrol show job ${id} | grep -q Restarts=1`
     await ssh(lab.ada, options.includes('--force') ? waitFor(isRequeued, 180) : `${isRequeued}; ls checkpoints/${name}`)
@@ -57,6 +59,7 @@ function loseWorker(command: string, ...options: readonly string[]): Operation {
 
 async function lose(lab: Lab, command: 'stop' | 'delete', machine: string): Promise<string> {
   const { name } = await findInstance(lab, machine)
+  if (machine !== 'gateway') await endangerJobs(lab)
   await inCloud(lab, command, '--force', name)
   return name
 }
@@ -161,7 +164,63 @@ async function logInTenTimes({ ada, emmy }: Lab, isAsleep: boolean): Promise<voi
   expect(/waking/i.test(outputs.join())).toBe(isAsleep)
 }
 
+async function listWorkers(lab: Lab): Promise<readonly string[]> {
+  const { status } = await readStatus(lab)
+  return status.machines.map(({ name }: { name: string }) => name).filter((name: string) => name.startsWith('worker'))
+}
+
+/** @returns a function that counts the instances that have been launched since the last worker was deleted */
+async function emptyCluster(lab: Lab): Promise<() => number> {
+  await finishJobs(lab)
+  await eventually(async () => expect(await listWorkers(lab)).toEqual([]))
+  const before = lab.instances.size
+  return () => lab.instances.size - before
+}
+
+/** A worker that an administrator has drained outlives the one that takes over its jobs. */
+async function drainWorker(lab: Lab): Promise<void> {
+  await finishJobs(lab)
+  const { worker, release } = await occupyWorker(lab)
+  await ssh(lab.ada, `sudo scontrol update NodeName=${worker} State=DRAIN Reason=inspection`)
+  await release()
+  await submitBatchJob(lab, 'true')
+  await finishJobs(lab)
+  await eventually(async () => expect(await listWorkers(lab)).toEqual([worker]))
+  expect(await lab.ada.run('muster status')).toContain('drained: inspection')
+  await ssh(lab.ada, `sudo scontrol update NodeName=${worker} State=RESUME`)
+}
+
+async function limitUser(lab: Lab): Promise<void> {
+  const launches = await emptyCluster(lab)
+  await ssh(lab.ada, 'sudo sacctmgr --immediate modify user ada set MaxJobs=1; sbatch --test-only --wrap true')
+  await ssh(lab.ada, 'sbatch --array=1-4 --exclusive --output=/dev/null --wrap "sleep 3"')
+  await finishJobs(lab)
+  expect(launches()).toBe(1)
+  await ssh(lab.ada, 'sudo sacctmgr --immediate modify user ada set MaxJobs=-1')
+}
+
+/** Muster does not interpret `MinNodes`, so only the rule against launching in vain can catch this job. */
+async function stallJob(lab: Lab): Promise<void> {
+  const launches = await emptyCluster(lab)
+  await ssh(lab.ada, 'sudo scontrol create PartitionName=wide Nodes=ALL MinNodes=2')
+  const { id } = await submitBatchJob(lab, 'true', '--partition=wide --nodes=1')
+  await eventually(async () =>
+    expect(await lab.ada.run('muster status')).toMatch(new RegExp(`did not start on idle.* job ${id}`)),
+  )
+  await eventually(async () => expect(await listWorkers(lab)).toEqual([]))
+  expect(launches()).toBe(1)
+  await ssh(lab.ada, 'sudo scontrol update PartitionName=wide MinNodes=1')
+  await finishJobs(lab)
+  await ssh(lab.ada, 'sudo scontrol delete PartitionName=wide')
+}
+
 export const OPERATIONS = {
+  'drain-worker': drainWorker,
+  'limit-user': limitUser,
+  'stall-job': stallJob,
+  'restart-slurm': underJob(({ ada }) =>
+    ssh(ada, 'sudo systemctl restart slurmdbd slurmctld; sudo scontrol reconfigure'),
+  ),
   'resize-workers': resizeWorkers,
   'resize-head': underJob(resizeHead),
   'grow-home': growHome,

@@ -13,7 +13,7 @@ import { chooseOperations, OPERATIONS, type OperationName, PACKAGES } from './op
  * submitting jobs. MUSTER_SEED chooses the order. MUSTER_STEPS is the length, or a comma-separated list of operations.
  */
 
-const { MUSTER_SEED: seed = '1', MUSTER_STEPS: length = '25', MUSTER_KEEP_CLUSTER: keep } = process.env
+const { MUSTER_SEED: seed = '1', MUSTER_STEPS: length = '27', MUSTER_KEEP_CLUSTER: keep } = process.env
 const steps = /^\d+$/.test(length)
   ? chooseOperations(createSeededRandom(Number(seed)), Number(length))
   : (length.split(',') as OperationName[])
@@ -34,10 +34,24 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
     const emmy = stack.use(await createBareLaptop(site.control.namespace, 'other'))
     for (const laptop of [ada, emmy]) await laptop.install()
     const version = await ada.run('muster --version')
-    lab = { site, ada, emmy, version, accounts: new Map(), packages: [], batchJobs: [], runs: new Map() }
+    lab = {
+      site,
+      ada,
+      emmy,
+      version,
+      accounts: new Map(),
+      packages: [],
+      batchJobs: [],
+      runs: new Map(),
+      endangered: new Set(),
+      instances: new Set(),
+      random: createSeededRandom(Number(seed)),
+    }
     before = await site.inventory()
     const count = async () => {
-      mostInstances = Math.max((await listInstances(lab).catch(() => [])).length, mostInstances)
+      const instances = await listInstances(lab).catch(() => [])
+      for (const { name } of instances) lab.instances.add(name)
+      mostInstances = Math.max(instances.length, mostInstances)
       return stack.disposed || undefined
     }
     const counting = until('the end', count, { everyMs: 3000, timeoutMs: Number.POSITIVE_INFINITY })
