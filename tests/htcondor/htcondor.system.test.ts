@@ -251,7 +251,7 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     expect((await read())?.waiting).toEqual([])
     release('one')
     const next = await untilReport('the next ones', ({ waiting }) => waiting.length > 0)
-    expect(next.waiting).toEqual([{ slots: 64, jobs: 2, memoryMiB: 10 }])
+    expect(next.waiting).toMatchObject([{ slots: 64, jobs: 2, memoryMiB: 10 }])
     await removeJobs()
   })
 
@@ -340,7 +340,7 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     )
     await head.submit(`${pending}queue 1`)
     expect((await head.output(CONDOR_JOBS))?.length).toBeLessThan(20_000)
-    expect((await read())?.waiting).toEqual([{ slots: 64, jobs: 91, memoryMiB: 10 }])
+    expect((await read())?.waiting).toMatchObject([{ slots: 64, jobs: 91, memoryMiB: 10 }])
     expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
     expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
     await removeJobs()
@@ -370,7 +370,7 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
   // This comes late, because the scheduler of parallel jobs keeps slots that it has claimed.
   test('a two-machine parallel job runs on both', async () => {
     await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
-    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
+    expect((await read())?.waiting).toMatchObject([{ slots: 1, jobs: 2, memoryMiB: 10 }])
     const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
     // The scheduler of such jobs may claim more slots than they need.
     for (const name of ['far', 'near']) expect(usedOf(report, name), name).toBeGreaterThan(0)

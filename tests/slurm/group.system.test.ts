@@ -41,11 +41,11 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
   beforeAll(async () => {
     head = await startStockMachine({ release, packages: slurmPackages(release) })
     await head.must(`mount --bind /home /home; echo '127.0.1.1 head-0' >>/etc/hosts`)
+    await apply('ada')
   })
   afterAll(() => head?.remove())
 
   test("looks healthy without workers, and keeps an administrator's decisions through a restart", async () => {
-    await apply('ada')
     await queue.reconcilePlaceholders?.(workerShapes({ definition: DEFINITION, clouds: new Map() }, new Map()), signal)
     await read()
     await head.must(`scontrol create PartitionName=short Nodes=ALL MaxTime=60
@@ -59,7 +59,6 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
   })
 
   test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
-    await apply('ada')
     // The head is also the only worker.
     await head.must(`apt-get install --yes --no-install-recommends slurmd; systemctl stop slurmd
       mkdir -p /var/lib/slurm/slurmd; echo CgroupPlugin=${release === 'trixie' ? 'disabled' : 'cgroup/v1'} >/etc/slurm/cgroup.conf

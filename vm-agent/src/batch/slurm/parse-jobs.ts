@@ -30,8 +30,10 @@ export const JOB_FIELDS = {
   reservation: 'Reservation:',
   requiredNodes: 'ReqNodes:',
   excludedNodes: 'ExcNodes:',
+  timeLimit: 'TimeLimit:',
+  minTime: 'MinTime:',
   /** Requirements that Muster does not interpret. A stalled job is tried again when they change. */
-  other: 'TimeLimit:;,SCT:;,NTPerNode:;,NTPerSocket:;,NTPerCore:;,MinTmpDisk:;,Contiguous:;,ReqSwitch:',
+  other: 'SCT:;,NTPerNode:;,NTPerSocket:;,NTPerCore:;,MinTmpDisk:;,Contiguous:;,ReqSwitch:',
   /** It comes last, because it may itself contain the separator. */
   constraint: 'Feature:',
 } as const
@@ -82,4 +84,13 @@ export function totalMebibytesOf({ tres }: SlurmJob): number {
 export function mebibytesOf(text: string): number {
   const [, number, unit] = /^([\d.]+)([MGTP]?)$/.exec(text) ?? []
   return Number(number) * 1024 ** 'MGTP'.indexOf(unit || 'M')
+}
+
+/** The least time in milliseconds that Slurm must have for a job; infinite if it has no limit. */
+export function minDurationOf({ timeLimit, minTime }: SlurmJob): number {
+  const time = /[1-9]/.test(minTime) ? minTime : timeLimit
+  const [, days = 0, hours = 0, minutes] = /^(?:(\d+)-)?(?:(\d+):)?(\d+):\d+$/.exec(time) ?? []
+  return minutes === undefined
+    ? Number.POSITIVE_INFINITY
+    : ((Number(days) * 24 + Number(hours)) * 60 + Number(minutes)) * 60_000
 }

@@ -13,7 +13,7 @@ import { sumWaiting } from '../waiting-jobs.ts'
 import { decodeJobGpus } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
 import { decodeJobRequest } from './job-request.ts'
-import { mainIdOf, type SlurmJob, totalMebibytesOf } from './parse-jobs.ts'
+import { mainIdOf, minDurationOf, type SlurmJob, totalMebibytesOf } from './parse-jobs.ts'
 import { isPlaceholderOf } from './placeholders.ts'
 import type { SchedulingPolicy } from './policy.ts'
 import { type Amounts, createLimitTracker, type Submitter } from './user-limits.ts'
@@ -54,7 +54,7 @@ export function decodePendingJobs(
   for (const [kind, group] of Map.groupBy(pending, kindOf)) {
     const origin = originOf(group, `${kind} ${context.policy.digest} ${pending.length > LONG_QUEUE}`)
     for (const [cause, own] of Map.groupBy(group, (job) => causeOf(job, started.length > 0, context.policy))) {
-      if (cause !== undefined && needOf(cause) === 'person')
+      if (cause !== undefined && (needOf(cause) === 'person' || cause === 'maintenance'))
         blocked.push({ cause, jobs: own.reduce((sum, { id }) => sum + parseArray(id).tasks, 0), origin })
       const eligible = own.filter((job) => cause === 'worker' || job === trial)
       const requests = eligible.flatMap((job) => {
@@ -83,9 +83,12 @@ function causeOf(
   if (cause === 'at-limit' && !isAnyStarted) return 'exceeds-limit'
   const needsWorker =
     needOf(cause) === 'worker' ||
-    (cause === 'maintenance' && clusterReservations.size === 0) ||
+    cause === 'maintenance' ||
     (OF_ONE_PARTITION.includes(cause) && job.partitions.includes(','))
   if (!needsWorker) return cause
+  // Slurm shows this only beside a worker, and also for a reservation that a new worker would not be part of.
+  if (job.reservation === '' && clusterReservations.values().some((untilMs) => untilMs < minDurationOf(job)))
+    return 'maintenance'
   const isBound =
     (job.reservation !== '' && !clusterReservations.has(job.reservation)) ||
     (job.requiredNodes !== '' && decodeHostlist(job.requiredNodes).length >= Number(job.nodes))

@@ -9,8 +9,8 @@ export interface SchedulingPolicy {
   readonly partitions: ReadonlyMap<string, { readonly qos: string; readonly nodes?: readonly string[] }>
   /** The nodes of current and future reservations, except of those for the whole cluster. */
   readonly reservedNodes: ReadonlySet<string>
-  /** The names of the reservations for the whole cluster, which also cover new workers. */
-  readonly clusterReservations: ReadonlySet<string>
+  /** The reservations for the whole cluster, which also cover new workers: the milliseconds until they start, by name. */
+  readonly clusterReservations: ReadonlyMap<string, number>
   readonly limits: UserLimits
   /** False if `SelectTypeParameters` lacks memory, so that jobs do not compete for it. */
   readonly countsMemory: boolean
@@ -21,7 +21,7 @@ export interface SchedulingPolicy {
 export const DEFAULT_POLICY: SchedulingPolicy = {
   partitions: new Map(),
   reservedNodes: new Set(),
-  clusterReservations: new Set(),
+  clusterReservations: new Map(),
   limits: NO_USER_LIMITS,
   countsMemory: true,
   digest: '',
@@ -49,7 +49,8 @@ export function createPolicyReader({ clock, run }: QueueDeps): ReadPolicy {
     const maxAgeMs = hasPendingJobs ? (last.hadPendingJobs ? MAX_AGE_MS : 0) : MAX_QUIET_AGE_MS
     last.hadPendingJobs = hasPendingJobs
     if (clock.monotonic() - last.readAt < maxAgeMs) return last.policy
-    const show = (...args: readonly string[]) => run(['scontrol', '--all', '--oneliner', 'show', ...args], signal)
+    const show = (...args: readonly string[]) =>
+      run(['scontrol', '--all', '--oneliner', 'show', ...args], signal, { environment: { SLURM_TIME_FORMAT: '%s' } })
     const [config, partitions, reservations] = await Promise.all([
       show('config'),
       show('partitions'),
@@ -58,14 +59,20 @@ export function createPolicyReader({ clock, run }: QueueDeps): ReadPolicy {
     const limits = /^AccountingStorageEnforce *=.*limits/m.test(config)
       ? await show('assoc_mgr', 'flags=assoc,qos')
       : ''
-    last = { ...last, policy: parsePolicy({ config, partitions, reservations, limits }), readAt: clock.monotonic() }
+    last = {
+      ...last,
+      policy: parsePolicy({ config, partitions, reservations, limits }, clock.now()),
+      readAt: clock.monotonic(),
+    }
     return last.policy
   }
 }
 
 /** Parses the policy. What it does not understand restricts nothing. */
-export function parsePolicy({ config, partitions, reservations, limits }: PolicyTexts): SchedulingPolicy {
-  const { cluster = [], nodes = [] } = Object.groupBy(recordsOf(reservations, 'ReservationName'), (field) =>
+export function parsePolicy({ config, partitions, reservations, limits }: PolicyTexts, now: number): SchedulingPolicy {
+  // Slurm lists a reservation for a while after its end.
+  const current = recordsOf(reservations, 'ReservationName').filter((field) => Number(field('EndTime')) * 1000 > now)
+  const { cluster = [], nodes = [] } = Object.groupBy(current, (field) =>
     field('Flags').includes('ALL_NODES') ? 'cluster' : 'nodes',
   )
   // Limits are followed by their current use in parentheses, and are repeated for each user who has had a job.
@@ -85,7 +92,9 @@ export function parsePolicy({ config, partitions, reservations, limits }: Policy
       }),
     ),
     reservedNodes: new Set(nodes.flatMap((field) => decodeHostlist(field('Nodes')))),
-    clusterReservations: new Set(cluster.map((field) => field('ReservationName'))),
+    clusterReservations: new Map(
+      cluster.map((field) => [field('ReservationName'), Number(field('StartTime')) * 1000 - now]),
+    ),
     limits: parseUserLimits(limits),
     countsMemory: !/^SelectTypeParameters *=(?!.*MEMORY)/m.test(config),
     digest: digestText(

@@ -15,7 +15,7 @@ const definition: ClusterDefinition = {
 }
 const shapes = workerShapes({ definition, clouds: new Map() }, new Map())
 const policyOf = (texts: Partial<PolicyTexts>) =>
-  parsePolicy({ config: '', partitions: '', reservations: '', limits: '', ...texts })
+  parsePolicy({ config: '', partitions: '', reservations: '', limits: '', ...texts }, 0)
 
 function read(jobs: readonly JobFields[], texts: Partial<PolicyTexts> = {}, unserved = new Set<string>()) {
   return decodeSlurmQueue(jobs.map(jobLine).join(''), node('w1', 0), undefined, {
@@ -105,10 +105,19 @@ test('no new worker helps a job that is bound to existing ones', () => {
 })
 
 test("jobs keep off reserved workers and off another user's exclusive ones, and within their partition", () => {
-  const reservations = 'ReservationName=course Nodes=w2 Flags=SPEC_NODES'
+  const reservations = 'ReservationName=course EndTime=9 Nodes=w2 Flags=SPEC_NODES'
   const partitions = 'PartitionName=big NodeSets=big Nodes=placeholder-large-a-0123abcd-[1-9]'
   const { waiting } = read([{ partitions: 'big' }, running({ user: 1, sharing: 'USER' })], { reservations, partitions })
   expect(waiting).toMatchObject([{ excluded: ['w2', 'w1'], only: [{ service: 'large', cloud: 'a' }] }])
+})
+
+test('only the jobs that end before a maintenance period launch workers', () => {
+  const jobs = [{ timeLimit: '59:00' }, { timeLimit: '1-00:00:00' }, { timeLimit: 'UNLIMITED', minTime: '5:00' }]
+  const reservations = 'ReservationName=m StartTime=3600 EndTime=7200 Flags=MAINT,ALL_NODES'
+  expect(read(jobs, { reservations })).toMatchObject({
+    waiting: [{}, {}],
+    blocked: [{ cause: 'maintenance', jobs: 1 }],
+  })
 })
 
 const limitsOf = ({ account = '', user = '', qos = '' }) => ({
