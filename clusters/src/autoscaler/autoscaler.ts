@@ -95,6 +95,8 @@ export interface QueueSnapshot {
   readonly unlisted: readonly UnlistedWorker[]
   /** Members that have a job, are under maintenance, or are in an unrecognized state. They may be in either list. */
   readonly retained?: readonly WorkerId[] | undefined
+  /** Members that accept no more jobs, but respond and still have some. */
+  readonly finishing?: readonly WorkerId[] | undefined
 }
 
 /** The latest response from a cloud's agent. */

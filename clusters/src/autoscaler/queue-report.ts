@@ -118,6 +118,7 @@ const UnavailableMachine = Type.Object({
   address: QueueMachine.properties.address,
   name: QueueMachine.properties.name,
   reason: Type.String({ maxLength: 1000, description: 'Why it gets no jobs. Shown to the cluster owner.' }),
+  isBusy: Type.Optional(Type.Boolean({ description: 'Whether it responds, and still has jobs.' })),
   isCordoned: Type.Optional(
     Type.Boolean({ description: 'Whether that is intended. It is then kept, and other machines take its jobs.' }),
   ),

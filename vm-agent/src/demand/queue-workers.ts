@@ -93,7 +93,13 @@ export function queueReading(
       lastRunAt,
     })
   }
+  const busy = [...unavailable.filter(({ isBusy }) => isBusy), ...machines.filter(({ usedSlots }) => usedSlots > 0)]
+  const busyNames = new Set(busy.map(({ name }) => name))
+  const finishing = members.filter(
+    (member) => member.role === 'worker' && !known.has(member) && busyNames.has(machineName(member.slot, 'scalable')),
+  )
   return {
+    ...(finishing.length > 0 && { finishing: finishing.map(slotOf) }),
     readAt,
     waiting,
     blocked,
@@ -131,11 +137,13 @@ export function queueMembersIn({ workers, unlisted }: QueueSnapshot, cloud: stri
 
 /** Counts the cluster's jobs, and lists the busy workers of one cloud. */
 export function queueActivityIn(
-  { totals, waiting, blocked = [], workers }: QueueSnapshot,
+  { totals, waiting, blocked = [], workers, finishing = [] }: QueueSnapshot,
   cloud: string,
 ): QueueActivity {
   const byService = Map.groupBy(
-    workers.filter((worker) => worker.cloud === cloud),
+    [...workers, ...finishing.map((worker) => ({ ...worker, usedSlots: 1 }))].filter(
+      (worker) => worker.cloud === cloud,
+    ),
     ({ service }) => service,
   )
   return {

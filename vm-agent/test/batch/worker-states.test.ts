@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../src/batch/htcondor/queue-report.ts'
 import { formatNodeState } from '../../src/batch/slurm/node.ts'
 import { decodeSlurmQueue } from '../../src/batch/slurm/parse-queue.ts'
-import { queueReading } from '../../src/demand/queue-workers.ts'
+import { queueActivityIn, queueReading } from '../../src/demand/queue-workers.ts'
 import { jobLine } from './slurm/slurm-output.ts'
 
 const DEFINITION: ClusterDefinition = {
@@ -110,4 +110,13 @@ test.each([
 ])('an HTCondor slot "%s" with the jobs "%s" is removed: %s', (slot, jobs, expected) => {
   const machines = `worker-a-0.lab <10.0.0.2:9618> ${slot} 4000 4000 0 0\n`
   expect(isRemoved(decodeCondorQueue({ machines, jobs }, INITIAL_CONDOR_STATE, 0).report)).toBe(expected)
+})
+
+test('a draining worker whose agent has died is reported as busy while it responds to the queue', () => {
+  const busyOf = (isBusy: boolean) => {
+    const report = { waiting: [], machines: [], unavailable: [{ name: 'worker-a-0', reason: 'drained', isBusy }] }
+    const reading = queueReading(report, [{ ...MEMBER, status: 'gone', isDraining: true }], 0)
+    return queueActivityIn(reading, 'a').workers.flatMap(({ busy }) => busy)
+  }
+  expect([busyOf(true), busyOf(false)]).toEqual([[0], []])
 })

@@ -55,6 +55,7 @@ export function createUnreachableNodeGuard(deps: QueueDeps) {
         name: node.name,
         address: node.address,
         reason: formatNodeState(node),
+        ...(node.usedCpus > 0 && results.get(node.name) === null && { isBusy: true }),
         ...(isCordoned(node) && { isCordoned: true }),
       }))
     return withProbeResults(unavailable.length === 0 ? report : { ...report, unavailable }, probed, results)
