@@ -42,6 +42,7 @@ import { type EventLog, openEventLog } from '../events/event-log.ts'
 import { eventOfStatus } from '../events/instance-events.ts'
 import { createForwardingController, type ForwardingController } from '../forwarding/forwarding-controller.ts'
 import { readOwnAddresses } from '../forwarding/public-machines.ts'
+import { createOccupancyWatch, type OccupancyWatch } from '../health/occupancy.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
@@ -96,6 +97,7 @@ export interface AgentComponents {
   /** Called with a cluster's ID as soon as its deployment changes. */
   readonly deploymentListeners: Set<(cluster: string) => void>
   readonly reconciler: Reconciler
+  readonly occupancy: OccupancyWatch
   readonly volumes: VolumeController
   /** Undefined unless `forward_address` is set. */
   readonly bastion: BastionController | undefined
@@ -226,7 +228,15 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     deploymentRejections: new Map(),
   }
   const { listIntervalMs, livenessTimeoutMs, minBootTimeoutMs } = deps.settings
+  const occupancy: OccupancyWatch = createOccupancyWatch({
+    clock,
+    state: () => components.reconciler.state(),
+    statusOf: (record) => components.assignments.statusOf(record),
+    queueOf: (cluster) => scaling.of(cluster)?.queue,
+    acceptsSsh: async (record, signal) => components.bastion?.acceptsSsh(record, signal),
+  })
   const reconcilerDeps = {
+    occupancyOf: occupancy.of,
     cloud: instanceCache.cloud,
     agentTag,
     listIntervalMs,
@@ -268,6 +278,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const core = {
     ...shared,
     firstSeen: createFirstSeen(),
+    occupancy,
     bootstrap: openBootstrap(deps, { ...shared, reconciler, clusterNodes, versions }),
     versions,
     upkeep: createAgentUpkeep(deps, () => components),

@@ -70,6 +70,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     components.singletonFence.service,
     components.budgets.service,
     components.allowances.service,
+    components.occupancy.service,
     createClusterController({ ...components, journal: deps.journal, clock, remoteReadinessPoller, remoteDependents }),
     ...createSyncServices(deps, components, connection),
     createNotifyService({

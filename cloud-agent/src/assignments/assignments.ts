@@ -15,6 +15,7 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
+import { drainSettingOf } from '../deployments/removed-services.ts'
 import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
@@ -129,8 +130,8 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     if (record === undefined || deployment === undefined) return undefined
     const { working, draining } = cachedAssignmentOf(deployment, record)
     if (record.phase !== 'draining') return isWorking(record) ? working : draining
-    const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
-    return withRequeueTime(draining, record.since, drainTimeoutMs(service))
+    const service = drainSettingOf(deployment, record.slot.service)
+    return withRequeueTime(draining, record.since, drainTimeoutMs(record, service))
   }
 
   /** Returns the update to send to a machine, or undefined while the machine is up to date. */
@@ -173,11 +174,23 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
     const health = printableHealth(request)
     const [at, before] = [clock.now(), statuses.of(record.name)?.progress]
-    const { received, summary, progress: count } = request
+    const { received, summary, progress: count, occupancy, isDrained } = request
+    const unitProblem = request.unitProblem && { unit: request.unitProblem.unit, state: request.unitProblem.state }
     const progress = count === undefined || count === before?.count ? before : { count, at }
-    const status = { at, context, received, summary, health, ...(progress === undefined ? {} : { progress }) }
+    const status = {
+      at,
+      context,
+      received,
+      summary,
+      health,
+      occupancy,
+      unitProblem,
+      isDrained,
+      ...(progress === undefined ? {} : { progress }),
+    }
     const wasOutdated = isOutdated(record)
-    const hasChanged = !isSameJson(statuses.of(record.name)?.health, health)
+    const known = statuses.of(record.name)
+    const hasChanged = !isSameJson([known?.health, known?.unitProblem], [health, unitProblem])
     if (statuses.update(record.name, status)) deps.onStatus(record, status)
     else if (hasChanged || wasOutdated !== isOutdated(record)) changeNotifier.notify()
     deps.volumes.confirmFormatted(record, formattedVolumes(request, working))

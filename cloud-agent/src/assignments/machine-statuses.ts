@@ -17,6 +17,9 @@ export interface MachineStatus {
   /** The last sign that a long apply was advancing, and when it arrived in epoch milliseconds. */
   readonly progress?: { readonly count: number; readonly at: number }
   readonly health?: MachineHealth | undefined
+  readonly occupancy?: AssignmentRequest['occupancy'] | undefined
+  readonly unitProblem?: AssignmentRequest['unitProblem'] | undefined
+  readonly isDrained?: boolean
 }
 
 /** The latest status of each machine, by record name. Its context state and health are persisted across restarts. */

@@ -7,6 +7,7 @@ import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 
 /** The assignment for a service's machines, in its working and its draining variant. */
 export interface ServiceAssignment {
@@ -67,18 +68,23 @@ export function withSetup(service: ServiceAssignment, setup: MachineSetup): Serv
   return { working: extend(service.working), draining: extend(service.draining) }
 }
 
-/** Drain timeout for services without `drainSeconds`. Jobs that run longer are requeued elsewhere. */
-export const DEFAULT_DRAIN_SECONDS = 24 * 3600
+/** Timeout of a forced drain, for services without `drainSeconds`. Other drains have none. */
+export const FORCED_DRAIN_SECONDS = 24 * 3600
 /** The last part of a drain timeout, in which jobs save their work. */
 const REQUEUE_BEFORE_MS = 60_000
 
-/** How long a machine may drain. @param service - undefined if its settings are no longer known */
-export function drainTimeoutMs(service: Pick<ClusterService, 'drainSeconds'> | undefined): number {
-  return (service?.drainSeconds ?? DEFAULT_DRAIN_SECONDS) * 1000
+/** How long a machine may drain, which may be forever. @param service - undefined if its settings are no longer known */
+export function drainTimeoutMs(
+  { since, termination }: InstanceRecord,
+  service: Pick<ClusterService, 'drainSeconds'> | undefined,
+): number {
+  if (service?.drainSeconds !== undefined) return service.drainSeconds * 1000
+  return (termination?.forcedAt ?? Number.POSITIVE_INFINITY) - since + FORCED_DRAIN_SECONDS * 1000
 }
 
 /** Announces the end of a drain to its machine. @param since - when the drain began, in epoch milliseconds */
 export function withRequeueTime(assignment: Assignment, since: number, timeoutMs: number): Assignment {
+  if (!Number.isFinite(timeoutMs)) return assignment
   const requeueAt = since + timeoutMs - Math.min(REQUEUE_BEFORE_MS, timeoutMs / 4)
   return { ...assignment, requeueAt, digest: digestText(assignment.digest + requeueAt) }
 }

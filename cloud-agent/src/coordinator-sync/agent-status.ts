@@ -21,6 +21,8 @@ import { PROGRAM } from '../config/agent-version.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
+import type { OccupancyWatch } from '../health/occupancy.ts'
+import { planRepair } from '../health/repairs.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
@@ -55,6 +57,7 @@ export interface StatusSources {
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
   readonly firstSeen: FirstSeen
+  readonly occupancy?: Pick<OccupancyWatch, 'of'>
   readonly versions?: Pick<MachineVersions, 'of'>
   readonly upkeep?: { report(): Upkeep }
   readonly bastion?: Pick<BastionController, 'routeOf' | 'whyNoRoute'> | undefined
@@ -182,6 +185,7 @@ export type ReportSources = Pick<
   | 'scaling'
   | 'assignments'
   | 'firstSeen'
+  | 'occupancy'
   | 'versions'
   | 'upkeep'
   | 'forwarding'
@@ -229,6 +233,13 @@ export function buildClusterReport(
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
+    occupancyOf: (record) => sources.occupancy?.of(record),
+    repairOf(record, conditions) {
+      const problem = assignments.statusOf(record.name)?.unitProblem
+      if (problem === undefined && !conditions.some(({ type }) => type.startsWith('probe-'))) return undefined
+      const service = services.find(({ name }) => name === record.slot.service)
+      return service && planRepair(record, service, problem, now)
+    },
     bastionOf: (record) => sources.bastion?.routeOf(record),
     forwardedOf: (record) =>
       sources.forwarding?.endpointOf(record) ?? instanceCache.instance(record.instance ?? '')?.ssh,

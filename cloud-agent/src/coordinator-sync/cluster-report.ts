@@ -27,6 +27,8 @@ export interface MachineLookups {
   /** Where a gateway forwards ports to a machine. */
   forwardedOf?(record: InstanceRecord): MachineReport['forwarded']
   upkeepOf?(record: InstanceRecord): MachineReport['upkeep']
+  occupancyOf?(record: InstanceRecord): MachineReport['occupancy']
+  repairOf?(record: InstanceRecord, conditions: readonly Condition[]): MachineReport['repair']
   bastionOf?(record: InstanceRecord): MachineReport['bastion']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
   unchangedSince?(record: InstanceRecord, summary: string): number
@@ -60,6 +62,10 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
   const conditions = (lookups.conditionsOf?.(record) ?? [])
     .slice(0, MAX_CONDITIONS)
     .map((condition) => ({ ...condition, message: condition.message.slice(0, MAX_MESSAGE_LENGTH) }))
+  const repair = lookups.repairOf?.(record, conditions)
+  // Otherwise every job would cause two reports.
+  const isUseRelevant =
+    phase === 'draining' || repair !== undefined || conditions.some(({ type }) => type === 'unreachable')
   const summary = JSON.stringify([phase, maintenance, context, condition?.type, conditions.map(({ type }) => type)])
   const changedAt = phase === 'joined' ? (lookups.unchangedSince?.(record, summary) ?? since) : since
   return {
@@ -79,6 +85,8 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...withoutUndefined({
       peer,
       context,
+      repair,
+      occupancy: isUseRelevant ? lookups.occupancyOf?.(record) : undefined,
       upkeep: lookups.upkeepOf?.(record),
       forwarded: lookups.forwardedOf?.(record),
       bastion: lookups.bastionOf?.(record),

@@ -77,6 +77,7 @@ export function desiredStateOf(
     cordoned,
     controls: controlsOf(deployment),
     ...expiry,
+    ...(deployment.isTerminating && { isTerminating: true }),
   }
 }
 

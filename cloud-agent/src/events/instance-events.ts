@@ -116,7 +116,7 @@ const OUTDATED_MESSAGE =
 /** Describes a change of a machine's power state, or of the reason why it is kept. */
 function formatRetention(
   before: InstanceRecord,
-  { stop, power, failure, isOutdated }: InstanceRecord,
+  { stop, power, failure, isOutdated, repairRebootAt }: InstanceRecord,
 ): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
   if (stop !== undefined && stop.reason !== before.stop?.reason) {
     const isProblem = ['removed', 'cloud-owner', 'allowance'].includes(stop.reason)
@@ -128,6 +128,9 @@ function formatRetention(
   }
   if (power?.error !== undefined && power.error !== before.power?.error) {
     return { text: `failed to ${power.action}: ${power.error}`, isProblem: true }
+  }
+  if (repairRebootAt !== before.repairRebootAt) {
+    return { text: 'is being rebooted: its service keeps failing, and it has no job and no login', isProblem: true }
   }
   if (power?.action === 'reboot' && before.power?.action !== 'reboot') {
     return { text: 'is being restarted: its owner requested it', isProblem: false }
@@ -191,7 +194,7 @@ const REASONS: Readonly<Record<TerminationReason, string>> = {
   failed: 'the cloud reports that it failed',
   'not-joined': 'it did not join the cluster in time',
   evicted: 'the cloud is evicting it',
-  unhealthy: 'it keeps failing its probe',
+  unhealthy: 'its service still fails after a reboot',
   silent: 'it is no longer reachable',
   stopped: 'it was powered off',
   deleted: 'it was deleted outside of Muster',

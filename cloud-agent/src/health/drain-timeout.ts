@@ -14,21 +14,24 @@ export interface DrainInputs {
   readonly lastSeenAt: number | undefined
   /** When the agent started. The agent has no record of polls before that time. */
   readonly agentStartedAt: number
+  /** Whether there is current evidence of a job or a login, which the queue can have for an unreachable machine. */
+  readonly isInUse: boolean
   readonly now: number
 }
 
 /** Returns a message if a machine's drain has timed out, or undefined if it may continue. */
 export function whyDrainTimedOut(
-  { phase, since }: InstanceRecord,
-  { service, lastSeenAt = 0, agentStartedAt, now }: DrainInputs,
+  record: InstanceRecord,
+  { service, lastSeenAt = 0, agentStartedAt, isInUse, now }: DrainInputs,
 ): string | undefined {
+  const { phase, since } = record
   if (phase !== 'draining') return undefined
-  const timeoutMs = drainTimeoutMs(service)
+  const timeoutMs = drainTimeoutMs(record, service)
   if (now - since >= timeoutMs) {
     return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's "drainSeconds" to allow more time`
   }
   const isUnreachable = now - Math.max(since, lastSeenAt, agentStartedAt) >= DRAIN_HEARTBEAT_TIMEOUT_MS
-  return isUnreachable
+  return isUnreachable && !isInUse
     ? `it was unreachable for ${formatDuration(DRAIN_HEARTBEAT_TIMEOUT_MS)} while draining`
     : undefined
 }

@@ -1,5 +1,6 @@
 import type { Mesh } from '@muster/mesh/mesh.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { UnitProblem } from '@muster/protocol/wire/clusters/repair.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import type { UnreachableSince } from '../lifecycle/liveness.ts'
 
@@ -11,6 +12,7 @@ export interface OutageInputs {
   contextOf(record: string): MachineReport['context']
   /** The probe result that a worker has reported. */
   probeOf(record: string): 'passing' | 'failing' | undefined
+  unitProblemOf(record: string): UnitProblem | undefined
 }
 
 /** An event about a machine that became unhealthy or recovered. */
@@ -23,15 +25,23 @@ export interface OutageEvent {
 /** Grace period before an outage is reported, to ride out reconnects and restarts. */
 const GRACE_PERIOD_MS = 60_000
 
+const UNIT_STATES: Readonly<Record<UnitProblem['state'], string>> = {
+  stopped: 'was stopped on the machine',
+  failing: 'is failing',
+  restarted: 'was failing, so Muster has restarted it',
+}
+
 /** Why a joined machine is unhealthy, or undefined if it is healthy. */
 export function outageOf(
   record: InstanceRecord,
-  { unreachableSince, mesh, contextOf, probeOf }: OutageInputs,
+  { unreachableSince, mesh, contextOf, probeOf, unitProblemOf }: OutageInputs,
 ): string | undefined {
   if (record.stop !== undefined || record.power?.isWaking) return undefined
   if (unreachableSince.has(record.name)) return 'it is unreachable'
   // While the context is being applied, the service may not have started yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
+  const problem = unitProblemOf(record.name)
+  if (problem !== undefined) return `${problem.unit} ${UNIT_STATES[problem.state]}`
   const endpoint = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
   return (endpoint?.health ?? probeOf(record.name)) === 'failing' ? 'its service is failing its probe' : undefined
 }

@@ -9,6 +9,7 @@ import { addIdleTime, addStorageCost, type CostsByCluster } from './costs.ts'
 import { type DesiredInstances, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
 import { type Discarded, withDiscarded } from './discarded.ts'
 import { reconcileWithPoll } from './garbage-collection.ts'
+import { forceDrains } from './in-use.ts'
 import type { InstanceRecord } from './instance-record.ts'
 import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit, whyRefused } from './limits.ts'
 import { applyUnreachableReport, isLost, type UnreachableReport, type UnreachableSince } from './liveness.ts'
@@ -281,10 +282,16 @@ function diffCluster(
     generationOf: (service, slot) => generationOf(state, cluster, service, slot),
   })
   const step = applyUpdates(added.length === 0 ? first.state : withRecords(first.state, added), updates, inputs)
+  const forced = applyUpdates(step.state, forceDrains(desired, recordsOf(step.state, cluster), inputs.now), inputs)
   return {
-    state: step.state,
-    effects: [...first.effects, ...step.effects],
-    changes: [...first.changes, ...added.map((after) => ({ before: undefined, after })), ...step.changes],
+    state: forced.state,
+    effects: [...first.effects, ...step.effects, ...forced.effects],
+    changes: [
+      ...first.changes,
+      ...added.map((after) => ({ before: undefined, after })),
+      ...step.changes,
+      ...forced.changes,
+    ],
   }
 }
 
@@ -345,7 +352,8 @@ function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }
  * their data.
  */
 function withoutWorkers(desired: DesiredInstances): DesiredInstances {
-  return { ...desired, services: desired.services.map((item) => (item.isFixed ? item : { ...item, count: 0 })) }
+  const services = desired.services.map((item) => (item.isFixed ? item : { ...item, count: 0 }))
+  return { ...desired, services, isOverSpendingLimit: true }
 }
 
 /** Fires the timers that are due, and launches the pending records that nothing blocks. */

@@ -94,6 +94,10 @@ export interface DesiredInstances {
   readonly controls?: MachineControls
   /** The singletons of a terminating cluster whose dependents may still be running in other clouds. */
   readonly neededElsewhere?: ReadonlySet<string>
+  /** Whether the cluster is being removed from this cloud. */
+  readonly isTerminating?: boolean
+  /** Whether the worker counts are zero because of the cloud owner's spending limit. */
+  readonly isOverSpendingLimit?: boolean
   /** Whether the counts are zero because the cluster is past its `endsAt`. */
   readonly isExpired?: boolean
   /** Set if the worker counts follow a queue. Until the head has sent its first targets, they are the minimums. */

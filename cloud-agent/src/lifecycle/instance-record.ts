@@ -63,6 +63,8 @@ export interface InstanceRecord {
   readonly power: PowerOperation | undefined
   /** When the cloud last accepted a start or a reboot. */
   readonly restartedAt: number | undefined
+  /** When Muster last decided to reboot the machine in order to repair it. */
+  readonly repairRebootAt?: number
   /** Time of the owner's latest restart request that was accepted, by her clock. */
   readonly restartRequestedAt: number | undefined
   /** Whether the machine's disk is to be kept. It outlasts the service's setting until the owner confirms. */
@@ -121,6 +123,8 @@ export interface Termination {
   readonly code: CloudErrorCode | undefined
   /** True if the owner has confirmed the loss of the machine's data, or the cloud has already destroyed its disk. */
   readonly isConfirmed?: boolean
+  /** When a limit or the owner made it inevitable. It then waits for no login, and only a limited time for jobs. */
+  readonly forcedAt?: number
 }
 
 /**
@@ -135,7 +139,7 @@ export interface Termination {
  * - `not-joined`: it did not join within the boot timeout
  * - `evicted`: it received a spot eviction notice
  * - `silent`: it stayed unreachable
- * - `unhealthy`: it kept failing its probe
+ * - `unhealthy`: its service kept failing, also after a reboot
  * - `stopped`: it was powered off
  * - `deleted`: it was deleted outside of Muster
  * - `allowance`: its owner is a guest, and has lost access or exceeded a limit

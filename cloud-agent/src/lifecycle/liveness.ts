@@ -85,17 +85,18 @@ export function applyUnreachableReport(state: AgentState, report: UnreachableRep
 
 /**
  * Whether a machine has been unreachable for longer than the liveness timeout. It may then be replaced, although it
- * could still recover.
+ * could still recover. One that is in use is not lost, because its successor would take its name and address.
  */
 export function isLost(
   { unreachableSince, alarm }: Pick<AgentState, 'unreachableSince' | 'alarm'>,
   record: InstanceRecord,
-  { now, livenessTimeoutMs }: Pick<StateInputs, 'now' | 'livenessTimeoutMs'>,
+  { now, livenessTimeoutMs, occupancyOf }: Pick<StateInputs, 'now' | 'livenessTimeoutMs' | 'occupancyOf'>,
 ): boolean {
   return (
     alarm === undefined &&
     shouldBeReachable(record) &&
-    now - (unreachableSince.get(record.name) ?? Infinity) >= livenessTimeoutMs
+    now - (unreachableSince.get(record.name) ?? Infinity) >= livenessTimeoutMs &&
+    occupancyOf?.(record) === undefined
   )
 }
 

@@ -3,6 +3,7 @@ import type { PowerAction } from '@muster/clouds/cloud/power.ts'
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
+import { isProtectedByUse, type OccupancyLookup } from './in-use.ts'
 import {
   type CapacityType,
   hasData,
@@ -17,7 +18,7 @@ import {
   type TerminationReason,
   terminationOf,
 } from './instance-record.ts'
-import { afterPowerCall, pollPower, powerOff, powerOn, reboot, reconcilePower } from './power.ts'
+import { afterPowerCall, pollPower, powerOff, powerOn, reboot, rebootForRepair, reconcilePower } from './power.ts'
 
 /**
  * The events that drive an instance record. Instance events come from the cloud; `joined` and `drained` come from the
@@ -56,6 +57,8 @@ export type RecordEvent =
   | { readonly type: 'power-on'; readonly reason: StopReason }
   /** The owner requests a reboot. `requestedAt` identifies the request. */
   | { readonly type: 'reboot'; readonly requestedAt: number }
+  /** The next step of a repair is due. */
+  | { readonly type: 'repair'; readonly step: 'reboot' | 'replace' }
   /** The cloud has accepted a power action, or refused it with this `error`. */
   | { readonly type: 'power-result'; readonly action: PowerAction; readonly error?: string }
   /** The machine's service has become stateful, or is now stateless with its owner's confirmation. */
@@ -122,6 +125,8 @@ export interface RecordInputs {
   readonly bootTimeoutMs: number
   /** See `CloudTraits`. */
   readonly isCreateRepeatable: boolean
+  /** @default no machine is in use */
+  readonly occupancyOf?: OccupancyLookup | undefined
 }
 
 /** Interval between searches for an instance whose create response was lost. */
@@ -191,11 +196,15 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: R
       return setCordon(record, event.isCordoned)
     case 'power-off':
       // A draining machine is deleted once it is off, so there is nothing to keep.
-      return record.phase === 'draining' ? onDrained(record, inputs) : powerOff(record, event.reason, inputs.now)
+      return record.phase === 'draining'
+        ? onDrained(record, withoutUsers(inputs))
+        : powerOff(record, event.reason, inputs.now)
     case 'power-on':
       return powerOn(record, event.reason, inputs.now)
     case 'reboot':
       return reboot(record, event.requestedAt, inputs.now)
+    case 'repair':
+      return repair(record, event.step, inputs)
     case 'power-result':
       return stay(afterPowerCall(record, event.action, event.error, inputs.now))
     case 'stateful':
@@ -313,7 +322,7 @@ function checkInstanceState(record: InstanceRecord, instance: Instance, inputs: 
   const { state } = instance
   const { now } = inputs
   if (state === 'failed' || state === 'ending') return onFailedOrEnding(record, instance, inputs)
-  if (state === 'stopped' && record.phase === 'draining') return onDrained(record, inputs)
+  if (state === 'stopped' && record.phase === 'draining') return onDrained(record, withoutUsers(inputs))
   const observed = withObservedState(record, state, now)
   const step = record.phase === 'joined' ? reconcilePower(observed, state, now) : stay(observed)
   const { stop, power, maintenance, stoppedSince = now } = step.record
@@ -385,10 +394,22 @@ function onDrained(record: InstanceRecord, inputs: RecordInputs): RecordStep {
   return stay(record.maintenance === 'draining' ? { ...record, maintenance: 'drained' } : record)
 }
 
+/** A machine that is powered off has no users, whatever it has last reported. */
+function withoutUsers(inputs: RecordInputs): RecordInputs {
+  return { ...inputs, occupancyOf: undefined }
+}
+
+function repair(record: InstanceRecord, step: 'reboot' | 'replace', inputs: RecordInputs): RecordStep {
+  const termination = terminationOf('unhealthy')
+  if (record.phase !== 'joined' || isProtectedByUse(record, termination, inputs)) return stay(record)
+  return step === 'reboot' ? rebootForRepair(record, inputs.now) : drain(record, termination, inputs)
+}
+
 function drain(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
   if (!mayTerminate(record, termination)) return stay(record)
   const isDown = record.stop !== undefined || record.failure !== undefined
-  if (record.maintenance === 'drained' || isDown) return terminate(record, termination, inputs)
+  const hasNoWork = record.maintenance === 'drained' || isDown
+  if (hasNoWork && !isProtectedByUse(record, termination, inputs)) return terminate(record, termination, inputs)
   if (record.phase === 'joined')
     return enter({ ...record, termination, power: undefined }, 'draining', inputs, ['drain'])
   return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, inputs)
@@ -396,7 +417,7 @@ function drain(record: InstanceRecord, termination: Termination, inputs: RecordI
 
 /** Starts termination. If an instance may exist but its ID is unknown, it is searched for first. */
 function terminate(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
-  if (!mayTerminate(record, termination)) return stay(record)
+  if (!mayTerminate(record, termination) || isProtectedByUse(record, termination, inputs)) return stay(record)
   const terminating = { ...record, termination, power: undefined }
   if (record.phase === 'pending') return enter(terminating, 'gone', inputs)
   if (record.phase === 'deleting') return stay(record)

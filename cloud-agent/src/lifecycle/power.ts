@@ -75,6 +75,12 @@ export function reboot(record: InstanceRecord, requestedAt: number, now: number)
   return record.stop === undefined ? begin(accepted, 'reboot', now) : powerOn(accepted, 'asleep', now)
 }
 
+/** Reboots a machine whose service keeps failing, unless its power state is already being changed. */
+export function rebootForRepair(record: InstanceRecord, now: number): PowerStep {
+  if (record.stop !== undefined || record.power !== undefined) return { record, effects: [] }
+  return begin({ ...record, repairRebootAt: now }, 'reboot', now)
+}
+
 /** Compares the state that the cloud reports with the desired one, and calls the cloud if a call is due. */
 export function reconcilePower(record: InstanceRecord, state: InstanceState, now: number): PowerStep {
   const action = desiredAction(record, state)

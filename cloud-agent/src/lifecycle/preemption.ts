@@ -123,7 +123,6 @@ function terminateTimedOutDrain(workers: readonly InstanceRecord[], now: number)
     .filter(({ phase }) => phase === 'draining')
     .toSorted((left, right) => left.since - right.since)
   if (first === undefined || now - first.since < PREEMPTION_DRAIN_TIMEOUT_MS) return []
-  return [
-    { record: first.name, event: { type: 'terminate', termination: first.termination ?? terminationOf('preempted') } },
-  ]
+  const termination = { ...(first.termination ?? terminationOf('preempted')), forcedAt: now }
+  return [{ record: first.name, event: { type: 'terminate', termination } }]
 }

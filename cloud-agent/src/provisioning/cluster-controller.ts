@@ -1,5 +1,4 @@
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
-import { isReplacedWhenUnhealthy } from '@muster/clusters/definition/stateful.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -15,9 +14,10 @@ import type { EventLog } from '../events/event-log.ts'
 import { createDependencyWatch } from '../health/dependency-watch.ts'
 import { whyDrainTimedOut } from '../health/drain-timeout.ts'
 import { createPollPacer, memberUpdates } from '../health/member-updates.ts'
+import type { OccupancyWatch } from '../health/occupancy.ts'
 import { createOutageWatch, outageOf } from '../health/outages.ts'
 import { type ClusterReadiness, clusterReadiness } from '../health/readiness.ts'
-import { createUnhealthyWatch } from '../health/unhealthy-machines.ts'
+import { createRepairTimer, type PendingRepair, planRepair } from '../health/repairs.ts'
 import { createUnreachableWatch } from '../health/unreachable-watch.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
@@ -39,6 +39,7 @@ export interface ClusterControllerDeps {
   readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
+  readonly occupancy: Pick<OccupancyWatch, 'of'>
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
@@ -64,7 +65,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   const pacePolls = createPollPacer()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
-  const watchUnhealthy = createUnhealthyWatch(deps.journal, clock)
+  const findDueRepairs = createRepairTimer(deps.journal, clock)
   const agentStartedAt = clock.now()
 
   /** Dispatches joins and unreachable machines. */
@@ -147,12 +148,19 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   }
 
   const probeOf = (record: string) => deps.assignments.statusOf(record)?.health?.probe
+  const unitProblemOf = (record: string) => deps.assignments.statusOf(record)?.unitProblem
 
   const reportOutages = () => {
     const { records, unreachableSince } = reconciler.state()
     const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
     const outageFor = (record: InstanceRecord) =>
-      outageOf(record, { unreachableSince, mesh: deps.clusterNodes.nodeOf(record.cluster)?.mesh, contextOf, probeOf })
+      outageOf(record, {
+        unreachableSince,
+        mesh: deps.clusterNodes.nodeOf(record.cluster)?.mesh,
+        contextOf,
+        probeOf,
+        unitProblemOf,
+      })
     for (const { record, ...message } of watchOutages(records.values(), outageFor, clock.now())) {
       deps.events.add({
         cluster: record.cluster,
@@ -163,37 +171,40 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     }
   }
 
-  /** The stateless machines of a cluster that fail their probe, and that a replacement could cure. */
-  const failingMachines = (deployment: Deployment): readonly InstanceRecord[] => {
+  /** The machines of a cluster that are unhealthy through no fault of another machine. */
+  const pendingRepairs = (deployment: Deployment): readonly PendingRepair[] => {
     const state = reconciler.state()
     const node = deps.clusterNodes.nodeOf(deployment.cluster)
     if (node === undefined || deployment.isTerminating || deployment.isPaused || state.alarm !== undefined) return []
     const { isReady } = clusterReadiness(deployment, node, { state, assignments: deps.assignments })
     const byService = Map.groupBy(recordsOf(state, deployment.cluster), ({ slot }) => slot.service)
-    return deployment.definition.services
-      .filter(isReplacedWhenUnhealthy)
-      .flatMap(({ name: service, dependsOn = [] }) => {
-        const failing = new Set(
-          node.mesh.resolve(service).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
-        )
-        if (!dependsOn.every(isReady)) return []
-        return (byService.get(service) ?? []).filter(
-          (record) =>
-            (failing.has(record.peer ?? '') || probeOf(record.name) === 'failing') &&
-            isWorking(record) &&
-            !record.isStateful &&
-            record.stop === undefined &&
-            !state.unreachableSince.has(record.name) &&
-            deps.assignments.statusOf(record.name)?.context?.state !== 'applying',
-        )
-      })
+    return deployment.definition.services.flatMap((service) => {
+      if (!(service.dependsOn ?? []).every(isReady)) return []
+      const failing = new Set(
+        node.mesh.resolve(service.name).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
+      )
+      const isUnhealthy = ({ name, peer = '' }: InstanceRecord) =>
+        failing.has(peer) || probeOf(name) === 'failing' || unitProblemOf(name) !== undefined
+      return (byService.get(service.name) ?? [])
+        .filter((record) => isUnhealthy(record) && isRepairTimed(record))
+        .flatMap((record) => {
+          const { next: step } = planRepair(record, service, unitProblemOf(record.name), clock.now())
+          return step === 'none' ? [] : { record, step }
+        })
+    })
   }
 
-  const replaceUnhealthyMachines = (deployments: readonly Deployment[]) => {
-    const event = { type: 'drain', termination: terminationOf('unhealthy') } as const
-    for (const { name } of watchUnhealthy(deployments.flatMap(failingMachines), clock.now())) {
-      reconciler.dispatch({ type: 'record', update: { record: name, event } })
-    }
+  /** Whether the time until a repair's next step is running. It starts again after each use, not in a pause between two. */
+  const isRepairTimed = (record: InstanceRecord) =>
+    isWorking(record) &&
+    record.stop === undefined &&
+    !reconciler.state().unreachableSince.has(record.name) &&
+    deps.assignments.statusOf(record.name)?.context?.state !== 'applying' &&
+    deps.occupancy.of(record) === undefined
+
+  const repairMachines = (deployments: readonly Deployment[]) => {
+    for (const update of findDueRepairs(deployments.flatMap(pendingRepairs), clock.now()))
+      reconciler.dispatch({ type: 'record', update })
   }
 
   const terminateExpiredClusters = () => {
@@ -216,13 +227,14 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       if (!isLost && record.phase !== 'draining') continue
       const service = deployment && drainSettingOf(deployment, record.slot.service)
       const lastSeenAt = deps.assignments.statusOf(record.name)?.at
-      const timeoutReason = whyDrainTimedOut(record, { service, lastSeenAt, agentStartedAt, now: clock.now() })
+      const isInUse = deps.occupancy.of(record) !== undefined
+      const timeoutReason = whyDrainTimedOut(record, { service, lastSeenAt, agentStartedAt, isInUse, now: clock.now() })
       if (!isLost && timeoutReason === undefined) continue
       if (timeoutReason !== undefined) {
         const eventFields = { cluster: record.cluster, at: isoTime(clock.now()), machine: machineNameOf(record) }
         deps.events.add({ ...eventFields, text: `is being deleted: ${timeoutReason}`, isProblem: true })
       }
-      const termination = record.termination ?? terminationOf('scale-down')
+      const termination = { forcedAt: clock.now(), ...(record.termination ?? terminationOf('scale-down')) }
       reconciler.dispatch({
         type: 'record',
         update: { record: record.name, event: { type: 'terminate', termination } },
@@ -239,7 +251,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         dispatchMembership(deployments)
         reportOutages()
         for (const deployment of deployments) syncCluster(deployment)
-        replaceUnhealthyMachines(deployments)
+        repairMachines(deployments)
         terminateTimedOutDrains()
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)

@@ -3,7 +3,7 @@ import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { DEFAULT_DRAIN_SECONDS } from '../assignments/service-assignment.ts'
+import { FORCED_DRAIN_SECONDS } from '../assignments/service-assignment.ts'
 import { dependentsOf } from '../deployments/dependents.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
@@ -56,7 +56,7 @@ export function createRemoteDependents(deps: RemoteDependentsDeps): RemoteDepend
     const names = dependentsOf(deployment.definition, singleton)
     // No honest agent drains a machine for longer.
     const dependents = deployment.definition.services.filter(
-      ({ name, drainSeconds = DEFAULT_DRAIN_SECONDS }) =>
+      ({ name, drainSeconds = FORCED_DRAIN_SECONDS }) =>
         names.includes(name) && now - since < drainSeconds * 1000 + PEER_TIMEOUT_MS,
     )
     return peerAgentsOf(deployment).some(({ cloud }) => {

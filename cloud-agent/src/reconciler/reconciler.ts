@@ -8,6 +8,7 @@ import { type Clock, intervalSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type AgentState, nextState, type RecordChange, type StateEvent } from '../lifecycle/agent-state.ts'
+import type { OccupancyLookup } from '../lifecycle/in-use.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import { isLost } from '../lifecycle/liveness.ts'
@@ -44,6 +45,8 @@ export interface ReconcilerDeps {
   readonly minBootTimeoutMs?: number
   /** Returns the cloud owner's current limits, which may change at any time. */
   limits(): CloudLimits
+  /** @default no machine is in use */
+  readonly occupancyOf?: OccupancyLookup
   readonly hooks: ReconcilerHooks
 }
 
@@ -70,7 +73,7 @@ const ACCOUNT_TRIES = 3
 
 /** Creates a reconciler that resumes from the state in the journal. @throws {JournalError} damaged */
 export function createReconciler(deps: ReconcilerDeps): Reconciler {
-  const { journal, clock, random, log, hooks } = deps
+  const { journal, clock, random, log, hooks, livenessTimeoutMs, occupancyOf } = deps
   const bootTimes = createBootTimes(journal, deps.minBootTimeoutMs)
   const changeNotifier = createNotifier()
   let state = journal.load()
@@ -90,10 +93,10 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   }
 
   const advance = (event: StateEvent): void => {
-    const { agentTag, cloud, livenessTimeoutMs } = deps
+    const { agentTag, cloud } = deps
     const { isCreateRepeatable } = cloud.traits
     const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.timeoutMs() }
-    const agentInputs = { agentTag, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
+    const agentInputs = { agentTag, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable, occupancyOf }
     const step = nextState(state, event, { ...common, ...agentInputs })
     state = step.state
     const isSaved = save()
@@ -158,7 +161,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   return {
     dispatch,
     state: () => state,
-    isLost: (record) => isLost(state, record, { now: clock.now(), livenessTimeoutMs: deps.livenessTimeoutMs }),
+    isLost: (record) => isLost(state, record, { now: clock.now(), livenessTimeoutMs, occupancyOf }),
     bootTimeoutMs: bootTimes.timeoutMs,
     service: {
       name: 'reconciler',

@@ -14,7 +14,11 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
+import type { MachineStatus } from '../../src/assignments/machine-statuses.ts'
+import type { Deployment } from '../../src/deployments/open-deployment.ts'
+import { createOccupancyWatch, type OccupancyWatch } from '../../src/health/occupancy.ts'
 import { openJournal } from '../../src/journal/journal.ts'
+import type { OccupancyLookup } from '../../src/lifecycle/in-use.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createClusterController } from '../../src/provisioning/cluster-controller.ts'
 import { createReconciler } from '../../src/reconciler/reconciler.ts'
@@ -33,7 +37,7 @@ const deploymentOf = (workers: number, service: ClusterService) =>
     machines: [machines('worker', workers)],
   })
 
-function openReconciler(clock: Clock) {
+function openReconciler(clock: Clock, occupancyOf: OccupancyLookup) {
   const folder = mkdtempSync(join(tmpdir(), 'muster-steering-'))
   const journal = openJournal(join(folder, 'journal.db'))
   onTestFinished(() => {
@@ -46,6 +50,7 @@ function openReconciler(clock: Clock) {
   const reconciler = createReconciler({
     ...{ cloud, journal, clock, random: createSeededRandom(1), log: silentLog, agentTag: 'tester' },
     ...{ listIntervalMs: MINUTE, livenessTimeoutMs: 3 * MINUTE, limits: () => DEFAULT_LIMITS },
+    occupancyOf,
     hooks: {
       launchSpecFor: async () => request,
       notifyMachine: ignore,
@@ -66,7 +71,17 @@ function openReconciler(clock: Clock) {
 /** An agent whose machines join immediately and never finish their work. Only the first can become unhealthy. */
 function startAgent(service = WORKER) {
   const clock = createVirtualClock()
-  const { instances, ...parts } = openReconciler(clock)
+  const evidence = { report: {} as Partial<MachineStatus>, busy: [] as number[], acceptsSsh: false }
+  const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
+  const occupancy: OccupancyWatch = createOccupancyWatch({
+    ...{ clock, statusOf, state: () => parts.reconciler.state(), acceptsSsh: async () => evidence.acceptsSsh },
+    queueOf() {
+      const workers = [{ service: 'worker', busy: evidence.busy }]
+      return { at: clock.now(), services: [], activity: { jobs: { pending: 0 }, workers } }
+    },
+  })
+  const { instances, ...parts } = openReconciler(clock, occupancy.of)
+  const changes: Partial<Deployment> = {}
   const records = () => [...parts.reconciler.state().records.values()]
   const desired = { workers: 2 }
   const first = { status: 'alive', health: 'passing' }
@@ -82,19 +97,20 @@ function startAgent(service = WORKER) {
   const controller = createClusterController({
     ...{ ...parts, clock, deploymentListeners, changeNotifier: createNotifier() },
     clusterNodes: { nodeOf: () => node },
-    assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
+    assignments: { statusOf },
+    occupancy,
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
     remoteReadinessPoller: { readyCount: () => 0 },
     remoteDependents: { neededElsewhere: () => new Set() },
     deployments: {
-      all: () => new Map([['clu_1', deploymentOf(desired.workers, service)]]),
+      all: () => new Map([['clu_1', { ...deploymentOf(desired.workers, service), ...changes }]]),
       terminateExpired: () => [],
     },
   })
   const stop = new AbortController()
   const options = { signal: stop.signal, stopTimeoutMs: 1000, clock, log: silentLog }
-  const ended = runServices([parts.reconciler.service, controller], options)
+  const ended = runServices([parts.reconciler.service, occupancy.service, controller], options)
   onTestFinished(async () => {
     stop.abort()
     await ended
@@ -103,6 +119,12 @@ function startAgent(service = WORKER) {
     clock,
     records,
     desiredCount: desired,
+    evidence,
+    changes,
+    reportDrained() {
+      for (const { name } of records())
+        parts.reconciler.dispatch({ type: 'record', update: { record: name, event: { type: 'drained' } } })
+    },
     deploymentListeners,
     first,
     events,
@@ -161,12 +183,12 @@ test('a stateless machine that keeps failing its probe is replaced, at growing i
   const { clock, first, records } = startAgent({ name: 'worker', kind: 'per-cloud', count: 2, drainSeconds: 10 })
   first.health = 'failing'
   const replacedAfterMinutes: number[] = []
-  for (let minute = 1; minute <= 80; minute += 1) {
+  for (let minute = 1; minute <= 90; minute += 1) {
     await clock.advance(MINUTE)
     const generation = records().find(({ slot }) => slot.slot === 0)?.slot.generation ?? 0
     if (generation > replacedAfterMinutes.length + 1) replacedAfterMinutes.push(minute)
   }
-  expect(replacedAfterMinutes).toEqual([6, 16, 36, 76])
+  expect(replacedAfterMinutes).toEqual([11, 22, 42, 82])
   expect(records().find(({ slot }) => slot.slot === 1)?.slot.generation).toBe(1)
 })
 
@@ -194,4 +216,61 @@ test.each<Partial<ClusterService>>([
   expect([...instances.keys()]).toEqual(before)
   expect(phases()).toEqual(['joined', 'joined'])
   expect(events).toMatchObject([{ text: 'is unhealthy: its service is failing its probe' }])
+})
+
+test.each([
+  { report: { occupancy: 'login' } },
+  { report: { occupancy: 'job' } },
+  { busy: [0] },
+  { report: { unitProblem: { unit: 'slurmd.service', state: 'stopped' } } },
+])('with %j, an unhealthy worker is left alone; afterward it is rebooted, and only then replaced', async (use) => {
+  const { clock, first, evidence, records } = startAgent()
+  const progress = () => [records()[0]?.repairRebootAt !== undefined, records()[0]?.phase]
+  Object.assign(evidence, use)
+  first.health = 'failing'
+  await clock.advance(30 * MINUTE)
+  Object.assign(evidence, { report: {}, busy: [] })
+  await clock.advance(4 * MINUTE)
+  expect(progress()).toEqual([false, 'joined'])
+  await clock.advance(4 * MINUTE)
+  expect(progress()).toEqual([true, 'joined'])
+  await clock.advance(4 * MINUTE)
+  expect(progress()).toEqual([true, 'draining'])
+})
+
+test.each([{ busy: [0] }, { acceptsSsh: true }])('with %j, a silent machine is kept until that ends', async (use) => {
+  const { clock, first, evidence, instances } = startAgent()
+  await clock.advance(MINUTE)
+  const before = [...instances.keys()]
+  Object.assign(evidence, use, { report: { occupancy: 'login' } })
+  first.status = 'gone'
+  await clock.advance(30 * MINUTE)
+  expect([...instances.keys()]).toEqual(before)
+  Object.assign(evidence, { busy: [], acceptsSsh: false })
+  await clock.advance(3 * MINUTE)
+  expect([...instances.keys()]).not.toContain(before[0])
+})
+
+const UNLIMITED: ClusterService = { name: 'worker', kind: 'scalable', max: 9 }
+
+test.each([
+  ['the logout', {}, {}, 0],
+  ["the cluster's end", { isTerminating: true }, { occupancy: 'login' }, 0],
+  ['a lower max, as far as it is exceeded', deploymentOf(0, { ...UNLIMITED, max: 1 }), { occupancy: 'login' }, 2],
+] as const)('a scale-down waits for a login until %s', async (_, change, report, remaining) => {
+  const { clock, desiredCount, evidence, changes, instances, reportDrained } = startAgent(UNLIMITED)
+  const countAfterDrain = async () => {
+    await clock.advance(MINUTE)
+    reportDrained()
+    await clock.advance(MINUTE)
+    return instances.size
+  }
+  desiredCount.workers = 3
+  await clock.advance(MINUTE)
+  evidence.report = { occupancy: 'login' }
+  desiredCount.workers = 0
+  expect(await countAfterDrain()).toBe(3)
+  Object.assign(changes, change)
+  evidence.report = report
+  expect(await countAfterDrain()).toBe(remaining)
 })

@@ -1,3 +1,4 @@
+import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { resolveCloud } from '../definition/definition-clouds.ts'
@@ -113,19 +114,27 @@ function missingSlurmWarnings({ definition: { services }, software }: ClusterInp
     }))
 }
 
-/** A stateful machine needs a confirmation instead, and a worker has nothing that is worth keeping. */
+/** A stateful machine needs a confirmation instead. A worker costs nothing, unless its drain has a timeout. */
 function replacementWarnings(
   { services }: ClusterDefinition,
   steps: readonly DeploymentStep[],
 ): readonly PlanProblem[] {
   return services
-    .filter((service) => service.kind !== 'scalable' && !isStateful(service))
+    .filter((service) => (service.kind === 'scalable' ? service.drainSeconds !== undefined : !isStateful(service)))
     .filter(({ name }) => steps.some(({ kind, service }) => kind === 'replace' && service === name))
-    .map(({ name, volumes }) => ({
-      severity: 'warning',
-      message: `${name} is replaced, and loses everything that was installed or stored on it${volumes === undefined ? '' : ' outside its volumes'}`,
-      hint: 'Software that is listed under "packages", or in its context, is installed again.',
-    }))
+    .map(({ name, kind, volumes, drainSeconds = 0 }): PlanProblem => {
+      if (kind === 'scalable')
+        return {
+          severity: 'warning',
+          message: `Jobs that still run on the old machines of ${name} after ${formatDuration(drainSeconds * 1000)} are requeued, and start over`,
+          hint: 'Remove "drainSeconds" to let all jobs finish.',
+        }
+      return {
+        severity: 'warning',
+        message: `${name} is replaced, and loses everything that was installed or stored on it${volumes === undefined ? '' : ' outside its volumes'}`,
+        hint: 'All logins there end, along with tmux sessions and interactive jobs. Software that is listed under "packages", or in its context, is installed again.',
+      }
+    })
 }
 
 /**

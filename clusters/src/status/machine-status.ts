@@ -6,6 +6,7 @@ import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters
 import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Condition, NextStep, State, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { parseContextFile } from '../definition/context-files.ts'
+import { formatRepair, OCCUPANCY_REASONS } from './format-repair.ts'
 import type { NextSteps } from './next-steps.ts'
 
 /**
@@ -120,6 +121,10 @@ function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment 
   if (poweredOff !== undefined) return assessPoweredOff(machine, poweredOff, inputs)
   const unreachable = conditionOf(machine, 'unreachable')
   if (unreachable === undefined) return undefined
+  if (machine.occupancy !== undefined) {
+    const reason = `${unreachable.message}, and is kept because ${OCCUPANCY_REASONS[machine.occupancy]}`
+    return assess('unreachable', 'fault', reason, unreachable.since, steps.onMachine(), steps.restart(slot))
+  }
   const nextSteps = remedies.length > 0 ? remedies : [steps.console(slot)]
   return assess('unreachable', 'fault', unreachable.message, unreachable.since, ...nextSteps)
 }
@@ -192,7 +197,10 @@ function assessStop(
 function assessDrain(machine: MachineReport, inputs: MachineInputs): Assessment | undefined {
   const { service, deployment, steps } = inputs
   const { phase, maintenance, since, changedAt = since, reason = 'no longer needed' } = machine
-  if (phase === 'draining') return assess('draining', 'progress', `finishing its work: ${reason}`, since)
+  if (phase === 'draining') {
+    const login = machine.occupancy === 'login' ? `; ${OCCUPANCY_REASONS.login}` : ''
+    return assess('draining', 'progress', `finishing its work: ${reason}${login}`, since)
+  }
   if (deployment.state !== 'running') {
     return assess('deleting', 'progress', 'the cluster is being deleted', deployment.changedAt)
   }
@@ -296,6 +304,7 @@ function assessSpec(machine: MachineReport, { deployment, steps }: MachineInputs
 function assessFault(fault: Condition, machine: MachineReport, { cloud, steps }: MachineInputs): Assessment {
   const text = `Check that the service is running, and that firewalls and routes let machines in ${cloud.name} reach that address and port.`
   const nextSteps = [...(fault.type === 'dependency-unreachable' ? [{ text }] : []), steps.console(machine)]
+  if (machine.repair !== undefined) nextSteps.unshift({ text: formatRepair(machine.repair, machine.occupancy) })
   if (machine.hasData === true) nextSteps.push(steps.restart(machine))
   else if (fault.type === 'probe-failing') nextSteps.push(steps.replaceUnhealthy(machine))
   return assess('degraded', 'fault', fault.message, fault.since, ...nextSteps)

@@ -11,11 +11,13 @@ import { type ApplyGate, createApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
 import { type Assignments, createAssignments } from '../assignment/assignment-service.ts'
 import { createHealthService } from '../assignment/health-service.ts'
+import { createMachineWatch } from '../assignment/machine-watch.ts'
+import { readOccupancy } from '../assignment/occupancy.ts'
 import type { PollTimeouts } from '../assignment/poll-assignment.ts'
 import { workOfApplies } from '../assignment/remaining-work.ts'
 import { createDrainRunner } from '../batch/drain-service.ts'
 import { createGpuCheck } from '../batch/gpu-check.ts'
-import { BATCH_SYSTEMS } from '../batch/registry.ts'
+import { BATCH_SYSTEMS, JOB_PROGRAMS } from '../batch/registry.ts'
 import { createRequeueService } from '../batch/requeue-service.ts'
 import { createVolumeFlush } from '../batch/volume-flush.ts'
 import { readJoinFile } from '../cluster/join-file.ts'
@@ -34,6 +36,7 @@ import { findDescendants, runningProcesses } from '../machine/running-programs.t
 import { createTreeReader } from '../machine/small-file.ts'
 import { createNetworkService, type NetworkService, withNetworkHealth } from '../network/network-service.ts'
 import { createTcpConnector } from '../probes/connect-tcp.ts'
+import { readProcesses } from '../sleep/machine-use.ts'
 import { createHomeAddresses } from '../storage/home-addresses.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
@@ -158,6 +161,18 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     record: () => assignments.record(),
     checkStorage: root === '/' ? storage.check : undefined,
   })
+  const hasUserProcesses = async () => {
+    // On a worker, they belong to a job, or a job has left them behind.
+    if (mesh()?.membership()?.role === 'worker') return false
+    const uids = new Set(setup()?.users?.map(({ uid }) => uid))
+    return uids.size > 0 && (await readProcesses(root)).some(({ isOfPerson, owner }) => isOfPerson && uids.has(owner))
+  }
+  const watch = createMachineWatch({
+    ...{ clock, log, run, mesh, stateDirectory: stateDir, changed: drainChanged, health: health.health },
+    record: () => assignments.record(),
+    isChanging: () => isDraining() || gate.isApplying(),
+    readOccupancy: () => readOccupancy({ jobPrograms: JOB_PROGRAMS, processes, hasUserProcesses }),
+  })
   const network = openNetwork(deps, { membership, gate, applyDeps }, () => assignments)
   const assignments: Assignments = createAssignments({
     ...deps,
@@ -169,6 +184,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     evictions,
     health: withNetworkHealth(health, network, () => assignments.record()?.assignment.isDraining === false),
     formatted: storage.formatted,
+    watch: root === '/' ? watch : undefined,
     release,
   })
   assignments.onChange(drainChanged.notify)
@@ -192,7 +208,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     upkeep,
     gate,
     applyDeps,
-    services: [...services, requeue, demand, sleep, lease],
+    services: [...services, requeue, demand, sleep, lease, ...(root === '/' ? [watch.service] : [])],
   }
 }
 

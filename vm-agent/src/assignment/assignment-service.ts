@@ -30,6 +30,7 @@ import { type AssignmentRecord, reportOf } from './assignment-state.ts'
 import { createAssignmentStore } from './assignment-store.ts'
 import { type AssignmentView, assignmentViewOf } from './assignment-view.ts'
 import type { HealthService } from './health-service.ts'
+import type { MachineWatch } from './machine-watch.ts'
 import type { AssignmentEvent } from './next-assignment.ts'
 import { agentsFor, createAssignmentPoller, DEFAULT_TIMEOUTS, type PollTimeouts } from './poll-assignment.ts'
 import type { RemainingWork } from './remaining-work.ts'
@@ -50,6 +51,8 @@ export interface AssignmentsDeps {
   readonly work: readonly RemainingWork[]
   readonly evictions: Pick<EvictionWatch, 'notice' | 'onChange'>
   readonly health: Pick<HealthService, 'health' | 'onChange'>
+  /** Undefined on a simulated machine. */
+  readonly watch?: MachineWatch | undefined
   /** The new volumes that have a filesystem by now. @default none */
   readonly formatted?: (() => readonly string[]) | undefined
   /** The volumes that this machine has given up. @default none */
@@ -70,6 +73,8 @@ export interface Assignments {
   view(): AssignmentView | undefined
   /** Undefined without an assignment. */
   record(): AssignmentRecord | undefined
+  /** Whether the machine is draining, and has no work left. */
+  isDrained(): boolean
   /** This machine's public endpoint, if the cloud agent has sent one since this agent started. */
   publicEndpoint(): PublicEndpoint | undefined
   /** Requests that this machine be moved; undefined withdraws the request. Does nothing without an assignment. */
@@ -150,10 +155,17 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     }
   }
 
+  function hasDrained(): boolean {
+    const isBusy = store.state().isApplying || [...deps.work, deps.watch].some((one) => one?.isPending())
+    return assignment()?.isDraining === true && !isBusy
+  }
+
   function request() {
-    const isBusy = store.state().isApplying || deps.work.some((one) => one.isPending())
     const eviction = evictionOf(deps.evictions.notice())
-    const isDrained = assignment()?.isDraining === true && !isBusy
+    const isDrained = hasDrained()
+    const { occupancy, unitProblem } = deps.watch?.report() ?? {}
+    // The drain knows better than a list of processes: a broken batch system leaves those of ended jobs behind.
+    const isLeftover = isDrained && occupancy === 'job'
     const health = deps.health.health()
     const formatted = [...(deps.formatted?.() ?? [])]
     const released = [...(deps.release?.released() ?? [])]
@@ -161,6 +173,8 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       ...(formatted.length === 0 ? {} : { formatted }),
       ...(released.length === 0 ? {} : { released }),
       ...(health === undefined ? {} : { health }),
+      ...(occupancy === undefined || isLeftover ? {} : { occupancy }),
+      ...(unitProblem === undefined ? {} : { unitProblem }),
       ...reportOf(store.state()),
       ...(progress === undefined ? {} : { progress }),
       ...moveOf(store.state().record),
@@ -211,7 +225,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     })
     const stops = [
       stopFollowing,
-      ...[membership, deps.evictions, deps.health, deps.release, ...deps.work].flatMap(
+      ...[membership, deps.evictions, deps.health, deps.release, deps.watch, ...deps.work].flatMap(
         (one) => one?.onChange(notifier.notify) ?? [],
       ),
     ]
@@ -228,6 +242,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   return {
     current: assignment,
+    isDrained: hasDrained,
     view: () => assignmentViewOf(store.state().record),
     record: () => (running === undefined ? undefined : store.state().record),
     publicEndpoint: () => publicEndpoint,

@@ -11,6 +11,11 @@ export const BATCH_SYSTEMS: Readonly<Record<DemandSource, BatchSystem>> = {
   command,
 }
 
+/** Processes that exist while a batch job runs. They reveal jobs that use no CPU, such as those waiting for data. */
+export const JOB_PROGRAMS: ReadonlySet<string> = new Set(
+  Object.values(BATCH_SYSTEMS).flatMap(({ jobProcess }) => jobProcess ?? []),
+)
+
 /** Looks up a batch system. A name from a newer version falls back to `command`, which reports it if it cannot help. */
 export function batchSystemFor(source: string): BatchSystem {
   return Object.entries(BATCH_SYSTEMS).find(([name]) => name === source)?.[1] ?? command

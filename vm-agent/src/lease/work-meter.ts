@@ -1,13 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { BATCH_SYSTEMS } from '../batch/registry.ts'
+import { JOB_PROGRAMS } from '../batch/registry.ts'
 import { runningPrograms } from '../machine/running-programs.ts'
 
-/** Processes that exist while a batch job runs. They reveal jobs that use no CPU, such as those waiting for data. */
-const JOB_PROGRAMS: ReadonlySet<string> = new Set(
-  Object.values(BATCH_SYSTEMS).flatMap(({ jobProcess }) => jobProcess ?? []),
-)
 /** Fraction of one CPU below which a machine counts as idle. System services use about 1%. */
 const IDLE_LOAD = 0.1
 /** CPU statistics of the whole machine, or of the container that the agent runs in. */

@@ -23,6 +23,8 @@ interface Process {
   readonly pid: string
   readonly name: string
   readonly isOfPerson: boolean
+  /** The uid of the login that it belongs to, which sudo does not change, or else its own. */
+  readonly owner: number
   readonly isMaintenance: boolean
 }
 
@@ -56,7 +58,8 @@ export function createUseCheck(deps: UseDeps): CheckUse {
   }
 }
 
-async function readProcesses(root: string): Promise<readonly Process[]> {
+/** Lists the machine's processes, and what they are to its users. */
+export async function readProcesses(root: string): Promise<readonly Process[]> {
   const processes: Process[] = []
   for (const pid of (await list(join(root, 'proc'))).filter((name) => /^\d+$/.test(name))) {
     const [status = '', group = '', command = ''] = await Promise.all(
@@ -71,8 +74,10 @@ async function readProcesses(root: string): Promise<readonly Process[]> {
     const isInSession = group.includes(':/user.slice/user-') || /^sshd[\w-]*: root(@|[\0 ]*$)/.test(command)
     processes.push({
       ...{ pid, name, isOfPerson: (isUser || isInSession) && !LEFTOVERS.test(name) && !IDLE_LOGIN.test(command) },
+      owner: Number(/:\/user\.slice\/user-(\d+)/.exec(group)?.[1] ?? uid),
       isMaintenance:
-        (MAINTENANCE.test(name) && !command.includes('--wait-for-signal')) || group.includes('/muster-updates.service'),
+        (uid === 0 && MAINTENANCE.test(name) && !command.includes('--wait-for-signal')) ||
+        group.includes('/muster-updates.service'),
     })
   }
   return processes

@@ -182,7 +182,9 @@ async function checkOwnHome(system: StorageSystem, setup: MachineSetup): Promise
   const isStopped = exportedVolumeOf(setup) !== undefined && !(Number(await system.read('/proc/fs/nfsd/threads')) > 0)
   if (checked.problem !== undefined || !isStopped) return checked
   return {
-    problem: unavailable('the home is not shared, because the NFS server is not running'),
+    problem: unavailable(
+      'the home is not shared, because the NFS server is not running; Muster starts it again unless it is masked',
+    ),
     isRepairable: true,
   }
 }

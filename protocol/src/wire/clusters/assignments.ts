@@ -5,6 +5,7 @@ import { ClusterLabel } from './clusters.ts'
 import { MachineSetup } from './machine-setup.ts'
 import { Port } from './network.ts'
 import { Ipv4Address, NetworkReport } from './network-report.ts'
+import { Occupancy, UnitProblem } from './repair.ts'
 import { Condition, MAX_CONDITIONS } from './status.ts'
 import { MAX_MACHINE_VOLUMES, VolumeId } from './volumes.ts'
 
@@ -97,6 +98,9 @@ export const AssignmentRequest = Type.Object({
   progress: Type.Optional(Type.Integer({ minimum: 1 })),
   /** Absent if there is nothing to report. */
   health: Type.Optional(MachineHealth),
+  /** Absent if the machine has no job and no login. */
+  occupancy: Type.Optional(Occupancy),
+  unitProblem: Type.Optional(UnitProblem),
   /** The volumes on which the machine has seen a filesystem. From then on, they are no longer new. */
   formatted: Type.Optional(Type.Array(VolumeId, { maxItems: MAX_MACHINE_VOLUMES })),
   /** The `removedVolumes` of its assignment that nothing on the machine uses any longer. */

@@ -135,7 +135,7 @@ export const ClusterService = Type.Object({
   max: Type.Optional(MachineCount),
   slotsPerVm: Type.Optional(Type.Integer({ minimum: 1, maximum: 4096 })),
   idleSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
-  /** How long a machine may drain before it is deleted. @default 86400 */
+  /** How long a machine may drain before it is deleted. @default as long as it is in use */
   drainSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 90 * 86_400 })),
   /**
    * If true, machines fetch work from a queue that Muster cannot see, and each cloud scales up while they find work.

@@ -5,6 +5,7 @@ import { CatalogImage } from './clouds.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { MachineName } from './labels.ts'
 import { CloudNetwork, ForwardedEndpoint } from './network-report.ts'
+import { Occupancy, Repair } from './repair.ts'
 import { CloudPhase, Reasons, ReportedQueue } from './scaling.ts'
 import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
 import { Upkeep } from './upkeep.ts'
@@ -230,6 +231,9 @@ export const MachineReport = Type.Object({
   bastion: Type.Optional(BastionRoute),
   peer: Type.Optional(PeerId),
   upkeep: Type.Optional(Upkeep),
+  /** Reported only while it delays a deletion or a repair. */
+  occupancy: Type.Optional(Occupancy),
+  repair: Type.Optional(Repair),
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(
     Type.Object({

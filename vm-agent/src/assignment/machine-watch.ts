@@ -1,0 +1,82 @@
+import type { Mesh } from '@muster/mesh/mesh.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import type { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { Occupancy } from '@muster/protocol/wire/clusters/repair.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { AssignmentRecord } from './assignment-state.ts'
+import type { HealthService } from './health-service.ts'
+import type { RemainingWork } from './remaining-work.ts'
+import { createUnitRepair, type UnitRepairDeps } from './unit-repair.ts'
+
+/** Dependencies of `createMachineWatch`. */
+export interface MachineWatchDeps extends UnitRepairDeps, Pick<HealthService, 'health'> {
+  mesh(): Pick<Mesh, 'definition' | 'membership' | 'ownHealth'> | undefined
+  record(): AssignmentRecord | undefined
+  /** Notifies when `record` may have changed. */
+  readonly changed: Notifier
+  /** Whether Muster itself may be stopping services, for a drain or an apply. */
+  isChanging(): boolean
+  readOccupancy(): Promise<Occupancy | undefined>
+}
+
+/** Watches a machine's users and services. A drain is pending until the logins have been checked since it began. */
+export interface MachineWatch extends RemainingWork {
+  readonly service: Service
+  report(): Pick<AssignmentRequest, 'occupancy' | 'unitProblem'>
+}
+
+const INTERVAL_MS = 15_000
+
+/** Creates the watch. It does nothing on a machine without an assignment. */
+export function createMachineWatch(deps: MachineWatchDeps): MachineWatch {
+  const { clock, log } = deps
+  const repairUnits = createUnitRepair(deps)
+  const listeners = new Set<() => void>()
+  let last = { report: {} as ReturnType<MachineWatch['report']>, isDraining: false }
+
+  async function checkUnits(isInUse: boolean, signal: AbortSignal) {
+    const mesh = deps.mesh()
+    const own = mesh?.definition()?.services.find(({ name }) => name === mesh.membership()?.slot.service)
+    if (mesh === undefined || own === undefined || deps.isChanging()) return undefined
+    const ports = (own.provides ?? []).flatMap(({ port, probe }) => (probe === undefined ? [] : port))
+    const probe = ports.length === 0 ? 'passing' : mesh.ownHealth()
+    if (probe === 'unknown') return undefined
+    try {
+      return await repairUnits({ ports, probe, isInQueue: deps.health()?.isInQueue, isInUse }, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      log.warn({ error }, "cannot check the machine's services")
+      return undefined
+    }
+  }
+
+  async function check(signal: AbortSignal): Promise<void> {
+    const isDraining = deps.record()?.assignment.isDraining
+    if (isDraining === undefined) return
+    const occupancy = await deps.readOccupancy()
+    const unitProblem = await checkUnits(occupancy !== undefined, signal)
+    const next = { report: withoutUndefined({ occupancy, unitProblem }), isDraining }
+    if (isSameJson(next, last)) return
+    last = next
+    for (const listener of listeners) listener()
+  }
+
+  return {
+    report: () => last.report,
+    isPending: () => deps.record()?.assignment.isDraining === true && !last.isDraining,
+    onChange(listener) {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    },
+    service: {
+      name: 'machine watch',
+      async run({ signal, ready }) {
+        ready()
+        await runOnNotify(() => check(signal), { notifier: deps.changed, intervalMs: INTERVAL_MS, clock, signal })
+      },
+    },
+  }
+}
