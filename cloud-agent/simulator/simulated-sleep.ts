@@ -1,4 +1,4 @@
-import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
+import type { Awake, MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { ClosedGate } from '../src/bastion/login-gate.ts'
 import type { Deployment } from '../src/deployments/open-deployment.ts'
@@ -30,6 +30,11 @@ export class SimulatedSleep {
   logIn(): boolean {
     this.#wasUsed = true
     return this.gate === undefined
+  }
+
+  /** What the status would show. */
+  awake(): readonly Awake[] {
+    return [...this.#world.state.records.values()].flatMap((record) => this.#agent?.sleep.awakeOf(record) ?? [])
   }
 
   deploy(next: Deployment): void {

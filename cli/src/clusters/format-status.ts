@@ -1,3 +1,4 @@
+import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
 import { formatCounts, sumCounts } from '@muster/clusters/status/state-counts.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
@@ -38,7 +39,7 @@ export function nextStepLines(nextSteps: readonly NextStep[]): readonly string[]
 export function statusText(
   output: Output,
   name: string,
-  status: Status & Pick<ClusterStatus, 'otherProblems'> & Partial<Pick<ClusterStatus, 'warnings'>>,
+  status: Status & Pick<ClusterStatus, 'otherProblems'> & Partial<Pick<ClusterStatus, 'warnings' | 'awake'>>,
 ): string {
   const state = output.terminal.paint(STYLES[status.state], status.state)
   return [
@@ -50,6 +51,7 @@ export function statusText(
       `  ${printable(problem.reason)}`,
       ...nextStepLines(problem.nextSteps),
     ]),
+    ...(status.awake === undefined ? [] : [`awake for ${statusAge(output, status.awake)}, now because of ${printable(formatAwakeCause(status.awake))}`]),
     ...(status.warnings ?? []).flatMap(({ message, nextStep }) => [
       `${output.terminal.paint('yellow', 'warning')}: ${printable(message)}`,
       ...nextStepLines([nextStep]),

@@ -1,3 +1,4 @@
+import type { SleepController } from '../sleep/sleep-controller.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import {
@@ -57,6 +58,7 @@ export interface StatusSources {
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
   readonly firstSeen: FirstSeen
+  readonly sleep?: Pick<SleepController, 'awakeOf'> | undefined
   readonly occupancy?: Pick<OccupancyWatch, 'of'>
   readonly versions?: Pick<MachineVersions, 'of'>
   readonly upkeep?: { report(): Upkeep }
@@ -185,6 +187,7 @@ export type ReportSources = Pick<
   | 'scaling'
   | 'assignments'
   | 'firstSeen'
+  | 'sleep'
   | 'occupancy'
   | 'versions'
   | 'upkeep'
@@ -240,6 +243,7 @@ export function buildClusterReport(
       const service = services.find(({ name }) => name === record.slot.service)
       return service && planRepair(record, service, problem, now)
     },
+    awakeOf: (record) => sources.sleep?.awakeOf(record),
     bastionOf: (record) => sources.bastion?.routeOf(record),
     forwardedOf: (record) =>
       sources.forwarding?.endpointOf(record) ?? instanceCache.instance(record.instance ?? '')?.ssh,

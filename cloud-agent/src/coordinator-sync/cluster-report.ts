@@ -29,6 +29,7 @@ export interface MachineLookups {
   upkeepOf?(record: InstanceRecord): MachineReport['upkeep']
   occupancyOf?(record: InstanceRecord): MachineReport['occupancy']
   repairOf?(record: InstanceRecord, conditions: readonly Condition[]): MachineReport['repair']
+  awakeOf?(record: InstanceRecord): MachineReport['awake']
   bastionOf?(record: InstanceRecord): MachineReport['bastion']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
   unchangedSince?(record: InstanceRecord, summary: string): number
@@ -87,6 +88,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
       context,
       repair,
       occupancy: isUseRelevant ? lookups.occupancyOf?.(record) : undefined,
+      awake: lookups.awakeOf?.(record),
       upkeep: lookups.upkeepOf?.(record),
       forwarded: lookups.forwardedOf?.(record),
       bastion: lookups.bastionOf?.(record),

@@ -1,10 +1,12 @@
+import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { findOnlyHead, sleepPolicyOf } from '@muster/clusters/definition/sleep.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { SLEEP_MESSAGES } from '@muster/protocol/wire/clusters/bastion.ts'
-import type { SleepRequest, SleepResponse } from '@muster/protocol/wire/clusters/sleep.ts'
+import type { Awake, AwakeCause, SleepRequest, SleepResponse } from '@muster/protocol/wire/clusters/sleep.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { ClosedGate, LoginGate } from '../bastion/login-gate.ts'
@@ -41,6 +43,8 @@ export interface ClusterSleep {
   step(): Promise<void>
   /** Takes a new revision, and wakes the cluster if its machines have to act on it. */
   deploy(next: Deployment): void
+  /** What keeps the cluster awake, if this machine is its head. */
+  awakeOf(record: InstanceRecord): Awake | undefined
 }
 
 const MAX_CHECK_INTERVAL_MS = MINUTE_MS
@@ -67,6 +71,7 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
   let hasSlept = false
   let aliveAt = Number.NEGATIVE_INFINITY
   let reportedUse: string | undefined
+  let awakeCause: AwakeCause | undefined
 
   const serviceOf = ({ slot }: InstanceRecord) =>
     deployment.definition.services.find(({ name }) => name === slot.service)
@@ -157,9 +162,11 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
     const responses = await Promise.all(machines.map((record) => request(record, isDue ? idleMs : undefined)))
     const uses = responses.flatMap((response) => response?.use ?? [])
     if (uses.some(({ kind }) => kind === 'work')) usedAt = clock.monotonic()
-    const lasting = uses.find(({ kind }) => kind === 'scheduled')?.reason
+    awakeCause = nextAwakeCause(awakeCause, responses)
+    const scheduled = uses.find(({ kind }) => kind === 'scheduled')
+    const lasting = scheduled && formatAwakeCause(scheduled)
     if (isDue && lasting !== undefined && lasting !== reportedUse) {
-      deps.report(`Staying awake: ${lasting}`)
+      deps.report(`Staying awake because of ${lasting}`)
       reportedUse = lasting
     }
     if (!isDue || uses.length > 0 || !responses.every((response) => response?.isReady)) return
@@ -181,6 +188,10 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
       usedAt = clock.monotonic()
       if (hasChanged) wake('the cluster was changed')
     },
+    awakeOf(record) {
+      if (awakeCause === undefined || serviceOf(record)?.access !== 'public' || !isWorking(record)) return undefined
+      return { ...awakeCause, since: isoTime(record.restartedAt ?? record.since) }
+    },
     async step() {
       const wasUsed = await gate.wasUsed()
       const policy = sleepPolicyOf(deployment.definition, deployment.machines)
@@ -193,10 +204,21 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
         await Promise.all(deps.records().filter(isStopping).map(deps.refresh))
       // Without users, logins do not come through the gateway, and could not wake it.
       const canSleep = head !== undefined && closed === undefined && (deployment.roster?.users.length ?? 0) > 0
-      if (canSleep && 'afterMs' in policy && !wasUsed && isAtRest()) await sleepIfIdle(policy.afterMs)
-      else usedAt = clock.monotonic()
+      if (!canSleep || 'whyNever' in policy) awakeCause = undefined
+      else if (!isAtRest()) awakeCause = { reason: 'other-machines' }
+      else if (!wasUsed) return await sleepIfIdle(policy.afterMs)
+      usedAt = clock.monotonic()
     },
   }
+}
+
+function nextAwakeCause(before: AwakeCause | undefined, responses: readonly (SleepResponse | undefined)[]): AwakeCause | undefined {
+  const uses = responses.flatMap((response) => response?.use ?? [])
+  // A brief process may be the login of `muster status` itself, and hides what is scheduled.
+  const use = uses.find(({ kind }) => kind === 'work') ?? uses.find(({ reason }) => reason !== 'processes')
+  if (use !== undefined) return { reason: use.reason, ...withoutUndefined({ users: use.users }) }
+  if (!responses.every((response) => response?.isReady)) return { reason: 'not-ready' }
+  return uses.length > 0 && before?.reason !== 'other-machines' ? before : undefined
 }
 
 function isStopping({ power }: InstanceRecord): boolean {

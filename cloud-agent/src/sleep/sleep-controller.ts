@@ -34,7 +34,7 @@ export interface SleepDeps {
 }
 
 /** Lets the clusters behind this gateway sleep. */
-export interface SleepController {
+export interface SleepController extends Pick<ClusterSleep, 'awakeOf'> {
   readonly service: Service
   /** Call it before a revision is reported, or a cluster that it wakes would seem to have settled. */
   onDeployment(cluster: string): void
@@ -66,6 +66,7 @@ export function createSleepController(deps: SleepDeps): SleepController {
   }
 
   return {
+    awakeOf: (record) => clusters.get(record.cluster)?.awakeOf(record),
     onDeployment(cluster) {
       const deployment = deployments.all().get(cluster)
       if (deployment === undefined) clusters.delete(cluster)

@@ -69,7 +69,7 @@ test.each<[string, (cluster: Cluster) => unknown]>([
   ['a worker', ({ world }) => world.desired(1)],
   ['a machine elsewhere', ({ sleep }) => Object.assign(sleep, { hasOtherMachines: () => true })],
   ['an upgrade', ({ sleep }) => Object.assign(sleep, { isUpgrading: true })],
-  ['a crontab', ({ sleep }) => Object.assign(sleep, { use: () => ({ kind: 'scheduled', reason: '' }) })],
+  ['a crontab', ({ sleep }) => Object.assign(sleep, { use: () => ({ kind: 'scheduled', reason: 'crontab' }) })],
   ['a queue that is down', ({ sleep }) => Object.assign(sleep, { isReady: false })],
   [
     'a login during the last check',
@@ -92,7 +92,7 @@ test.each([
   ['brief', 'stopped'],
 ] as const)('soon after %s use, the head is %s', async (kind, state) => {
   const { sleep, head, run } = start({ sleepAfter: '10m' })
-  sleep.use = () => ({ kind, reason: '' })
+  sleep.use = () => ({ kind, reason: 'processes' })
   await run(20)
   sleep.use = () => undefined
   await run(2)
@@ -225,4 +225,18 @@ test('the gate does not stay closed for a head that hangs', async () => {
 test('a second outage is not dated from the restart before it', () => {
   const record = { ...sampleRecord({}), phase: 'joined', restartedAt: 1000 } as const
   expect(conditionOf(record, 240_000, 245_000)?.since).toBe(240_000)
+})
+
+test('the status names who keeps it awake, and not the login that fetches the status', async () => {
+  const { world, sleep, run } = start()
+  const after = async (use: ReturnType<typeof sleep.use>) => {
+    sleep.use = () => use
+    await run(2)
+    return sleep.awake().map(({ reason, users }) => [reason, users])
+  }
+  expect(await after({ kind: 'scheduled', reason: 'crontab', users: ['emmy'] })).toEqual([['crontab', ['emmy']]])
+  expect(await after({ kind: 'brief', reason: 'processes' })).toEqual([['crontab', ['emmy']]])
+  expect(await after(undefined)).toEqual([])
+  world.desired(1)
+  expect(await after(undefined)).toEqual([['other-machines', undefined]])
 })

@@ -109,6 +109,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
   ].toSorted((left, right) => SEVERITY.indexOf(left.state) - SEVERITY.indexOf(right.state))
   const problems = findings.filter(({ state }) => SEVERITY.indexOf(state) <= SEVERITY.indexOf('degraded'))
   const headline = headlineOf(facts, findings)
+  const [awake] = (input.deployment?.clouds ?? []).filter(({ isOnline }) => isOnline).flatMap((cloud) => cloud.machines.flatMap((machine) => machine.awake ?? []))
   const advice = new Set(findings.map((finding) => finding.advice))
   const otherProblems = [...problems.filter(({ reason }) => reason !== headline.reason), ...idleOfflineClouds(facts)]
   return {
@@ -120,7 +121,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
         : advice.has('give-up') || !advice.has('wait'),
     otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
     warnings: input.deployment?.state === 'running' ? findWarnings(input.deployment.clouds, endOf(input), facts) : [],
-    ...withoutUndefined({ end: endOf(input) }),
+    ...withoutUndefined({ end: endOf(input), awake }),
     services,
     machines: machines.map(({ outlook: _outlook, isPoweringOff: _isPoweringOff, ...machine }) => machine),
   }

@@ -1,7 +1,9 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
+import { Check } from 'typebox/value'
+import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import type { MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
+import { MAX_NAMED_USERS, type MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { findQueueUse, QUEUE_USE_COMMANDS } from './queue-use.ts'
 
@@ -47,13 +49,14 @@ export function createUseCheck(deps: UseDeps): CheckUse {
     const processes = await readProcesses(root)
     const now = clock.monotonic()
     firstSeen = new Map(processes.filter((one) => one.isOfPerson).map(({ pid }) => [pid, firstSeen.get(pid) ?? now]))
-    const reason = 'somebody is logged in, or has left a process running'
-    if (firstSeen.values().some((at) => now - at >= stretched(clock, BRIEF_MS))) return { kind: 'work', reason }
+    const reason = 'processes'
+    const lasting = processes.filter(({ pid }) => now - (firstSeen.get(pid) ?? now) >= stretched(clock, BRIEF_MS))
+    if (lasting.length > 0) return { kind: 'work', reason, users: await findUsers(root, lasting.map(({ owner }) => owner)) }
     const jobs = await findJobs(deps, processes, signal)
     if (jobs !== undefined && jobs.kind !== 'scheduled') return jobs
     if (firstSeen.size > 0) return { kind: 'brief', reason }
-    if (deps.isApplying()) return { kind: 'brief', reason: 'its context is being applied' }
-    if (processes.some((one) => one.isMaintenance)) return { kind: 'brief', reason: 'a backup or an update is running' }
+    if (deps.isApplying()) return { kind: 'brief', reason: 'apply' }
+    if (processes.some((one) => one.isMaintenance)) return { kind: 'brief', reason: 'maintenance' }
     return jobs ?? (await findSchedules(root))
   }
 }
@@ -91,23 +94,38 @@ async function findJobs(
   const isRunning = (daemon: string) => processes.some(({ name }) => name === daemon)
   const slurm = isRunning('slurmctld') ? await run(QUEUE_USE_COMMANDS.slurm, signal) : ''
   const htcondor = isRunning('condor_schedd') ? await run(QUEUE_USE_COMMANDS.htcondor, signal) : ''
-  if (slurm === undefined || htcondor === undefined) return { kind: 'brief', reason: 'its queue does not respond' }
+  if (slurm === undefined || htcondor === undefined) return { kind: 'brief', reason: 'queue-down' }
   const use = findQueueUse(slurm, htcondor, stuckJobs?.() ?? 0)
   if (use === undefined) return undefined
   return use === 'scheduled'
-    ? { kind: 'scheduled', reason: 'a job is waiting for its start time' }
-    : { kind: 'work', reason: 'jobs are pending or running' }
+    ? { kind: 'scheduled', reason: 'delayed-job' }
+    : { kind: 'work', reason: 'jobs' }
 }
 
 async function findSchedules(root: string): Promise<MachineUse | undefined> {
-  for (const folder of SPOOLS.map((spool) => join(root, 'var/spool', spool))) {
+  const owners: (string | number)[] = []
+  for (const spool of SPOOLS) {
+    const folder = join(root, 'var/spool', spool)
     for (const name of (await list(folder)).filter((one) => !one.startsWith('.'))) {
-      if (/^[ \t]*(?!@reboot|\w+=)[^#\s]/m.test(await read(join(folder, name))))
-        return { kind: 'scheduled', reason: 'somebody has a crontab or an at job' }
+      const path = join(folder, name)
+      if (!/^[ \t]*(?!@reboot|\w+=)[^#\s]/m.test(await read(path))) continue
+      // A crontab has the name of its user, and an at job has a number.
+      owners.push(/\bat/.test(spool) ? await stat(path).then(({ uid }) => uid, () => name) : name)
     }
   }
+  if (owners.length > 0) return { kind: 'scheduled', reason: 'crontab', users: await findUsers(root, owners) }
   const lingering = await list(join(root, 'var/lib/systemd/linger'))
-  return lingering.length === 0 ? undefined : { kind: 'scheduled', reason: 'a lingering user may have systemd timers' }
+  if (lingering.length === 0) return undefined
+  return { kind: 'scheduled', reason: 'lingering', users: await findUsers(root, lingering) }
+}
+
+/** Lists the names of local accounts, as far as they can be reported. @param accounts - names or uids */
+async function findUsers(root: string, accounts: readonly (string | number)[]): Promise<string[]> {
+  const entries = (await read(join(root, 'etc/passwd'))).split('\n').map((line) => line.split(':'))
+  return entries
+    .flatMap(([name = '', , uid]) => (accounts.includes(name) || accounts.includes(Number(uid)) ? name : []))
+    .filter((name) => Check(ClusterUser.properties.name, name))
+    .slice(0, MAX_NAMED_USERS)
 }
 
 function list(folder: string): Promise<readonly string[]> {

@@ -61,6 +61,6 @@ export function createSleepHandler(deps: SleepDeps) {
     const use = await checkUse(signal)
     if (use !== undefined) return { isReady, use }
     if (idleMs === undefined || (await backUp(idleMs, signal))) return { isReady }
-    return { isReady, use: { kind: 'scheduled', reason: 'its volumes have to be backed up first' } }
+    return { isReady, use: { kind: 'scheduled', reason: 'backup-due' } }
   }
 }

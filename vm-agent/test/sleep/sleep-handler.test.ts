@@ -103,3 +103,14 @@ test('no backup is overdue right after a long sleep', async () => {
   const status = await readBackupStatus({ volume: 'home' }, async (path) => files[path] ?? '', Date.UTC(2026, 3))
   expect(status.type).toBe('backup-scheduled')
 })
+
+test.each([
+  ['processes', running('tmux: server', 2001)],
+  ['processes', running('python3', 0, 'user.slice/user-2001.slice')],
+  ['crontab', { '/var/spool/cron/crontabs/emmy': '0 3 1 * * fit\n' }],
+  ['lingering', { '/var/lib/systemd/linger/emmy': '' }],
+])('it names the user of %s', async (reason, files) => {
+  const { check } = startHead({ ...files, '/etc/passwd': 'root:x:0:0\nada:x:2000:2000\nemmy:x:2001:2001\n' })
+  await check()
+  expect((await check()).use).toMatchObject({ reason, users: ['emmy'] })
+})

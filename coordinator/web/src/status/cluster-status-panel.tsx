@@ -1,3 +1,4 @@
+import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
 import { Button, Code, Divider, Group, Paper, Stack, Text } from '@mantine/core'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
@@ -30,6 +31,11 @@ export function ClusterStatusPanel({
           <CountsText counts={status.counts} />
           {status.state === 'asleep' && login && <WakeButton clusterId={clusterId} machine={login.machine} />}
         </Group>
+        {status.awake && (
+          <Text size="sm">
+            Awake since {formatTime(status.awake.since)}, now because of {formatAwakeCause(status.awake)}.
+          </Text>
+        )}
         {status.otherProblems.map((problem) => (
           <Fragment key={problem.reason}>
             <Divider />

@@ -1,3 +1,4 @@
+import { Awake } from './sleep.ts'
 import { type Static, Type } from 'typebox'
 import { Timestamp } from '../common.ts'
 import { ClusterId, ClusterSlot } from './clusters.ts'
@@ -40,6 +41,8 @@ export const ClusterStatus = Type.Object({
   /** What else is wrong besides `reason`, worst first. */
   otherProblems: Type.Array(Status),
   warnings: Type.Array(ClusterWarning),
+  /** Absent if the cluster is idle, is asleep or never sleeps. */
+  awake: Type.Optional(Awake),
   /** What the deployed `endsAt` will do. Absent if there is none, or if the cluster is not running. */
   end: Type.Optional(
     Type.Object({

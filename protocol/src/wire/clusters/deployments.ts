@@ -1,3 +1,4 @@
+import { Awake } from './sleep.ts'
 import { type Static, Type } from 'typebox'
 import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { BastionRoute } from './bastion.ts'
@@ -234,6 +235,8 @@ export const MachineReport = Type.Object({
   /** Reported only while it delays a deletion or a repair. */
   occupancy: Type.Optional(Occupancy),
   repair: Type.Optional(Repair),
+  /** Present on a head while something keeps its cluster from sleeping. */
+  awake: Type.Optional(Awake),
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(
     Type.Object({

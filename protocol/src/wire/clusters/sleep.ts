@@ -1,7 +1,22 @@
 import { type Static, Type } from 'typebox'
-import { MAX_REASON_LENGTH } from '../common.ts'
+import { Timestamp } from '../common.ts'
+import { ClusterUser } from './users.ts'
 
 /* What a cloud agent requests from a fixed machine before it stops it, and after it has started it. */
+
+/** Maximum number of users that are named for one reason. */
+export const MAX_NAMED_USERS = 10
+
+/** What keeps a cluster awake. The coordinator sees it, so it names no job and no command. */
+export const AwakeCause = Type.Object({
+  reason: Type.Enum(['processes', 'jobs', 'delayed-job', 'queue-down', 'crontab', 'lingering', 'apply', 'maintenance', 'backup-due', 'other-machines', 'not-ready']),
+  users: Type.Optional(Type.Array(ClusterUser.properties.name, { maxItems: MAX_NAMED_USERS })),
+})
+export type AwakeCause = Static<typeof AwakeCause>
+
+/** Why a cluster that may sleep does not. `since` is when its head was last started. */
+export const Awake = Type.Object({ ...AwakeCause.properties, since: Timestamp })
+export type Awake = Static<typeof Awake>
 
 /**
  * Why a machine is not idle.
@@ -11,8 +26,7 @@ import { MAX_REASON_LENGTH } from '../common.ts'
  */
 export const MachineUse = Type.Object({
   kind: Type.Enum(['work', 'brief', 'scheduled']),
-  /** A lower-case clause. It names no job and no command. */
-  reason: Type.String({ maxLength: MAX_REASON_LENGTH }),
+  ...AwakeCause.properties,
 })
 export type MachineUse = Static<typeof MachineUse>
 
