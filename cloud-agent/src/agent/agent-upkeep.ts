@@ -1,3 +1,4 @@
+import { reportedQueue } from '../coordinator-sync/cluster-usage.ts'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { formatNotices } from '@muster/clusters/status/warnings.ts'
@@ -82,7 +83,7 @@ export function createAgentUpkeep(
   return {
     report: () => ({ version: VERSION, warnings }),
     async handle(cluster, request, peer) {
-      const { reconciler, deployments, versions, bootstrap, changeNotifier } = getComponents()
+      const { reconciler, deployments, versions, bootstrap, scaling, changeNotifier } = getComponents()
       const report = decodeJson(Upkeep, request)
       if (report === undefined) throw new MeshError('malformed', 'The request is malformed')
       const record = recordsOf(reconciler.state(), cluster).find((one) => one.peer === peer)
@@ -99,9 +100,11 @@ export function createAgentUpkeep(
         requestedAt: release.requestedAt,
         files: (await bootstrap?.downloadsFor(record.name, release)) ?? [],
       }
+      const queue = reportedQueue(scaling.of(cluster), clock.now())
+      const running = queue?.staleSince === undefined ? queue?.jobs.running : undefined
       const response: UpkeepResponse = {
         notices: isFixed(record) ? noticesOf(deployment) : [],
-        ...withoutUndefined({ downloads }),
+        ...withoutUndefined({ downloads, hasRunningJobs: running === undefined ? undefined : running > 0 }),
       }
       return encodeJson(response)
     },
@@ -124,12 +127,12 @@ export function createAgentUpkeep(
 }
 
 /** A machine's messages end up on terminals. */
-function sanitize({ version, isOnTrial, upgrade, warnings }: Upkeep): Upkeep {
+function sanitize({ version, isOnTrial, isRebootDue, upgrade, warnings }: Upkeep): Upkeep {
   const clean = (text: string) => shorten(printable(text), MAX_REASON_LENGTH)
   const outcome = upgrade && { requestedAt: upgrade.requestedAt, state: upgrade.state, reason: clean(upgrade.reason) }
   return {
     version,
     warnings: warnings.map(({ type, message }) => ({ type, message: clean(message) })),
-    ...withoutUndefined({ isOnTrial, upgrade: outcome }),
+    ...withoutUndefined({ isOnTrial, isRebootDue, upgrade: outcome }),
   }
 }

@@ -95,7 +95,7 @@ function formatMaintenance(
       ? 'is accepting work again'
       : maintenance === 'drained'
         ? 'is drained and stays idle until it is resumed'
-        : 'was drained by its owner and accepts no new work'
+        : 'is draining for maintenance and accepts no new work'
   return { text, isProblem: false }
 }
 

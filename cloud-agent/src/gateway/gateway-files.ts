@@ -13,6 +13,7 @@ import { WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { kernelLimitsFor } from '@muster/contexts/cluster/kernel-limits.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import {
+  REBOOT_DEADLINE_DAYS,
   REBOOT_REQUIRED,
   securityUpdateFiles,
   UPDATES_RUNNING,
@@ -157,14 +158,14 @@ ReadWritePaths=${folder}
 
 /** In /proc/net/tcp, 0016 is the ssh port, and the state 01 is "established". */
 const REBOOT_UNIT = `${HEADER}[Unit]
-Description=Reboot for security updates, unless the gateway has connections or workers
+Description=Reboot for security updates, unless the gateway has workers or, before the deadline, connections
 ConditionPathExists=${REBOOT_REQUIRED}
 ConditionPathExists=!${UPDATES_RUNNING}
 
 [Service]
 Type=oneshot
 ExecCondition=/bin/sh -c 'find ${ON_VOLUME.agent}/${IDLE_FILE} -mmin -2 2>/dev/null | grep -q .'
-ExecCondition=/bin/sh -c '! grep -qsE ":0016 [0-9A-F:]+ 01 " /proc/net/tcp /proc/net/tcp6'
+ExecCondition=/bin/sh -c 'find ${REBOOT_REQUIRED} -mmin +${REBOOT_DEADLINE_DAYS * 24 * 60} | grep -q . || ! grep -qsE ":0016 [0-9A-F:]+ 01 " /proc/net/tcp /proc/net/tcp6'
 ExecStart=systemctl --no-block reboot
 `
 

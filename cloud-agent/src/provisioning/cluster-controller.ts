@@ -1,3 +1,5 @@
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
@@ -12,7 +14,7 @@ import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts
 import { drainSettingOf } from '../deployments/removed-services.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { createDependencyWatch } from '../health/dependency-watch.ts'
-import { whyDrainTimedOut } from '../health/drain-timeout.ts'
+import { DRAIN_HEARTBEAT_TIMEOUT_MS, whyDrainTimedOut } from '../health/drain-timeout.ts'
 import { createPollPacer, memberUpdates } from '../health/member-updates.ts'
 import type { OccupancyWatch } from '../health/occupancy.ts'
 import { createOutageWatch, outageOf } from '../health/outages.ts'
@@ -40,6 +42,7 @@ export interface ClusterControllerDeps {
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
   readonly occupancy: Pick<OccupancyWatch, 'of'>
+  readonly versions: Pick<MachineVersions, 'of'>
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
@@ -90,6 +93,16 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     reconciler.dispatch({ type: 'unreachable', ...watchUnreachable({ unreachable, suspected }, clock.now()) })
   }
 
+  /** The workers to cordon until they have rebooted for security updates. One that does not return is lost like any other. */
+  const findRebootingWorkers = (cluster: string): ReadonlySet<string> => {
+    const isRebooting = (name: string) => {
+      if (deps.versions.of(name)?.isRebootDue !== true) return false
+      const seenAt = Math.max(agentStartedAt, deps.assignments.statusOf(name)?.at ?? 0)
+      return clock.now() - seenAt < stretched(clock, DRAIN_HEARTBEAT_TIMEOUT_MS)
+    }
+    return new Set(recordsOf(reconciler.state(), cluster).map(({ name }) => name).filter(isRebooting))
+  }
+
   const syncCluster = (storedDeployment: Deployment) => {
     const { cluster, isTerminating } = storedDeployment
     const deployment = deploymentInPhase(storedDeployment, deps.scaling.of(cluster))
@@ -117,6 +130,8 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       desired: {
         ...scaledState,
         ...replacements,
+        // They are added after scaling, because only the owner's cordons may raise a count.
+        cordoned: scaledState.cordoned.union(findRebootingWorkers(cluster)),
         neededElsewhere,
         autoscaling: followsQueue ? { hasTargets: targets !== undefined } : undefined,
       },

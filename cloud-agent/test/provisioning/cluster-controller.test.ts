@@ -71,7 +71,7 @@ function openReconciler(clock: Clock, occupancyOf: OccupancyLookup) {
 /** An agent whose machines join immediately and never finish their work. Only the first can become unhealthy. */
 function startAgent(service = WORKER) {
   const clock = createVirtualClock()
-  const evidence = { report: {} as Partial<MachineStatus>, busy: [] as number[], acceptsSsh: false }
+  const evidence = { report: {} as Partial<MachineStatus>, busy: [] as number[], acceptsSsh: false, isRebootDue: false }
   const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
   const occupancy: OccupancyWatch = createOccupancyWatch({
     ...{ clock, statusOf, state: () => parts.reconciler.state(), acceptsSsh: async () => evidence.acceptsSsh },
@@ -99,6 +99,7 @@ function startAgent(service = WORKER) {
     clusterNodes: { nodeOf: () => node },
     assignments: { statusOf },
     occupancy,
+    versions: { of: () => ({ version: '1.0.0', warnings: [], isRebootDue: evidence.isRebootDue }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
     remoteReadinessPoller: { readyCount: () => 0 },
@@ -273,4 +274,16 @@ test.each([
   Object.assign(changes, change)
   evidence.report = report
   expect(await countAfterDrain()).toBe(remaining)
+})
+
+test.each([{ isRebootDue: false }, { report: { at: 0 } }])('a worker is cordoned for its reboot until %j', async (end) => {
+  const { clock, evidence, records, reportDrained } = startAgent()
+  await clock.advance(MINUTE)
+  evidence.isRebootDue = true
+  await clock.advance(20 * MINUTE)
+  reportDrained()
+  expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: 'drained' })
+  Object.assign(evidence, end)
+  await clock.advance(MINUTE)
+  expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: undefined })
 })

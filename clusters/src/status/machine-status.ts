@@ -206,6 +206,8 @@ function assessDrain(machine: MachineReport, inputs: MachineInputs): Assessment 
   }
   if (service === undefined) return assess('draining', 'progress', 'its service was removed', deployment.changedAt)
   if (maintenance === undefined) return undefined
+  if (machine.upkeep?.isRebootDue === true)
+    return assess('draining', 'fine', 'it reboots for security updates once its jobs have ended', changedAt)
   const detail = maintenance === 'drained' ? 'has no work left' : 'is finishing its work'
   const resume = steps.resume(machine)
   return assess('draining', 'fine', `it was drained by its owner and ${detail}`, changedAt, resume)

@@ -19,7 +19,7 @@ const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalct
 
 const GATEWAY_STEPS: Readonly<Record<Exclude<HostWarning['type'], 'credential-expiring'>, NextStep>> = {
   'reboot-pending': {
-    text: "It reboots by itself once it has no connection and no workers, or you can restart it in the cloud's dashboard.",
+    text: "It reboots by itself once it has no workers, or you can restart it in the cloud's dashboard.",
   },
   'updates-failing': { text: UPDATES_LOG },
   'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
@@ -70,7 +70,7 @@ function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: Ne
     if (type === 'reboot-pending')
       return {
         ...steps.restart(machine),
-        text: 'It reboots by itself once it is idle and, unless it is a Slurm head, no workers are left. Or restart it now.',
+        text: 'It reboots by itself, and ends no job. Or restart it now.',
       }
     return { text: type === 'disk-low' ? 'Delete files there, for example in /scratch and /var/tmp.' : UPDATES_LOG }
   }
@@ -102,8 +102,9 @@ export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines
     .filter(({ state }) => state === 'degraded' || state === 'failed')
     .filter((problem) => !mayPass(problem, now))
     .map(({ reason, nextSteps }) => ({ message: reason, nextStep: nextSteps[0] }))
-  // A reboot needs nobody.
-  return [...status.warnings.filter(({ type }) => type !== 'reboot-pending'), ...problems]
+  // A reboot needs nobody, but ends everybody's logins.
+  const warnings = status.warnings.map((one) => (one.type === 'reboot-pending' ? { ...one, nextStep: undefined } : one))
+  return [...warnings, ...problems]
     .slice(0, MAX_WARNINGS)
     .map(({ message, nextStep }) =>
       [`${message}.`, nextStep?.text, nextStep?.command && `Run: ${nextStep.command}`].filter(Boolean).join(' '),

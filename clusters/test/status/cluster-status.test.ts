@@ -413,7 +413,7 @@ test('warnings leave a cluster ready, and name the command that helps', () => {
     ['head-0: pending', 'muster machine restart lab/head-0'],
     ['worker-north-0 and 1 more: it still runs Muster 0.2.0', 'muster up'],
   ])
-  expect(formatNotices(status, Date.parse(LATER))).toHaveLength(2)
+  expect(formatNotices(status, Date.parse(LATER))).toEqual([expect.any(String), 'head-0: pending.', expect.any(String)])
 })
 
 test('a head that has fallen asleep no longer needs its reboot', () => {

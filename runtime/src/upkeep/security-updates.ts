@@ -4,11 +4,13 @@ export const UPDATES_UNIT = 'muster-updates'
 export const UPDATES_RUNNING = `/run/${UPDATES_UNIT}`
 /** Exists once an update needs a reboot. Debian's own tools use the same file. */
 export const REBOOT_REQUIRED = '/run/reboot-required'
+/** How long logins may postpone that reboot. */
+export const REBOOT_DEADLINE_DAYS = 7
 /** Written by every run. It has the reason while updates fail. */
 export const UPDATES_PROBLEM = `/var/lib/${UPDATES_UNIT}/problem`
 
 const SCRIPT = `#!/bin/sh
-# Installs security updates. Only sshd is restarted: all other services get theirs with a reboot, once nobody needs them.
+# Installs security updates. It restarts only daemons that logins and jobs survive. The others get theirs with a reboot.
 export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1
 # A shutdown waits for the current command, so that no package stays half installed.
 trap exit TERM
@@ -27,6 +29,8 @@ if command -v apt-get >/dev/null; then
   plan=$(apt --simulate --with-new-pkgs upgrade) || problem='the installed packages are inconsistent'
   # Debian moves fixes into the release itself with each point release.
   names=$(echo "$plan" | sed -nE 's/^Inst ([^ ]+) \\[[^ ]+ \\([^)]*(-[Ss]ecurity| Debian:).*/\\1/p')
+  # Jobs could not use the GPUs with libraries that are newer than the loaded driver.
+  if pgrep --exact 'slurmd|condor_startd' >/dev/null 2>&1; then names=$(echo "$names" | grep -vE 'nvidia|^libnv|cuda'); fi
   if [ -n "$names" ]; then
     apt --only-upgrade --no-remove --no-install-recommends install $names || problem='apt cannot install them'
     kernels=$(apt --simulate autoremove | sed -nE 's/^Remv (linux-[^ ]+).*/\\1/p')
@@ -38,10 +42,18 @@ else
 fi
 echo "$problem" >${UPDATES_PROBLEM}
 
+has_old_code() { grep -qsE ' r-xp .* /(usr|lib)[^ ]* \\(deleted\\)$' "$@"; }
+for unit in munge slurmdbd slurmctld slurmd; do
+  has_old_code "/proc/$(systemctl show --property=MainPID --value $unit)/maps" || continue
+  systemctl daemon-reload
+  systemctl try-restart $unit
+done
+
 boot=@$(sed -n 's/^btime //p' /proc/stat)
-if grep -qsE ' r-xp .* /(usr|lib)[^ ]* \\(deleted\\)$' /proc/[0-9]*/maps ||
+if has_old_code /proc/[0-9]*/maps ||
   find /boot -maxdepth 1 -name 'vmlinuz-*' -newerct "$boot" 2>/dev/null | grep -q .; then
-  touch ${REBOOT_REQUIRED}
+  # The deadline counts from the file's time.
+  [ -e ${REBOOT_REQUIRED} ] || touch ${REBOOT_REQUIRED}
   systemctl daemon-reload
   # It executes itself again, and keeps its connections.
   systemctl try-reload-or-restart ssh.service 2>/dev/null || systemctl try-reload-or-restart sshd.service

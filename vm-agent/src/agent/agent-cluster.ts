@@ -188,7 +188,8 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     release,
   })
   assignments.onChange(drainChanged.notify)
-  const patch = root === '/' ? createPatching({ ...batchDeps, isApplying: gate.isApplying }) : undefined
+  const isInUse = () => watch.report().occupancy !== undefined
+  const patch = root === '/' ? createPatching({ ...batchDeps, isInUse, isApplying: gate.isApplying, isDrained: assignments.isDrained }) : undefined
   const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch })
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })

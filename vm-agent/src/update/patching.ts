@@ -1,3 +1,4 @@
+import { readRebootDeadline } from '@muster/runtime/upkeep/host-warnings.ts'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAUNCH_FILE } from '@muster/contexts/bootstrap/layout.ts'
@@ -6,24 +7,46 @@ import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import {
-  REBOOT_REQUIRED,
   securityUpdateFiles,
   UPDATES_PROBLEM,
   UPDATES_RUNNING,
   UPDATES_UNIT,
 } from '@muster/runtime/upkeep/security-updates.ts'
-import { createUseCheck, type UseDeps } from '../sleep/machine-use.ts'
+import { createUseCheck, readProcesses, type UseDeps } from '../sleep/machine-use.ts'
 
-/** Keeps a fixed machine patched. Call it about once a minute. */
-export type Patch = (members: readonly Pick<MemberView, 'role' | 'status'>[], signal: AbortSignal) => Promise<void>
+/** What a machine knows about its cluster. */
+export interface PatchInputs {
+  readonly isWorker: boolean
+  readonly members: readonly Pick<MemberView, 'role' | 'status'>[]
+  /** Undefined if that is not known. */
+  readonly hasRunningJobs: boolean | undefined
+}
 
+/** Keeps a machine patched. Call it about once a minute. @returns whether it is a worker that is to be drained */
+export type Patch = (inputs: PatchInputs, signal: AbortSignal) => Promise<boolean>
+
+/** Dependencies of `createPatching`. */
+export interface PatchingDeps extends UseDeps {
+  readonly log: Log
+  /** Whether the machine has a job or a login. */
+  isInUse(): boolean
+  isDrained(): boolean
+}
+
+/** Time from the last notice on all terminals until logins are ended. */
+const NOTICE_MINUTES = 5
+const NOTICE = `This machine reboots for security updates in ${NOTICE_MINUTES} minutes, or as soon afterward as no job would be lost. Save your work.`
+/** Age from which a worker installs updates. Most are deleted long before. */
+const WORKER_AGE_MS = DAY_MS
+/** Daemons that run jobs on their own machine. Only with these is a drain known to wait for all work. */
+const WORKER_DAEMONS = ['slurmd', 'condor_master']
 /** How long a machine must have been idle before it reboots, so that a pause between two commands does not count. */
 const IDLE_MS = 10 * MINUTE_MS
 /** Below /run, so that the units always come from the running agent, and an administrator can mask them. */
 const UNITS_FOLDER = '/run/systemd/system'
 
-/** Schedules security updates, and reboots for them when the machine is idle. */
-export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
+/** Schedules security updates, and reboots for them when the machine is idle or, after a deadline, when no job would be lost. */
+export function createPatching(deps: PatchingDeps): Patch {
   const { clock, log, root, run } = deps
   const checkUse = createUseCheck(deps)
   const exists = (path: string) => existsSync(join(root, path))
@@ -32,6 +55,8 @@ export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
   const startedAt = usedAt
   const timeOf = (path: string) => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs
   let hasCaughtUp = false
+  let noticeAt: number | undefined
+  const launchedAt = timeOf(LAUNCH_FILE) ?? clock.now()
 
   /** A machine that sleeps soon after each use is never up long enough for the timer. Running updates keep it awake. */
   async function catchUp(signal: AbortSignal): Promise<void> {
@@ -43,24 +68,69 @@ export function createPatching(deps: UseDeps & { readonly log: Log }): Patch {
     await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.service`], signal)
   }
 
-  return async (members, signal) => {
-    if (!exists(UNITS_FOLDER)) return
-    if (!isScheduled) {
-      for (const [path, text] of securityUpdateFiles(UNITS_FOLDER, `/run/${UPDATES_UNIT}.sh`))
-        await replacePublicFile(join(root, path), text)
-      isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
-    }
-    await catchUp(signal)
-    const hasWorkers = members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
-    const isDue = exists(REBOOT_REQUIRED) && !exists(UPDATES_RUNNING)
-    // Only Slurm's controller sees all work on the workers. A file server sees none, and HTCondor may have other queues.
-    const seesAllWork = async () =>
-      !hasWorkers || (await run(['systemctl', 'is-active', 'slurmctld'], signal)) !== undefined
-    // What is only scheduled survives a reboot.
-    const isIdle = isDue && (await seesAllWork()) && ((await checkUse(signal))?.kind ?? 'scheduled') === 'scheduled'
-    if (!isIdle) usedAt = clock.monotonic()
-    if (clock.monotonic() - usedAt < IDLE_MS) return
-    log.info({}, 'rebooting for security updates')
-    await run(['systemctl', 'reboot'], signal)
+  async function schedule(signal: AbortSignal): Promise<void> {
+    if (isScheduled) return
+    for (const [path, text] of securityUpdateFiles(UNITS_FOLDER, `/run/${UPDATES_UNIT}.sh`))
+      await replacePublicFile(join(root, path), text)
+    isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
   }
+
+  const isSlurmHead = async (signal: AbortSignal) => (await run(['systemctl', 'is-active', 'slurmctld'], signal)) !== undefined
+
+  async function isIdle(inputs: PatchInputs, signal: AbortSignal): Promise<boolean> {
+    if (inputs.isWorker) return !deps.isInUse()
+    // Slurm's controller sees all work on the workers itself. A file server sees none.
+    if (mayHaveJobs(inputs) && !(await isSlurmHead(signal))) return false
+    // What is only scheduled survives a reboot.
+    return ((await checkUse(signal))?.kind ?? 'scheduled') === 'scheduled'
+  }
+
+  /** Slurm's batch jobs wait for a head that reboots, but those of srun and salloc end with their login. */
+  async function wouldEndJobs(inputs: PatchInputs, programs: readonly string[], signal: AbortSignal): Promise<boolean> {
+    if (inputs.isWorker) return !deps.isDrained()
+    // The report of the queue may lag behind a job that HTCondor has just started.
+    if (!(await isSlurmHead(signal))) return mayHaveJobs(inputs) || programs.includes('condor_shadow')
+    const flags = await run(['squeue', '--noheader', '--all', '--states=RUNNING,SUSPENDED,STOPPED,CONFIGURING', '--Format=BatchFlag'], signal)
+    if (flags === undefined) return true
+    // A head that is also a node may run any of them itself.
+    return (flags.match(/\S+/g) ?? []).some((flag) => programs.includes('slurmd') || !/^[1-9]\d*$/.test(flag))
+  }
+
+  /** Writes to all terminals, once. @returns whether that was long enough ago */
+  async function giveNotice(signal: AbortSignal): Promise<boolean> {
+    if (noticeAt === undefined) await run(['wall', NOTICE], signal)
+    noticeAt ??= clock.monotonic()
+    return clock.monotonic() - noticeAt >= NOTICE_MINUTES * MINUTE_MS
+  }
+
+  async function rebootIfDue(deadline: number, inputs: PatchInputs, signal: AbortSignal): Promise<boolean> {
+    const isUnused = !exists(UPDATES_RUNNING) && (await isIdle(inputs, signal))
+    if (!isUnused) usedAt = clock.monotonic()
+    if (clock.monotonic() - usedAt < IDLE_MS && clock.now() < deadline) return false
+    const processes = await readProcesses(root)
+    // A user can give her processes any name.
+    const programs = processes.filter(({ isOfPerson }) => !isOfPerson).map(({ name }) => name)
+    if (inputs.isWorker && !WORKER_DAEMONS.some((daemon) => programs.includes(daemon))) return false
+    const isChanging = exists(UPDATES_RUNNING) || deps.isApplying() || processes.some((one) => one.isMaintenance)
+    if (!isChanging && !(await wouldEndJobs(inputs, programs, signal)) && (isUnused || (await giveNotice(signal)))) {
+      log.info({}, 'rebooting for security updates')
+      await run(['systemctl', 'reboot'], signal)
+    }
+    return inputs.isWorker
+  }
+
+  return async (inputs, signal) => {
+    if (!exists(UNITS_FOLDER)) return false
+    if (!inputs.isWorker || clock.now() - launchedAt >= WORKER_AGE_MS) await schedule(signal)
+    if (!inputs.isWorker) await catchUp(signal)
+    const deadline = readRebootDeadline(root)
+    if (deadline !== undefined) return await rebootIfDue(deadline, inputs, signal)
+    usedAt = clock.monotonic()
+    noticeAt = undefined
+    return false
+  }
+}
+
+function mayHaveJobs({ hasRunningJobs, members }: PatchInputs): boolean {
+  return hasRunningJobs ?? members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
 }

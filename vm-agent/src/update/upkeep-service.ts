@@ -65,6 +65,7 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
   let retryAt = 0
   let failures = 0
   let isOnTrial = false
+  let isRebootDue = false
 
   const agents = () => {
     const session = membership.session()
@@ -108,9 +109,10 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
   async function readReport(isFixed: boolean): Promise<Upkeep> {
     const warnings = [
       ...(root === '/' ? await readDiskWarnings('root disk', root) : []),
-      ...(isFixed ? await readUpdateWarnings(root) : []),
+      // Each worker has its own deadline, and those would crowd out all other warnings.
+      ...(await readUpdateWarnings(root)).filter(({ type }) => isFixed || type !== 'reboot-pending'),
     ]
-    return { version: AGENT_VERSION, warnings, ...withoutUndefined({ upgrade, isOnTrial: isOnTrial || undefined }) }
+    return { version: AGENT_VERSION, warnings, ...withoutUndefined({ upgrade, isOnTrial: isOnTrial || undefined, isRebootDue: isRebootDue || undefined }) }
   }
 
   /** @returns whether the cloud agent has responded */
@@ -127,10 +129,16 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
     return received !== undefined
   }
 
-  async function showNotices(): Promise<void> {
-    const text = (response?.notices ?? []).map((line) => `Muster: ${printable(line)}\n`).join('')
+  async function showNotices(isFixed: boolean): Promise<void> {
+    const lines = isFixed ? response?.notices : (await readUpdateWarnings(root)).map(({ message }) => `${message}.`)
+    const text = (lines ?? []).map((line) => `Muster: ${printable(line)}\n`).join('')
     if (text !== (await readIfPresent(join(root, NOTICES_FILE))))
       await replacePublicFile(join(root, NOTICES_FILE), text)
+  }
+
+  async function patch({ mesh }: Pick<MeshSession, 'mesh'>, isFixed: boolean, signal: AbortSignal): Promise<void> {
+    const inputs = { isWorker: !isFixed, members: mesh.members(), hasRunningJobs: response?.hasRunningJobs }
+    isRebootDue = (await deps.patch?.(inputs, signal)) ?? false
   }
 
   /** @returns the time until the next round */
@@ -143,8 +151,8 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
     const hasResponded = await exchange(session, await readReport(isFixed), signal)
     if (hasResponded) startUpgrade(updates)
     // Without its cloud agent, the machine may not know of all workers.
-    if (hasResponded && isFixed && !isOnTrial) {
-      await Promise.all([showNotices(), deps.patch?.(session.mesh.members(), signal)]).catch((error: unknown) => {
+    if (hasResponded && !isOnTrial) {
+      await Promise.all([showNotices(isFixed), patch(session, isFixed, signal)]).catch((error: unknown) => {
         if (!signal.aborted) log.warn({ error }, 'cannot schedule security updates, or write the login message')
       })
     }

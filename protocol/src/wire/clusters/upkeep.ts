@@ -31,6 +31,8 @@ export const Upkeep = Type.Object({
   version: Version,
   /** Set while the version may still be rolled back. */
   isOnTrial: Type.Optional(Type.Boolean()),
+  /** Set by a worker that is to be drained, so that it can reboot for security updates. */
+  isRebootDue: Type.Optional(Type.Boolean()),
   /** Why the signed version is not running. `skipped`: it is not available there, or updates are turned off. */
   upgrade: Type.Optional(
     Type.Object({ requestedAt: Timestamp, state: Type.Enum(['retrying', 'skipped', 'failed']), reason: Reason }),
@@ -54,6 +56,8 @@ export const UpkeepResponse = Type.Object({
       ),
     }),
   ),
+  /** Whether jobs are running anywhere in the cluster. Absent without a current report of its queue. */
+  hasRunningJobs: Type.Optional(Type.Boolean()),
   /** Lines to show at login. */
   notices: Type.Array(Type.String({ maxLength: MAX_MESSAGE_LENGTH }), { maxItems: MAX_WARNINGS }),
 })
