@@ -17,11 +17,20 @@ const RECOVERY_MS = 2 * MINUTE_MS
 
 const UPDATES_LOG = 'Muster retries every 6 hours. For the cause, run "journalctl -u muster-updates" there.'
 
+const MACHINE_STEPS = {
+  'updates-failing': { text: UPDATES_LOG },
+  'disk-low': { text: 'Delete files there, for example in /scratch and /var/tmp.' },
+  'quotas-unenforced': {
+    text: 'They need the kernel module quota_v2, which Debian has, from when the volume is formatted. For the cause, run "sudo quotaon -v /home" there.',
+  },
+  'crontabs-inactive': { text: 'Add "cron" to "packages", or "cronie" on Enterprise Linux.', command: 'muster up' },
+} as const
+
 const GATEWAY_STEPS: Readonly<Record<Exclude<HostWarning['type'], 'credential-expiring'>, NextStep>> = {
+  ...MACHINE_STEPS,
   'reboot-pending': {
     text: "It reboots by itself once it has no workers, or you can restart it in the cloud's dashboard.",
   },
-  'updates-failing': { text: UPDATES_LOG },
   'disk-low': { text: 'Delete files there, or get a new gateway with "muster down" and "muster up".' },
 }
 
@@ -72,7 +81,7 @@ function machineWarnings(machine: MachineReport, cloud: DeployedCloud, steps: Ne
         ...steps.restart(machine),
         text: 'It reboots by itself, and ends no job. Or restart it now.',
       }
-    return { text: type === 'disk-low' ? 'Delete files there, for example in /scratch and /var/tmp.' : UPDATES_LOG }
+    return type === 'credential-expiring' ? credentialStep() : MACHINE_STEPS[type]
   }
   const warnings: ClusterWarning[] = (upkeep?.warnings ?? [])
     // The next start is as good as a reboot.
@@ -103,7 +112,9 @@ export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines
     .filter((problem) => !mayPass(problem, now))
     .map(({ reason, nextSteps }) => ({ message: reason, nextStep: nextSteps[0] }))
   // A reboot needs nobody, but ends everybody's logins.
-  const warnings = status.warnings.map((one) => (one.type === 'reboot-pending' ? { ...one, nextStep: undefined } : one))
+  const warnings = status.warnings
+    // Users can do nothing about this one, except exploit it.
+    .filter(({ type }) => type !== 'quotas-unenforced').map((one) => (one.type === 'reboot-pending' ? { ...one, nextStep: undefined } : one))
   return [...warnings, ...problems]
     .slice(0, MAX_WARNINGS)
     .map(({ message, nextStep }) =>

@@ -13,6 +13,7 @@ import {
   homeVolumeOf,
   CLUSTER_ORIGIN as origin,
   planPorts,
+  quotaVolumeOf,
   renderHomeExport,
   STATE_GROUP,
   stateFolderOf,
@@ -63,6 +64,12 @@ const WITHOUT_RPCBIND: readonly Resource[] = [
   },
 ]
 
+/** The tools with which the agent and administrators set quotas. Their server would listen on every address. */
+const QUOTA_TOOLS: readonly Resource[] = [
+  { kind: 'package', name: 'quota', providedBy: 'setquota', isMinimal: true, origin },
+  { kind: 'link', path: '/etc/systemd/system/quotarpc.service', target: '/dev/null', origin },
+]
+
 const SCRATCH_RULES = '/etc/muster/scratch.conf'
 /** Caches evict their own entries, and break if single files vanish. Runs may have results that were not fetched. */
 const KEPT_IN_SCRATCH = ['muster-*', '*/muster-runs-*', 'cvmfs']
@@ -84,6 +91,7 @@ export function planHome(setup: MachineSetup, facts: InstanceFacts): readonly Re
   return [
     ...(volume === undefined ? planRemoteHome(home, setup, facts) : planVolumeHome(volume, setup, facts)),
     ...(exported === undefined ? [] : planServer(exported, setup, facts)),
+    ...(quotaVolumeOf(setup) === undefined ? [] : QUOTA_TOOLS),
     { kind: 'directory', path: '/scratch', mode: 0o1777, owner: {}, origin },
     ...SCRATCH_CLEANUP,
   ]

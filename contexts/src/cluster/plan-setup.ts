@@ -48,13 +48,14 @@ function planMirrors({ mirrors }: MachineSetup): readonly Resource[] {
 }
 
 /** Plans the mounts of a machine's own volumes. */
-function planVolumes({ volumes = [] }: MachineSetup, facts: InstanceFacts): readonly Resource[] {
+function planVolumes({ volumes = [], home }: MachineSetup, facts: InstanceFacts): readonly Resource[] {
   return volumes.flatMap(({ mount: path, isShared, ...volume }): readonly Resource[] => {
     if (isShared === true) return []
     if (volume.source.type !== 'device') return [{ kind: 'volume', ...volume, path, origin }]
+    const hasQuotas = home !== undefined && 'volume' in home && home.volume === volume.name
     return [
       { kind: 'package', name: 'e2fsprogs', providedBy: 'mkfs.ext4', isMinimal: true, origin },
-      { kind: 'volume', ...volume, path, needs: ['package:e2fsprogs'], origin },
+      { kind: 'volume', ...volume, ...(hasQuotas && { hasQuotas }), path, needs: ['package:e2fsprogs'], origin },
       // A new filesystem has no label, so no confined daemon could enter it.
       ...planSelinuxCommand(`volume-${volume.name}-label`, `restorecon ${quoteShell(path)}`, facts, [`mount:${path}`]),
     ]

@@ -51,6 +51,12 @@ export function homeVolumeOf({ home, volumes = [] }: MachineSetup): AttachedVolu
   return volumes.find(({ name }) => home !== undefined && 'volume' in home && name === home.volume)
 }
 
+/** The volume on which this machine limits each user: a home on a block device, once there is a user who is no admin. */
+export function quotaVolumeOf(setup: MachineSetup): AttachedVolume | undefined {
+  const volume = homeVolumeOf(setup)
+  return volume?.source.type === 'device' && setup.users?.some(({ admin }) => !admin) ? volume : undefined
+}
+
 /** The volume that this machine serves by NFS. */
 export function exportedVolumeOf(setup: MachineSetup): AttachedVolume | undefined {
   return setup.home?.type === 'server' ? homeVolumeOf(setup) : undefined

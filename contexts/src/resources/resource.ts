@@ -302,6 +302,8 @@ export const DEFAULT_MOUNT_POINT = '/mnt'
  */
 export interface VolumeResource extends Common, Omit<AttachedVolume, 'mount' | 'isShared'> {
   readonly kind: 'volume'
+  /** Whether its filesystem tracks each user's usage, if the kernel can. That cannot be added while it is mounted. */
+  readonly hasQuotas?: boolean
   /** The mount point. */
   readonly path: string
 }

@@ -1,3 +1,4 @@
+import { createHomeUpkeep } from '../storage/home-upkeep.ts'
 import { existsSync } from 'node:fs'
 import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -138,10 +139,12 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
       ?.definition()
       ?.services.some(({ ownsDemand }) => ownsDemand) === true
   const { run } = batchDeps
+  const system = createStorageSystem(clock)
+  const homeUpkeep = createHomeUpkeep({ clock, log, run, system, stateDirectory: stateDir, record: () => assignments.record() })
   const storage = createStorageCheck({
     clock,
     run,
-    system: createStorageSystem(clock),
+    system,
     reapply: () => assignments.reapply(),
   })
   const release = createReleaseCheck({
@@ -190,7 +193,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   assignments.onChange(drainChanged.notify)
   const isInUse = () => watch.report().occupancy !== undefined
   const patch = root === '/' ? createPatching({ ...batchDeps, isInUse, isApplying: gate.isApplying, isDrained: assignments.isDrained }) : undefined
-  const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch })
+  const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch, storageWarnings: homeUpkeep.warnings })
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })
   const sleep = createSleepService(
@@ -209,7 +212,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     upkeep,
     gate,
     applyDeps,
-    services: [...services, requeue, demand, sleep, lease, ...(root === '/' ? [watch.service] : [])],
+    services: [...services, requeue, demand, sleep, lease, ...(root === '/' ? [watch.service, homeUpkeep.service] : [])],
   }
 }
 

@@ -68,6 +68,10 @@ const MAX_REPAIR_INTERVAL_MS = 600_000
 const LOCAL_MOUNT_ERROR =
   /No such device|unknown filesystem type|Operation not permitted|permission denied\.|helper program/
 
+/** Prints the errors of writing to a folder. The data is random, because zeros take no space with compression. */
+const WRITE_TEST = `file=$1/.muster-write-test
+rm -f "$file"; dd if=/dev/urandom of="$file" bs=256K count=1 conv=excl,fsync status=none; rm -f "$file"; true`
+
 /** The running system. */
 export function createStorageSystem(clock: Clock): StorageSystem {
   return {
@@ -105,10 +109,22 @@ export function createStorageCheck({ clock, system, run, reapply }: StorageCheck
     source.type === 'folder' ||
     (await run(['findmnt', '--mountpoint', mount, '--source', `UUID=${volumeUuid(id)}`], signal)) !== undefined
 
+  /** A folder from the cloud may have a quota that its free space does not show, as on btrfs. */
+  const checkWrites = async (setup: MachineSetup, signal: AbortSignal): Promise<Checked> => {
+    const volume = homeVolumeOf(setup)
+    if (volume?.source.type !== 'folder' || volume.isShared === true) return {}
+    const errors = await run(['sh', '-c', WRITE_TEST, 'sh', volume.mount], signal)
+    if (!/No space left|quota exceeded/i.test(errors ?? '')) return {}
+    return { problem: { type: 'storage-full', message: `the home is full: ${HOME} has no space left`, isLocal: false } }
+  }
+
   const checkHome = async (setup: MachineSetup, signal: AbortSignal): Promise<Checked> => {
     const { home } = setup
     if (home === undefined) return {}
-    if ('volume' in home) return checkOwnHome(system, setup)
+    if ('volume' in home) {
+      const checked = await checkOwnHome(system, setup)
+      return checked.problem === undefined ? checkWrites(setup, signal) : checked
+    }
     const title = `the home${home.type === 'client' ? ` from ${home.service}` : home.type === 'share' ? ` from ${home.share}` : ''}`
     const why = await system.read(HOME_PROBLEM_FILE)
     const isLocal = home.type === 'mounted' || LOCAL_MOUNT_ERROR.test(why)

@@ -3,7 +3,7 @@ import { UPKEEP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
-import { type Upkeep, UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { type HostWarning, type Upkeep, UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import { isUpgrade } from '@muster/protocol/wire/releases/version.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -36,6 +36,7 @@ export interface UpkeepDeps {
   readonly root: string
   readonly membership: Pick<Membership, 'session' | 'onChange'>
   readonly assignments: Pick<Assignments, 'reapply'>
+  storageWarnings(): readonly HostWarning[]
   /** Undefined in a tree. */
   readonly patch: Patch | undefined
 }
@@ -109,6 +110,7 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
   async function readReport(isFixed: boolean): Promise<Upkeep> {
     const warnings = [
       ...(root === '/' ? await readDiskWarnings('root disk', root) : []),
+      ...deps.storageWarnings(),
       // Each worker has its own deadline, and those would crowd out all other warnings.
       ...(await readUpdateWarnings(root)).filter(({ type }) => isFixed || type !== 'reboot-pending'),
     ]

@@ -23,12 +23,13 @@ function start(parts: Partial<MachineSetup>) {
     problem: '',
     phase: 'configured',
     applies: 0,
+    writeErrors: '',
     source: undefined as string | undefined,
   }
   const { check, formatted } = createStorageCheck({
     clock,
     system: { isMounted: async () => world.isMounted, probe: async () => world.probe, read: async () => world.problem },
-    run: async ([program]) => (program === 'findmnt' ? world.source : undefined),
+    run: async ([program]) => (program === 'findmnt' ? world.source : program === 'sh' ? world.writeErrors : undefined),
     reapply: async () => void world.applies++,
   })
   const setup = { cluster: 'lab', name: 'a-0', service: 'a', cloud: 'north', ...parts }
@@ -122,4 +123,12 @@ test.each([
   const { world, check } = start({ volumes: [VOLUME] })
   world.probe = { ...SPACE, ...space }
   expect((await check()).map(({ type }) => type)).toEqual(types)
+})
+
+test('a home that has reached a hidden quota is full, whatever its free space is', async () => {
+  const volumes = [{ ...VOLUME, source: { type: 'folder', path: '/mnt/data' } } as const]
+  const { world, check } = start({ volumes, home: { type: 'volume', volume: 'data' } })
+  expect(await check()).toEqual([])
+  world.writeErrors = "dd: error writing '/srv/data/.muster-write-test': Disk quota exceeded"
+  expect(await check()).toMatchObject([{ type: 'storage-full' }])
 })

@@ -175,6 +175,7 @@ async function inspectFound(desired: Volume, found: Found, machine: TargetMachin
     action: mount.action === 'none' ? 'update' : mount.action,
     notes: [...(mount.notes ?? []), ...(isSmall ? ['its filesystem grows'] : [])],
     async perform(target) {
+      if (!target.isPreview && uuid === volumeUuid(desired.id)) await removeUnsupportedQuotas(device, target)
       const mounted = await carryOut(mount, target)
       if (target.isPreview || (mounted?.notDone ?? []).length > 0) return mounted
       if (!(await isMounted(target, path, device)))
@@ -199,6 +200,7 @@ async function format(desired: Volume, { device }: Device, machine: TargetMachin
     '-m',
     `${RESERVED_PERCENT}`,
     ...content,
+    ...(desired.hasQuotas === true && (await supportsQuotas(machine)) ? ['-O', 'quota'] : []),
     device,
   ] as const
   const result = await machine.runTool({ argv, timeoutMs: WORK_TIMEOUT_MS })
@@ -208,6 +210,18 @@ async function format(desired: Volume, { device }: Device, machine: TargetMachin
   if (formatted === undefined || formatted.signature.size === 0)
     return failed({ reason: `the volume ${desired.name} could not be formatted: ${firstLineOf(result)}` })
   return carryOut(await inspectFound(desired, formatted, machine), machine)
+}
+
+async function supportsQuotas(machine: TargetMachine): Promise<boolean> {
+  return (await outputOf(machine, ['modprobe', 'quota_v2'])) !== undefined
+}
+
+/** A kernel without quotas refuses to mount a filesystem that has them. tune2fs leaves a mounted one unchanged. */
+async function removeUnsupportedQuotas(device: string, machine: TargetMachine): Promise<void> {
+  const header = (await outputOf(machine, ['dumpe2fs', '-h', device])) ?? ''
+  if (!/^Filesystem features:.* quota\b/m.test(header) || (await supportsQuotas(machine))) return
+  machine.report(`turning off the quotas of ${device}, because this kernel has none`)
+  await machine.runTool({ argv: ['tune2fs', '-O', '^quota', device], timeoutMs: WORK_TIMEOUT_MS })
 }
 
 async function canGrow({ device, bytes }: Device, machine: TargetMachine): Promise<boolean> {
