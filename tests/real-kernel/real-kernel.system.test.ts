@@ -92,6 +92,12 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
   })
   afterAll(() => stack.disposeAsync())
 
+  async function expectQuota(): Promise<void> {
+    await succeeds(head, 'quotaon -upv /srv/home | grep enforced && repquota -O csv /srv/home | grep -E "^bob,([^,]*,){4}[1-9]"')
+    for (const guest of [head, worker])
+      expect(await guest.must(as('bob', 'fallocate -l 600M large; rm large'))).toContain('Disk quota exceeded')
+  }
+
   test('the home is mounted hard with NFS 4.2, and the default user keeps its key', async () => {
     const mount = await worker.must('grep " /home " /proc/mounts')
     expect(mount).toMatch(/ nfs4 .*vers=4\.2.*,hard,/)
@@ -106,6 +112,17 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
     expect(await head.must('stat --format=%U:%G:%a /home/ada/notes')).toBe('ada:ada:600')
     for (const script of [as('bob', 'cat ../ada/notes'), 'cat /home/ada/notes', 'touch /home/new'])
       expect((await worker.run(script)).output).toContain('Permission denied')
+  })
+
+  test("users can change each other's files in the shared folder over NFS, whatever their umask is", async () => {
+    await worker.must(as('ada', 'umask 077 && mkdir ../shared/study && echo ada >../shared/study/log'))
+    await worker.must(as('bob', 'echo bob >>../shared/study/log && touch ../shared/study/more'))
+    expect(await head.must(as('ada', 'cat ../shared/study/log && rm -r ../shared/study'))).toBe('ada\nbob')
+  })
+
+  test('one user cannot fill the home', async () => {
+    await expectQuota()
+    await worker.must(as('ada', 'fallocate -l 600M large && rm large'))
   })
 
   test('a stranger on the subnet is refused', async () => {
@@ -188,6 +205,9 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
       await succeeds(head, 'grep -qa has-started /srv/home/state/slurm/slurmctld/job_state')
     }
 
+    await head.must("echo '@yearly true' | crontab -u bob -")
+    await succeeds(head, 'test -s /srv/home/state/crontabs/bob && sync /srv/home/state/crontabs')
+
     const lost = head
     await world.cloud.destroy(lost)
     await worker.must('touch /scratch/go')
@@ -212,11 +232,15 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
     expect(await head.must('cat /home/ada/log')).toBe(Array.from({ length: LINES }, (_, number) => number).join('\n'))
     if (hasSlurm)
       await succeeds(head, 'sacct --allusers --allocations --name=wrap --noheader --format=state | grep COMPLETED')
+    await succeeds(head, 'crontab -u bob -l | grep -x "@yearly true"')
+    await expectQuota()
     expect(await world.machine(WORKER)).toBe(worker)
   })
 
   if (!hasSlurm)
     test('a full home is reported until its volume has grown', async () => {
+      // It takes two users, because each has a quota.
+      await head.must(as('bob', 'fallocate -l 300M fill'))
       await head.must(
         as('ada', 'for size in 64M 1M 4k; do while fallocate -l $size fill-$((n += 1)); do :; done; done; true'),
       )
@@ -226,6 +250,22 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
       await world.machine('head-0')
       expect(await world.machine(WORKER)).toBe(worker)
       await worker.must(as('ada', 'fallocate -l 500M more'))
+    })
+
+  if (hasSlurm)
+    test('at their deadline, head and worker reboot for patches, which ends a login but no job', async () => {
+      const job = 'echo before >>patched; until test -e /scratch/patched; do sleep 5; done; echo after >>patched'
+      await head.must(as('ada', `sbatch --wrap '${job}'`))
+      await succeeds(head, 'test -s /home/ada/patched')
+      await head.must(as('bob', '(setsid sleep 9000 >/dev/null 2>&1 &)'))
+      for (const guest of [head, worker]) await guest.must('touch -d "8 days ago" /run/reboot-required')
+      await succeeds(head, 'grep "waits for logins only until" /run/motd.d/muster')
+      await world.machine(WORKER, ({ reason }) => reason.includes('reboots for security updates'))
+      await succeeds(head, '! test -e /run/reboot-required && squeue --noheader --states=RUNNING | grep wrap')
+      await worker.must('test -e /run/reboot-required && touch /scratch/patched')
+      await succeeds(worker, '! test -e /run/reboot-required')
+      expect(await world.machine(WORKER)).toBe(worker)
+      expect(await head.must(as('ada', 'srun cat patched 2>/dev/null'))).toBe('before\nafter')
     })
 
   if (hasSlurm)

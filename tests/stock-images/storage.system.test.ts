@@ -73,6 +73,13 @@ describe('volumes and the home on a stock Debian', { tags: ['trees'] }, () => {
     expect(await stock.must('cat /srv/data/file')).toBe('results')
   })
 
+  test('a volume with quotas is mounted on a machine that cannot load their module', async () => {
+    await apply({})
+    await stock.must(`tune2fs -O quota ${loop}`)
+    expect(await apply({ volumes: [volume({})] })).toEqual(APPLIED)
+    expect(await stock.must('cat /srv/data/file')).toBe('results')
+  })
+
   test('a home on a volume keeps the keys of the default user, who is not shared', async () => {
     expect(await apply({ volumes: [volume({})], home: { type: 'volume', volume: 'data' } })).toEqual(APPLIED)
     expect(await stock.must('touch /home/mine && ls /srv/data/home')).toBe('mine')

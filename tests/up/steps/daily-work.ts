@@ -164,6 +164,20 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
+  'stop-service': {
+    title: 'status recognizes a service that an administrator has stopped, and says why the cluster is awake',
+    after: ['add-user'],
+    async run(rig) {
+      const untilStatus = (pattern: RegExp) =>
+        until(`${pattern}`, async () => pattern.test(await rig.laptop.run('muster status || true')) || undefined, LONG)
+      await ssh(rig, 'lab', 'sudo systemctl stop slurmctld')
+      await untilStatus(/does not repair a service that was stopped.*start slurmctld/)
+      await untilStatus(/^awake for .* because of /m)
+      await ssh(rig, 'lab', 'sudo systemctl start slurmctld')
+      await untilStatus(/lab: ready/)
+    },
+  },
+
   'restart-worker': {
     title: 'a restarted worker has the home again',
     after: ['add-user'],

@@ -146,6 +146,9 @@ export const STEPS: Steps<ClusterRig> = {
     async run(rig) {
       const { laptop } = rig
       const { gateway, head } = await findServers(rig)
+      const jobs = await listJobs(rig)
+      // As an update would, this leaves the daemon running from a deleted file.
+      const munged = await inInstance(rig, head, 'cd /usr/sbin; cp -p munged munged.new; mv munged.new munged; systemctl show -P MainPID munge')
       for (const name of [gateway, head])
         await inInstance(
           rig,
@@ -155,6 +158,8 @@ export const STEPS: Steps<ClusterRig> = {
       expect(
         await inInstance(rig, gateway, 'systemctl start muster-reboot; systemctl show -P Result muster-reboot'),
       ).toBe('exec-condition')
+      expect(await inInstance(rig, head, 'pidof munged')).not.toBe(munged)
+      expect(await listJobs(rig)).toBe(jobs)
       await vi.waitFor(
         async () =>
           expect(await laptop.run('muster status')).toMatch(/gateway of cloud-a: a reboot.*head-0: a reboot/s),
