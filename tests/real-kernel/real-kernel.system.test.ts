@@ -93,7 +93,10 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
   afterAll(() => stack.disposeAsync())
 
   async function expectQuota(): Promise<void> {
-    await succeeds(head, 'quotaon -upv /srv/home | grep enforced && repquota -O csv /srv/home | grep -E "^bob,([^,]*,){4}[1-9]"')
+    await succeeds(
+      head,
+      'quotaon -upv /srv/home | grep enforced && repquota -O csv /srv/home | grep -E "^bob,([^,]*,){4}[1-9]"',
+    )
     for (const guest of [head, worker])
       expect(await guest.must(as('bob', 'fallocate -l 600M large; rm large'))).toContain('Disk quota exceeded')
   }

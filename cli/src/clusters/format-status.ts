@@ -51,7 +51,9 @@ export function statusText(
       `  ${printable(problem.reason)}`,
       ...nextStepLines(problem.nextSteps),
     ]),
-    ...(status.awake === undefined ? [] : [`awake for ${statusAge(output, status.awake)}, now because of ${printable(formatAwakeCause(status.awake))}`]),
+    ...(status.awake === undefined
+      ? []
+      : [`awake for ${statusAge(output, status.awake)}, now because of ${printable(formatAwakeCause(status.awake))}`]),
     ...(status.warnings ?? []).flatMap(({ message, nextStep }) => [
       `${output.terminal.paint('yellow', 'warning')}: ${printable(message)}`,
       ...nextStepLines([nextStep]),

@@ -1,4 +1,3 @@
-import type { SleepController } from '../sleep/sleep-controller.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import {
@@ -35,6 +34,7 @@ import type { AllowanceController } from '../provisioning/allowance-controller.t
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { overflowPhaseOf } from '../scaling/overflow-cloud.ts'
 import type { ScalingTargets } from '../scaling/scaling-targets.ts'
+import type { SleepController } from '../sleep/sleep-controller.ts'
 import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
 import { cloudProblems } from './cloud-problems.ts'

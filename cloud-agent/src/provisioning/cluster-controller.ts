@@ -1,6 +1,5 @@
-import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -29,6 +28,7 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { type ScalingTargets, scaleDesiredState } from '../scaling/scaling-targets.ts'
 import { scaleVacuumServices } from '../scaling/vacuum-controller.ts'
+import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import type { RemoteDependents } from './remote-dependents.ts'
 import type { RemoteReadinessPoller } from './remote-readiness-poller.ts'
 
@@ -100,7 +100,11 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       const seenAt = Math.max(agentStartedAt, deps.assignments.statusOf(name)?.at ?? 0)
       return clock.now() - seenAt < stretched(clock, DRAIN_HEARTBEAT_TIMEOUT_MS)
     }
-    return new Set(recordsOf(reconciler.state(), cluster).map(({ name }) => name).filter(isRebooting))
+    return new Set(
+      recordsOf(reconciler.state(), cluster)
+        .map(({ name }) => name)
+        .filter(isRebooting),
+    )
   }
 
   const syncCluster = (storedDeployment: Deployment) => {

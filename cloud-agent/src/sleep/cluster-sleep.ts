@@ -1,6 +1,5 @@
-import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
-import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { findOnlyHead, sleepPolicyOf } from '@muster/clusters/definition/sleep.ts'
+import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
@@ -9,6 +8,7 @@ import { SLEEP_MESSAGES } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { Awake, AwakeCause, SleepRequest, SleepResponse } from '@muster/protocol/wire/clusters/sleep.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { ClosedGate, LoginGate } from '../bastion/login-gate.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
@@ -212,7 +212,10 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
   }
 }
 
-function nextAwakeCause(before: AwakeCause | undefined, responses: readonly (SleepResponse | undefined)[]): AwakeCause | undefined {
+function nextAwakeCause(
+  before: AwakeCause | undefined,
+  responses: readonly (SleepResponse | undefined)[],
+): AwakeCause | undefined {
   const uses = responses.flatMap((response) => response?.use ?? [])
   // A brief process may be the login of `muster status` itself, and hides what is scheduled.
   const use = uses.find(({ kind }) => kind === 'work') ?? uses.find(({ reason }) => reason !== 'processes')

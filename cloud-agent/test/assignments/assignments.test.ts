@@ -11,7 +11,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { beforeEach, expect, test } from 'vitest'
 import { serviceAssignment, withSetup } from '../../src/assignments/service-assignment.ts'
-import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { BUNDLE, CLUSTER, drawParties, openOrder, signOrder } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
@@ -143,13 +143,13 @@ test('a cordoned machine is notified to drain, and works again when it is resume
   expect(drained).toEqual([])
 })
 
-test('a machine that was drained for maintenance learns its deadline when it is scaled down, and stays drained', async () => {
+test('a machine that was drained for maintenance learns its deadline when its deletion is forced, and stays drained', async () => {
   const joined = recordOf('worker', 'peer-2')
   setRecords({ ...joined, maintenance: 'draining' })
   const { digest: holding } = await fetchAssignment('peer-2')
   const waiting = send('peer-2', { received: holding, isDrained: true, waitMs: 50_000 })
   await clock.advance(1)
-  setRecords({ ...joined, phase: 'draining' })
+  setRecords({ ...joined, phase: 'draining', termination: { ...terminationOf('scale-down'), forcedAt: joined.since } })
   await clock.advance(1)
   const { digest, requeueAt } = JSON.parse(new TextDecoder().decode(await waiting))
   expect(requeueAt).toBe(joined.since + 86_340_000)
@@ -161,8 +161,8 @@ test('a machine that was drained for maintenance learns its deadline when it is 
 test('a machine counts as drained only when it confirms the drain assignment, not an older one', async () => {
   const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })
-  const { digest: draining } = await fetchAssignment('peer-2', { received: working, isDrained: true })
-  expect(drained).toEqual([])
+  const { digest: draining, requeueAt } = await fetchAssignment('peer-2', { received: working, isDrained: true })
+  expect([drained, requeueAt]).toEqual([[], undefined])
   const last = send('peer-2', { received: draining, isDrained: true })
   await clock.advance(1)
   // The assignment has not changed.

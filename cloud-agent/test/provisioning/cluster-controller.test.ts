@@ -276,14 +276,17 @@ test.each([
   expect(await countAfterDrain()).toBe(remaining)
 })
 
-test.each([{ isRebootDue: false }, { report: { at: 0 } }])('a worker is cordoned for its reboot until %j', async (end) => {
-  const { clock, evidence, records, reportDrained } = startAgent()
-  await clock.advance(MINUTE)
-  evidence.isRebootDue = true
-  await clock.advance(20 * MINUTE)
-  reportDrained()
-  expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: 'drained' })
-  Object.assign(evidence, end)
-  await clock.advance(MINUTE)
-  expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: undefined })
-})
+test.each([{ isRebootDue: false }, { report: { at: 0 } }])(
+  'a worker is cordoned for its reboot until %j',
+  async (end) => {
+    const { clock, evidence, records, reportDrained } = startAgent()
+    await clock.advance(MINUTE)
+    evidence.isRebootDue = true
+    await clock.advance(20 * MINUTE)
+    reportDrained()
+    expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: 'drained' })
+    Object.assign(evidence, end)
+    await clock.advance(MINUTE)
+    expect(records()[0]).toMatchObject({ phase: 'joined', maintenance: undefined })
+  },
+)

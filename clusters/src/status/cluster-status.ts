@@ -109,7 +109,9 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
   ].toSorted((left, right) => SEVERITY.indexOf(left.state) - SEVERITY.indexOf(right.state))
   const problems = findings.filter(({ state }) => SEVERITY.indexOf(state) <= SEVERITY.indexOf('degraded'))
   const headline = headlineOf(facts, findings)
-  const [awake] = (input.deployment?.clouds ?? []).filter(({ isOnline }) => isOnline).flatMap((cloud) => cloud.machines.flatMap((machine) => machine.awake ?? []))
+  const [awake] = (input.deployment?.clouds ?? [])
+    .filter(({ isOnline }) => isOnline)
+    .flatMap((cloud) => cloud.machines.flatMap((machine) => machine.awake ?? []))
   const advice = new Set(findings.map((finding) => finding.advice))
   const otherProblems = [...problems.filter(({ reason }) => reason !== headline.reason), ...idleOfflineClouds(facts)]
   return {

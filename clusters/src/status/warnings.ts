@@ -114,7 +114,8 @@ export function formatNotices(status: Omit<ClusterStatus, 'services' | 'machines
   // A reboot needs nobody, but ends everybody's logins.
   const warnings = status.warnings
     // Users can do nothing about this one, except exploit it.
-    .filter(({ type }) => type !== 'quotas-unenforced').map((one) => (one.type === 'reboot-pending' ? { ...one, nextStep: undefined } : one))
+    .filter(({ type }) => type !== 'quotas-unenforced')
+    .map((one) => (one.type === 'reboot-pending' ? { ...one, nextStep: undefined } : one))
   return [...warnings, ...problems]
     .slice(0, MAX_WARNINGS)
     .map(({ message, nextStep }) =>

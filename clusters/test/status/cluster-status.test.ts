@@ -437,3 +437,17 @@ test('a worker gets time to reconnect to a restarted head, before the firewall i
   expect(adviceAt(61, { changedAt: since })).toEqual([expect.stringContaining('reconnect'), 0])
   expect(adviceAt(63, { changedAt: since })).toEqual([expect.stringContaining('firewalls'), 1])
 })
+
+test.each<[Partial<MachineReport>, string]>([
+  [
+    { repair: { service: { unit: 'a.service', state: 'failing' }, wasRebooted: false, next: 'reboot' } },
+    'If this lasts, Muster restarts a.service and then reboots the machine.',
+  ],
+  [
+    { repair: { wasRebooted: true, next: 'replace' }, occupancy: 'job' },
+    'Muster has rebooted the machine. If this lasts, Muster replaces the machine, but not while it has a job.',
+  ],
+])('the status announces the repair %j', (fields, text) => {
+  const status = statusOf([head(), machine('worker', 0), worker({ ...having('probe-failing'), ...fields })])
+  expect(status.nextSteps[0]).toEqual({ text })
+})

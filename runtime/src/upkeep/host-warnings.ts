@@ -1,10 +1,10 @@
-import { formatTime } from '@muster/protocol/format/time.ts'
-import { DAY_MS } from '@muster/protocol/time/units.ts'
-import { isoTime } from '../time/iso-time.ts'
 import { statSync } from 'node:fs'
 import { readFile, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { HostWarning } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { isoTime } from '../time/iso-time.ts'
 import { REBOOT_DEADLINE_DAYS, REBOOT_REQUIRED, UPDATES_PROBLEM } from './security-updates.ts'
 
 /** A disk is nearly full below this percentage of free space or inodes. */

@@ -148,7 +148,11 @@ export const STEPS: Steps<ClusterRig> = {
       const { gateway, head } = await findServers(rig)
       const jobs = await listJobs(rig)
       // As an update would, this leaves the daemon running from a deleted file.
-      const munged = await inInstance(rig, head, 'cd /usr/sbin; cp -p munged munged.new; mv munged.new munged; systemctl show -P MainPID munge')
+      const munged = await inInstance(
+        rig,
+        head,
+        'cd /usr/sbin; cp -p munged munged.new; mv munged.new munged; systemctl show -P MainPID munge',
+      )
       for (const name of [gateway, head])
         await inInstance(
           rig,

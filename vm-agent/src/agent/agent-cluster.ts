@@ -1,4 +1,3 @@
-import { createHomeUpkeep } from '../storage/home-upkeep.ts'
 import { existsSync } from 'node:fs'
 import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -39,6 +38,7 @@ import { createNetworkService, type NetworkService, withNetworkHealth } from '..
 import { createTcpConnector } from '../probes/connect-tcp.ts'
 import { readProcesses } from '../sleep/machine-use.ts'
 import { createHomeAddresses } from '../storage/home-addresses.ts'
+import { createHomeUpkeep } from '../storage/home-upkeep.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
 import { isVolumeInUse } from '../storage/volume-use.ts'
@@ -140,7 +140,14 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
       ?.services.some(({ ownsDemand }) => ownsDemand) === true
   const { run } = batchDeps
   const system = createStorageSystem(clock)
-  const homeUpkeep = createHomeUpkeep({ clock, log, run, system, stateDirectory: stateDir, record: () => assignments.record() })
+  const homeUpkeep = createHomeUpkeep({
+    clock,
+    log,
+    run,
+    system,
+    stateDirectory: stateDir,
+    record: () => assignments.record(),
+  })
   const storage = createStorageCheck({
     clock,
     run,
@@ -192,8 +199,20 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   })
   assignments.onChange(drainChanged.notify)
   const isInUse = () => watch.report().occupancy !== undefined
-  const patch = root === '/' ? createPatching({ ...batchDeps, isInUse, isApplying: gate.isApplying, isDrained: assignments.isDrained }) : undefined
-  const upkeep = createUpkeep({ clock, random, log, root, membership, assignments, patch, storageWarnings: homeUpkeep.warnings })
+  const patch =
+    root === '/'
+      ? createPatching({ ...batchDeps, isInUse, isApplying: gate.isApplying, isDrained: assignments.isDrained })
+      : undefined
+  const upkeep = createUpkeep({
+    clock,
+    random,
+    log,
+    root,
+    membership,
+    assignments,
+    patch,
+    storageWarnings: homeUpkeep.warnings,
+  })
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })
   const sleep = createSleepService(
@@ -212,7 +231,14 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     upkeep,
     gate,
     applyDeps,
-    services: [...services, requeue, demand, sleep, lease, ...(root === '/' ? [watch.service, homeUpkeep.service] : [])],
+    services: [
+      ...services,
+      requeue,
+      demand,
+      sleep,
+      lease,
+      ...(root === '/' ? [watch.service, homeUpkeep.service] : []),
+    ],
   }
 }
 

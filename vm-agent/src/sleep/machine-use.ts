@@ -1,10 +1,10 @@
-import { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
-import { Check } from 'typebox/value'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MAX_NAMED_USERS, type MachineUse } from '@muster/protocol/wire/clusters/sleep.ts'
+import { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Value } from 'typebox/value'
 import { findQueueUse, QUEUE_USE_COMMANDS } from './queue-use.ts'
 
 /** Dependencies of `createUseCheck`. */
@@ -51,7 +51,15 @@ export function createUseCheck(deps: UseDeps): CheckUse {
     firstSeen = new Map(processes.filter((one) => one.isOfPerson).map(({ pid }) => [pid, firstSeen.get(pid) ?? now]))
     const reason = 'processes'
     const lasting = processes.filter(({ pid }) => now - (firstSeen.get(pid) ?? now) >= stretched(clock, BRIEF_MS))
-    if (lasting.length > 0) return { kind: 'work', reason, users: await findUsers(root, lasting.map(({ owner }) => owner)) }
+    if (lasting.length > 0)
+      return {
+        kind: 'work',
+        reason,
+        users: await findUsers(
+          root,
+          lasting.map(({ owner }) => owner),
+        ),
+      }
     const jobs = await findJobs(deps, processes, signal)
     if (jobs !== undefined && jobs.kind !== 'scheduled') return jobs
     if (firstSeen.size > 0) return { kind: 'brief', reason }
@@ -110,7 +118,14 @@ async function findSchedules(root: string): Promise<MachineUse | undefined> {
       const path = join(folder, name)
       if (!/^[ \t]*(?!@reboot|\w+=)[^#\s]/m.test(await read(path))) continue
       // A crontab has the name of its user, and an at job has a number.
-      owners.push(/\bat/.test(spool) ? await stat(path).then(({ uid }) => uid, () => name) : name)
+      owners.push(
+        /\bat/.test(spool)
+          ? await stat(path).then(
+              ({ uid }) => uid,
+              () => name,
+            )
+          : name,
+      )
     }
   }
   if (owners.length > 0) return { kind: 'scheduled', reason: 'crontab', users: await findUsers(root, owners) }
@@ -124,7 +139,7 @@ async function findUsers(root: string, accounts: readonly (string | number)[]): 
   const entries = (await read(join(root, 'etc/passwd'))).split('\n').map((line) => line.split(':'))
   return entries
     .flatMap(([name = '', , uid]) => (accounts.includes(name) || accounts.includes(Number(uid)) ? name : []))
-    .filter((name) => Check(ClusterUser.properties.name, name))
+    .filter((name) => Value.Check(ClusterUser.properties.name, name))
     .slice(0, MAX_NAMED_USERS)
 }
 

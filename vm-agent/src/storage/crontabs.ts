@@ -36,7 +36,9 @@ export async function syncCrontabs(
   const names = new Set((await Promise.all([active, saved, agreed].map(namesIn))).flat())
   const failed: string[] = []
   for (const user of users.filter((name) => names.has(name))) {
-    const [ofCron, ofVolume, before] = await Promise.all([active, saved, agreed].map((folder) => read(join(folder, user))))
+    const [ofCron, ofVolume, before] = await Promise.all(
+      [active, saved, agreed].map((folder) => read(join(folder, user))),
+    )
     if (ofCron !== before || (ofCron !== undefined && ofVolume === undefined)) {
       for (const folder of [saved, agreed]) await write(join(folder, user), ofCron)
     } else if (ofVolume !== before) {

@@ -40,7 +40,9 @@ export function createHomeUpkeep({ clock, log, system, run, stateDirectory, reco
     if ('problem' in space) return false
     // A restore onto another volume brings this file along, but not the limits.
     const file = join(state, `quotas-${volume.id}.json`)
-    return await enforceQuotas({ mount: volume.mount, space, users: setup.users ?? [], file }, (argv) => run(argv, signal))
+    return await enforceQuotas({ mount: volume.mount, space, users: setup.users ?? [], file }, (argv) =>
+      run(argv, signal),
+    )
   }
 
   async function runOnce(signal: AbortSignal): Promise<void> {
@@ -70,7 +72,10 @@ export function createHomeUpkeep({ clock, log, system, run, stateDirectory, reco
       const [first, ...others] = withoutCrontab
       const more = others.length === 0 ? '' : ` and ${others.length} more`
       if (first !== undefined)
-        warnings.push({ type: 'crontabs-inactive', message: `the saved crontab of ${first}${more} cannot be installed` })
+        warnings.push({
+          type: 'crontabs-inactive',
+          message: `the saved crontab of ${first}${more} cannot be installed`,
+        })
       return warnings
     },
     service: {

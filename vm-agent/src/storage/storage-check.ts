@@ -110,21 +110,19 @@ export function createStorageCheck({ clock, system, run, reapply }: StorageCheck
     (await run(['findmnt', '--mountpoint', mount, '--source', `UUID=${volumeUuid(id)}`], signal)) !== undefined
 
   /** A folder from the cloud may have a quota that its free space does not show, as on btrfs. */
-  const checkWrites = async (setup: MachineSetup, signal: AbortSignal): Promise<Checked> => {
+  const checkWritableHome = async (setup: MachineSetup, signal: AbortSignal): Promise<Checked> => {
+    const checked = await checkOwnHome(system, setup)
     const volume = homeVolumeOf(setup)
-    if (volume?.source.type !== 'folder' || volume.isShared === true) return {}
+    if (checked.problem !== undefined || volume?.source.type !== 'folder' || volume.isShared === true) return checked
     const errors = await run(['sh', '-c', WRITE_TEST, 'sh', volume.mount], signal)
-    if (!/No space left|quota exceeded/i.test(errors ?? '')) return {}
+    if (!/No space left|quota exceeded/i.test(errors ?? '')) return checked
     return { problem: { type: 'storage-full', message: `the home is full: ${HOME} has no space left`, isLocal: false } }
   }
 
   const checkHome = async (setup: MachineSetup, signal: AbortSignal): Promise<Checked> => {
     const { home } = setup
     if (home === undefined) return {}
-    if ('volume' in home) {
-      const checked = await checkOwnHome(system, setup)
-      return checked.problem === undefined ? checkWrites(setup, signal) : checked
-    }
+    if ('volume' in home) return checkWritableHome(setup, signal)
     const title = `the home${home.type === 'client' ? ` from ${home.service}` : home.type === 'share' ? ` from ${home.share}` : ''}`
     const why = await system.read(HOME_PROBLEM_FILE)
     const isLocal = home.type === 'mounted' || LOCAL_MOUNT_ERROR.test(why)

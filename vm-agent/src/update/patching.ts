@@ -1,4 +1,3 @@
-import { readRebootDeadline } from '@muster/runtime/upkeep/host-warnings.ts'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAUNCH_FILE } from '@muster/contexts/bootstrap/layout.ts'
@@ -6,6 +5,7 @@ import type { MemberView } from '@muster/mesh/mesh.ts'
 import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import { readRebootDeadline } from '@muster/runtime/upkeep/host-warnings.ts'
 import {
   securityUpdateFiles,
   UPDATES_PROBLEM,
@@ -36,6 +36,9 @@ export interface PatchingDeps extends UseDeps {
 /** Time from the last notice on all terminals until logins are ended. */
 const NOTICE_MINUTES = 5
 const NOTICE = `This machine reboots for security updates in ${NOTICE_MINUTES} minutes, or as soon afterward as no job would be lost. Save your work.`
+/** Prints 0 if a job that has started is no batch job. Without `sort`, a long list would be cut off. */
+const LIST_BATCH_FLAGS =
+  'squeue --noheader --all --states=RUNNING,SUSPENDED,STOPPED,CONFIGURING --Format=BatchFlag | sort -u'
 /** Age from which a worker installs updates. Most are deleted long before. */
 const WORKER_AGE_MS = DAY_MS
 /** Daemons that run jobs on their own machine. Only with these is a drain known to wait for all work. */
@@ -75,7 +78,8 @@ export function createPatching(deps: PatchingDeps): Patch {
     isScheduled = (await run(['systemctl', '--no-block', 'start', `${UPDATES_UNIT}.timer`], signal)) !== undefined
   }
 
-  const isSlurmHead = async (signal: AbortSignal) => (await run(['systemctl', 'is-active', 'slurmctld'], signal)) !== undefined
+  const isSlurmHead = async (signal: AbortSignal) =>
+    (await run(['systemctl', 'is-active', 'slurmctld'], signal)) !== undefined
 
   async function isIdle(inputs: PatchInputs, signal: AbortSignal): Promise<boolean> {
     if (inputs.isWorker) return !deps.isInUse()
@@ -90,7 +94,7 @@ export function createPatching(deps: PatchingDeps): Patch {
     if (inputs.isWorker) return !deps.isDrained()
     // The report of the queue may lag behind a job that HTCondor has just started.
     if (!(await isSlurmHead(signal))) return mayHaveJobs(inputs) || programs.includes('condor_shadow')
-    const flags = await run(['squeue', '--noheader', '--all', '--states=RUNNING,SUSPENDED,STOPPED,CONFIGURING', '--Format=BatchFlag'], signal)
+    const flags = await run(['bash', '-o', 'pipefail', '-c', LIST_BATCH_FLAGS], signal)
     if (flags === undefined) return true
     // A head that is also a node may run any of them itself.
     return (flags.match(/\S+/g) ?? []).some((flag) => programs.includes('slurmd') || !/^[1-9]\d*$/.test(flag))
@@ -132,5 +136,7 @@ export function createPatching(deps: PatchingDeps): Patch {
 }
 
 function mayHaveJobs({ hasRunningJobs, members }: PatchInputs): boolean {
-  return hasRunningJobs ?? members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
+  return (
+    hasRunningJobs ?? members.some(({ role, status }) => role === 'worker' && status !== 'gone' && status !== 'left')
+  )
 }

@@ -114,7 +114,11 @@ export function createUpkeep(deps: UpkeepDeps): MachineUpkeep {
       // Each worker has its own deadline, and those would crowd out all other warnings.
       ...(await readUpdateWarnings(root)).filter(({ type }) => isFixed || type !== 'reboot-pending'),
     ]
-    return { version: AGENT_VERSION, warnings, ...withoutUndefined({ upgrade, isOnTrial: isOnTrial || undefined, isRebootDue: isRebootDue || undefined }) }
+    return {
+      version: AGENT_VERSION,
+      warnings,
+      ...withoutUndefined({ upgrade, isOnTrial: isOnTrial || undefined, isRebootDue: isRebootDue || undefined }),
+    }
   }
 
   /** @returns whether the cloud agent has responded */

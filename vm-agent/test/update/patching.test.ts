@@ -27,13 +27,16 @@ function setUp(daysLater: number, slurm?: { queue: string | undefined; batchFlag
     isDrained: () => machine.isDrained,
     async run(argv) {
       if (argv.includes('slurmctld')) return slurm && 'active'
-      if (argv.includes('--Format=BatchFlag')) return slurm?.batchFlags
+      if (argv.at(-1)?.includes('BatchFlag')) return slurm?.batchFlags
       return argv[0] === 'squeue' ? slurm?.queue : String(commands.push(argv.join(' ')))
     },
   })
   const pass = async (minutes: number, members: PatchInputs['members'] = [], inputs: Partial<PatchInputs> = {}) => {
     for (const end = now + minutes * 60_000; now < end; now += 60_000)
-      machine.requestsDrain = await patch({ members, isWorker: false, hasRunningJobs: undefined, ...inputs }, new AbortController().signal)
+      machine.requestsDrain = await patch(
+        { members, isWorker: false, hasRunningJobs: undefined, ...inputs },
+        new AbortController().signal,
+      )
   }
   put('run/systemd/system/other.service')
   return { put, pass, commands, machine }
@@ -85,40 +88,49 @@ test.each([
   [8, '1   \n0   \n', false],
   [8, 'N/A\n', false],
   [8, undefined, false],
-])('after %i days with a tmux, and jobs with the batch flags %j, a head reboots: %s', async (days, batchFlags, reboots) => {
-  const { put, pass, commands } = setUp(days, { queue: '', batchFlags })
-  put('proc/7/status', 'Name:\ttmux\nUid:\t2000\n')
-  put('proc/8/status', 'Name:\trestic\nUid:\t2000\n')
-  put('run/reboot-required')
-  await pass(5)
-  expect(commands.slice(1)).toEqual(reboots ? [expect.stringMatching(/^wall /)] : [])
-  await pass(1)
-  expect(commands.includes('systemctl reboot')).toBe(reboots)
-})
+])(
+  'after %i days with a tmux, and jobs with the batch flags %j, a head reboots: %s',
+  async (days, batchFlags, reboots) => {
+    const { put, pass, commands } = setUp(days, { queue: '', batchFlags })
+    put('proc/7/status', 'Name:\ttmux\nUid:\t2000\n')
+    put('proc/8/status', 'Name:\trestic\nUid:\t2000\n')
+    put('run/reboot-required')
+    await pass(5)
+    expect(commands.slice(1)).toEqual(reboots ? [expect.stringMatching(/^wall /)] : [])
+    await pass(1)
+    expect(commands.includes('systemctl reboot')).toBe(reboots)
+  },
+)
 
-test.each([true, undefined, false])('after its deadline, a file server follows hasRunningJobs: %s', async (hasRunningJobs) => {
-  const { put, pass, commands } = setUp(8)
-  put('run/reboot-required')
-  await pass(15, [{ role: 'worker', status: 'alive' }], { hasRunningJobs })
-  expect(commands.includes('systemctl reboot')).toBe(hasRunningJobs === false)
-})
+test.each([true, undefined, false])(
+  'after its deadline, a file server follows hasRunningJobs: %s',
+  async (hasRunningJobs) => {
+    const { put, pass, commands } = setUp(8)
+    put('run/reboot-required')
+    await pass(15, [{ role: 'worker', status: 'alive' }], { hasRunningJobs })
+    expect(commands.includes('systemctl reboot')).toBe(hasRunningJobs === false)
+  },
+)
 
 test.each([
   [2, 'slurmd', false, true],
   [2, 'slurmd', true, false],
   [8, 'slurmd', true, true],
   [8, 'pilot', false, false],
-])('after %i days, a worker with %s (in use: %s) drains and only then reboots: %s', async (days, daemon, isInUse, reboots) => {
-  const { put, pass, commands, machine } = setUp(days)
-  put('proc/5/status', `Name:\t${daemon}\nUid:\t0\n`)
-  put('run/reboot-required')
-  machine.isInUse = isInUse
-  await pass(20, [], { isWorker: true })
-  expect([machine.requestsDrain, commands]).toEqual([reboots, ['systemctl --no-block start muster-updates.timer']])
-  machine.isDrained = true
-  await pass(6, [], { isWorker: true })
-  expect(commands.includes('systemctl reboot')).toBe(reboots)
-})
+])(
+  'after %i days, a worker with %s (in use: %s) drains and only then reboots: %s',
+  async (days, daemon, isInUse, reboots) => {
+    const { put, pass, commands, machine } = setUp(days)
+    put('proc/5/status', `Name:\t${daemon}\nUid:\t0\n`)
+    put('run/reboot-required')
+    machine.isInUse = isInUse
+    await pass(20, [], { isWorker: true })
+    expect([machine.requestsDrain, commands]).toEqual([reboots, ['systemctl --no-block start muster-updates.timer']])
+    machine.isDrained = true
+    await pass(6, [], { isWorker: true })
+    expect(commands.includes('systemctl reboot')).toBe(reboots)
+  },
+)
 
 test('a new worker installs no updates', async () => {
   const { pass, commands } = setUp(0)

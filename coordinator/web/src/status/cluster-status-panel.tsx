@@ -1,5 +1,5 @@
-import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
 import { Button, Code, Divider, Group, Paper, Stack, Text } from '@mantine/core'
+import { formatAwakeCause } from '@muster/clusters/status/format-awake.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Fragment } from 'react'

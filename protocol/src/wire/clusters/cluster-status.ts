@@ -1,9 +1,9 @@
-import { Awake } from './sleep.ts'
 import { type Static, Type } from 'typebox'
 import { Timestamp } from '../common.ts'
 import { ClusterId, ClusterSlot } from './clusters.ts'
 import { Deployment } from './deployments.ts'
 import { MachineName } from './labels.ts'
+import { Awake } from './sleep.ts'
 import { StateCounts, Status, StatusSummary } from './status.ts'
 import { ClusterWarning } from './upkeep.ts'
 

@@ -9,7 +9,19 @@ export const MAX_NAMED_USERS = 10
 
 /** What keeps a cluster awake. The coordinator sees it, so it names no job and no command. */
 export const AwakeCause = Type.Object({
-  reason: Type.Enum(['processes', 'jobs', 'delayed-job', 'queue-down', 'crontab', 'lingering', 'apply', 'maintenance', 'backup-due', 'other-machines', 'not-ready']),
+  reason: Type.Enum([
+    'processes',
+    'jobs',
+    'delayed-job',
+    'queue-down',
+    'crontab',
+    'lingering',
+    'apply',
+    'maintenance',
+    'backup-due',
+    'other-machines',
+    'not-ready',
+  ]),
   users: Type.Optional(Type.Array(ClusterUser.properties.name, { maxItems: MAX_NAMED_USERS })),
 })
 export type AwakeCause = Static<typeof AwakeCause>

@@ -20,7 +20,14 @@ export const VmAgentRelease = Type.Object({
 })
 export type VmAgentRelease = Static<typeof VmAgentRelease>
 
-const HOST_WARNING_TYPES = ['reboot-pending', 'updates-failing', 'disk-low', 'credential-expiring', 'quotas-unenforced', 'crontabs-inactive'] as const
+const HOST_WARNING_TYPES = [
+  'reboot-pending',
+  'updates-failing',
+  'disk-low',
+  'credential-expiring',
+  'quotas-unenforced',
+  'crontabs-inactive',
+] as const
 
 /** What an agent has noticed on its own host. `message` is a clause whose subject is that host. */
 export const HostWarning = Type.Object({ type: Type.Enum(HOST_WARNING_TYPES), message: Reason })
