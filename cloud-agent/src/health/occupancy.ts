@@ -1,19 +1,20 @@
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { QueueActivity } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
 import { type AgentState, generationOf } from '../lifecycle/agent-state.ts'
 import type { OccupancyLookup } from '../lifecycle/in-use.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
-import type { StoredTargets } from '../scaling/scaling-targets.ts'
 
 /** Dependencies of `createOccupancyWatch`. */
 export interface OccupancyDeps {
   readonly clock: Clock
   state(): Pick<AgentState, 'records' | 'unreachableSince' | 'generations'>
   statusOf(record: string): MachineStatus | undefined
-  queueOf(cluster: string): StoredTargets['queue']
+  /** The head's latest report, and when it was received. */
+  queueOf(cluster: string): { readonly at: number; readonly activity?: QueueActivity } | undefined
   /** Undefined unless users log in to the machine through this gateway. */
   acceptsSsh(record: InstanceRecord, signal: AbortSignal): Promise<boolean | undefined>
 }

@@ -77,7 +77,7 @@ function startAgent(service = WORKER) {
     ...{ clock, statusOf, state: () => parts.reconciler.state(), acceptsSsh: async () => evidence.acceptsSsh },
     queueOf() {
       const workers = [{ service: 'worker', busy: evidence.busy }]
-      return { at: clock.now(), services: [], activity: { jobs: { pending: 0 }, workers } }
+      return { at: clock.now(), activity: { jobs: { pending: 0 }, workers } }
     },
   })
   const { instances, ...parts } = openReconciler(clock, occupancy.of)

@@ -105,9 +105,7 @@ async function findJobs(
   if (slurm === undefined || htcondor === undefined) return { kind: 'brief', reason: 'queue-down' }
   const use = findQueueUse(slurm, htcondor, stuckJobs?.() ?? 0)
   if (use === undefined) return undefined
-  return use === 'scheduled'
-    ? { kind: 'scheduled', reason: 'delayed-job' }
-    : { kind: 'work', reason: 'jobs' }
+  return use === 'scheduled' ? { kind: 'scheduled', reason: 'delayed-job' } : { kind: 'work', reason: 'jobs' }
 }
 
 async function findSchedules(root: string): Promise<MachineUse | undefined> {
