@@ -28,7 +28,7 @@ function setUp(daysLater: number, slurm?: { queue: string | undefined; batchFlag
     async run(argv) {
       if (argv.includes('slurmctld')) return slurm && 'active'
       if (argv.at(-1)?.includes('BatchFlag')) return slurm?.batchFlags
-      return argv[0] === 'squeue' ? slurm?.queue : String(commands.push(argv.join(' ')))
+      return argv.join(' ').includes('squeue') ? slurm?.queue : String(commands.push(argv.join(' ')))
     },
   })
   const pass = async (minutes: number, members: PatchInputs['members'] = [], inputs: Partial<PatchInputs> = {}) => {
