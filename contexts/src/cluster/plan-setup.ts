@@ -10,6 +10,7 @@ import { planGpuDriver } from './gpu-driver.ts'
 import { planHome } from './home.ts'
 import { planHostName } from './host-name.ts'
 import { planKernelLimits } from './kernel-limits.ts'
+import { planLoginTools } from './login-tools.ts'
 import { planNetwork } from './network.ts'
 import { planSsh } from './ssh.ts'
 import { planUsers } from './users.ts'
@@ -17,7 +18,7 @@ import { planUsers } from './users.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, kernel limits, network, volumes, home, users, ssh, backups, packages, mirrors, GPU driver. */
+/** In apply order: host name, kernel limits, network, volumes, home, users, ssh, backups, packages, mirrors, tools, GPU driver. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
   planKernelLimits,
@@ -29,6 +30,7 @@ const PLANNERS: readonly SetupPlanner[] = [
   planBackups,
   planPackages,
   planMirrors,
+  planLoginTools,
   planGpuDriver,
 ]
 

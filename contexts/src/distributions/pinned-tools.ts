@@ -1,7 +1,7 @@
 import { TOOL_PINS } from './tool-pins.ts'
 
 /** The programs that are installed from conda-forge, because distributions lack them. */
-export const TOOL_NAMES = ['micromamba', 'uv', 'pixi', 'rclone', 'apptainer'] as const
+export const TOOL_NAMES = ['micromamba', 'uv', 'pixi', 'rclone', 'apptainer', 'conda'] as const
 
 /** Conda's name for each value of `uname -m`. */
 export const CONDA_PLATFORMS = { x86_64: 'linux-64', aarch64: 'linux-aarch64' } as const

@@ -134,3 +134,6 @@ export function textFile(path: string, text: string, needs: readonly string[] = 
     ...(needs.length > 0 && { needs }),
   }
 }
+
+/** Has the stand-ins that install a tool for a user. A link to one of them does not mean that the machine has that tool. */
+export const LOGIN_TOOLS_FOLDER = '/usr/local/libexec/muster-tools'

@@ -1,9 +1,10 @@
 """Runs a job in a container, with the machine's Apptainer or else the pinned one."""
 
+import os
 import re
 import shutil
 from pathlib import Path
-from typing import List
+from typing import List, Optional
 
 from muster.encoding import digest
 from muster.errors import ProgramFailure
@@ -26,7 +27,7 @@ HINTS = {
 def use_image(tools: Tools, root: Path, env: Variables, given: Variables) -> List[str]:
     """Returns the command that runs its arguments in the image."""
     plan, run = tools.plan, tools.run
-    installed = shutil.which("apptainer") or shutil.which("singularity")
+    installed = _find_installed()
     if installed:
         apptainer = [installed]
     else:
@@ -46,6 +47,16 @@ def use_image(tools: Tools, root: Path, env: Variables, given: Variables) -> Lis
         env[prefix + "_NO_EVAL"] = "1"
     options = ["--bind", str(run.store), "--bind", str(tools.cache.root), *(["--nv"] if plan.has_gpus else [])]
     return [*apptainer, "--quiet", "exec", *options, str(entry / "image")]
+
+
+def _find_installed() -> Optional[str]:
+    """Skips the stand-in of Muster's own clusters, which would install into the shared home."""
+    for name in ("apptainer", "singularity"):
+        for folder in os.get_exec_path():
+            program = shutil.which(name, path=folder)
+            if program and real_path(Path(program)).parent.name != "muster-tools":
+                return program
+    return None
 
 
 def _build(tools: Tools, apptainer: List[str], image: str, entry: Path) -> None:
