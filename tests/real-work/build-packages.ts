@@ -6,16 +6,24 @@ import { parse } from 'yaml'
 import { digestOf } from '../image/recipe.ts'
 import { cachedEntry } from '../machine-cache.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
+import { GUIDE_PACKAGES } from './workflow-guide.ts'
 
 /*
  * `build-packages.ts CACHE`: downloads a part of conda-forge unless it is cached, and prints a folder with the channel
- * `conda/conda-forge`, the wheel index `pypi` and the package `rclone`. The caller must hold the cache lock.
+ * `conda/conda-forge`, the wheel index `pypi`, the workflow guide's `wheels` from PyPI, and the package `rclone`.
+ * The caller must hold the cache lock.
  */
 
-/** Pure Python packages that are repacked as wheels, so that the tests do not need PyPI. */
+/** Pure Python packages that are repacked as wheels for the index. */
 const WHEELS = ['uncertainties']
 /** The channel can solve each of these. */
-const ENVIRONMENTS = [[...dependenciesOf('analysis'), 'pip', ...WHEELS], dependenciesOf('mpi'), ['r-base']]
+const ENVIRONMENTS = [
+  [...dependenciesOf('analysis'), 'pip', ...WHEELS],
+  dependenciesOf('mpi'),
+  ['r-base'],
+  GUIDE_PACKAGES.python,
+  GUIDE_PACKAGES.rule,
+]
 const PINNED = Object.values(TOOL_PINS.x86_64).flat().map(withoutHash)
 
 interface CondaPackage {
@@ -72,6 +80,25 @@ async function build(folder: string): Promise<void> {
   for (const one of packages.filter(({ name }) => WHEELS.includes(name)))
     await repackAsWheel(join(channel, pathOf(one)), join(folder, 'pypi', one.name), `${one.name}-${one.version}`)
   await micromamba('package', 'extract', join(channel, withoutHash(TOOL_PINS.x86_64.rclone[0])), join(folder, 'rclone'))
+  await downloadWheels(folder)
+}
+
+/** It uses the guide's Python, for which some of them are compiled. */
+async function downloadWheels(folder: string): Promise<void> {
+  const prefix = join(folder, 'python')
+  await micromamba(
+    'create',
+    '--yes',
+    `--prefix=${prefix}`,
+    '--override-channels',
+    '--channel=conda-forge',
+    ...GUIDE_PACKAGES.python,
+  )
+  const pip = ['-m', 'pip', 'wheel', '--quiet', `--wheel-dir=${join(folder, 'wheels')}`, ...GUIDE_PACKAGES.wheels]
+  await outputOf(startProgram(join(prefix, 'bin/python'), pip))
+  rmSync(prefix, { recursive: true })
+  const links = readdirSync(join(folder, 'wheels')).map((name) => `<a href="${name}">${name}</a>\n`)
+  writeFileSync(join(folder, 'wheels/index.html'), links.join(''))
 }
 
 function formatIndex(subdir: string, packages: readonly CondaPackage[]): string {
@@ -98,5 +125,5 @@ async function repackAsWheel(archive: string, folder: string, release: string): 
   writeFileSync(join(folder, 'index.html'), `<a href="${basename(wheel)}#sha256=${hash}">${basename(wheel)}</a>\n`)
 }
 
-const digest = digestOf(JSON.stringify([ENVIRONMENTS, PINNED]))
+const digest = digestOf(JSON.stringify([ENVIRONMENTS, PINNED, GUIDE_PACKAGES]))
 process.stdout.write(await cachedEntry(process.argv[2] ?? '', { kind: 'packages', digest }, build))

@@ -46,7 +46,7 @@ export async function startServers(stack: AsyncDisposableStack, namespace: strin
     })
   }
   const packages = await cachedPackages()
-  for (const name of ['conda', 'pypi']) symlinkSync(join(packages, name), join(folder, name))
+  for (const name of ['conda', 'pypi', 'wheels']) symlinkSync(join(packages, name), join(folder, name))
 
   mkdirSync(join(folder, 's3/survey/night'), { recursive: true })
   writeFileSync(join(folder, 's3/survey/night/stars.txt'), 'Vega\n')

@@ -1,9 +1,11 @@
 import { expect } from 'vitest'
 import { CLOUDS } from '../../clouds/lxd/networks.ts'
+import { MIRROR_ADDRESS } from '../../image/recipe.ts'
 import { equip, REAL_WORK, runIn, type Target } from '../../real-work/cases.ts'
 import { MIRRORS, startServers } from '../../real-work/servers.ts'
+import { GUIDE_COMMANDS } from '../../real-work/workflow-guide.ts'
 import type { Step, Steps } from '../../scenario/step-runner.ts'
-import type { ClusterRig } from './cluster-rig.ts'
+import { type ClusterRig, ssh, waitFor } from './cluster-rig.ts'
 
 /** What only Muster's own clusters promise. */
 const MORE_WORK: Steps<Target> = {
@@ -74,4 +76,26 @@ export const STEPS: Steps<ClusterRig> = {
   ...Object.fromEntries(
     Object.entries({ ...REAL_WORK, ...MORE_WORK }).map(([name, step]) => [`example-${name}`, onCluster(step)]),
   ),
+  'example-workflows': {
+    title: "the workflow guide's commands work from zero workers, and a job has Apptainer and ssh",
+    needs: NEEDS,
+    after: ['example-setup'],
+    async run(rig) {
+      const [install, snakemake, ...others] = GUIDE_COMMANDS
+      const script = [
+        `export PIP_NO_INDEX=1 PIP_FIND_LINKS=http://${MIRROR_ADDRESS}/wheels/ PIP_TRUSTED_HOST=${MIRROR_ADDRESS}`,
+        'mkdir flows; cd flows',
+        install,
+        waitFor('! scontrol --oneliner show nodes | grep -q "SlurmdStartTime=[0-9]"'),
+        snakemake,
+        // The image's firewall would keep Dask's scheduler and workers apart.
+        `for start in '' 'srun --nodes=2'; do $start sudo firewall-trust ${CLOUDS[0].subnet}.0/24 >&2; done`,
+        ...others,
+      ]
+      expect(await ssh(rig, 'lab', script.join('\n'))).toMatch(/^42\n285\n\[8, 9\]$/m)
+      const image = `${MIRRORS.registry.replace('http', 'docker')}/library/busybox`
+      expect(await ssh(rig, 'lab', `srun apptainer exec --no-https ${image} cat /etc/os-release`)).toBe('ID=busybox')
+      expect(await ssh(rig, 'lab', 'ssh -o BatchMode=yes "$(srun hostname)" hostname')).toMatch(/^worker-/)
+    },
+  },
 }
