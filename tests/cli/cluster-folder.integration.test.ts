@@ -236,3 +236,13 @@ test("in another project's folder, up and down leave the only running cluster al
 test('a misspelled cloud gets the names of the connected ones', async () => {
   expect((await tryUp('--cloud', 'nort')).stderr).toContain('Choose one with --cloud: north.')
 })
+
+test('the owner is written into the file, which protects her account while the cluster is down', async () => {
+  define('', 'users: []')
+  await succeed(tryUp('--ssh-key', sshKeyOf('alice')))
+  expect(read('lab.yaml')).toMatch(/name: alice.*admin: true/s)
+  expect(await succeed(tryUp())).toContain('lab already matches lab.yaml')
+  await succeed(muster('down', '--yes'))
+  const list = cli.file('class.csv', `alice@students.example.org,${sshKeyOf('mallory')}\n`)
+  expect((await muster('cluster', 'user', 'add', 'lab', '--from', list, '--yes')).stderr).toContain('who is an admin')
+})

@@ -129,8 +129,8 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
   const proposal = await approveGateways(outer, proposed, flags)
   let approval = await approvePlan(outer, proposal, plan, flags)
   const step = startSteps(outer)
-  await saveDefinition(proposal.definition)
   if (plan.draft.users.firstAdmin !== undefined) await saveNewKey(outer, planner.deployer)
+  await saveDefinition({ ...proposal.definition, text: plan.text })
   await remember(outer, proposal, plan.draft)
   /** Only what the user has seen is signed, so a plan with other terms needs a new confirmation. */
   const planAgain = async (server: string | undefined, isOutdated: boolean) => {

@@ -24,7 +24,6 @@ import type { ClusterControl } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import type { SavedCluster } from '../files/up-state.ts'
 import { parseDefinition } from './definition.ts'
-import { findDeployer } from './deployer.ts'
 import type { DownFlags, DownPlan } from './plan-down.ts'
 /*
  * The folder and the volumes are the whole cluster. Whatever was changed on the pages, or stored at a coordinator that is
@@ -113,7 +112,7 @@ async function addCluster(
     await addFile(saving, folder, [name, 'yaml'], before, `the present ${basename(file)}`)
   const base = isCurrent ? before : writeClusterFile(name, signed)
   const listed = (isCurrent ? deployed?.users : undefined) ?? signed.users ?? []
-  const withUsers = await addUsers(saving, base, current.deployment?.state.roster, listed)
+  const withUsers = addUsers(base, current.deployment?.state.roster, listed)
   const bundled = await deployedContexts(current.client, { current })
   const text = await addContexts(saving, withUsers, { folder, own, signed, bundled, isFromHere })
   const edits = [
@@ -135,12 +134,11 @@ function outline(definition: ClusterDefinition): ClusterDefinition {
 }
 
 /** Lists the users that a plain `muster up` of this text would not bring back as they are. */
-async function addUsers(
-  { deps, coordinator, isLast }: Saving,
+function addUsers(
   text: string,
   roster: Roster | undefined,
   listed: readonly ClusterUser[],
-): Promise<string> {
+): string {
   if (roster === undefined) return text
   const definition = parseDefinition(text)
   // A file whose edits would be refused must not keep the cluster from being removed.
@@ -152,12 +150,8 @@ async function addUsers(
       throw error
     }
   }
-  const deployer = await findDeployer(deps, isLast ? { state: 'none' } : coordinator, definition, {
-    sshKey: [],
-    ssh: false,
-  })
   const merged = tryPlan({ deployed: { roster, listed } }) ?? roster
-  const { users = [], former = [] } = tryPlan({ deployed: undefined, deployer }) ?? {}
+  const { users = [], former = [] } = tryPlan({ deployed: undefined }) ?? {}
   const changed = [...merged.users, ...merged.former].filter(
     (one) => ![...users, ...former].some((other) => isDeepStrictEqual(one, other)),
   )

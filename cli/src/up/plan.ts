@@ -1,3 +1,5 @@
+import { writeUsers } from '@muster/clusters/definition/edit-definition.ts'
+import { parseDefinition } from './definition.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { resolveCloud } from '@muster/clusters/definition/definition-clouds.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
@@ -39,6 +41,8 @@ export interface UpPlan {
   /** Undefined before the coordinator exists. */
   readonly client: OwnerClient | undefined
   readonly draft: DeploymentDraft
+  /** The definition file, with the owner of a new cluster added to its users. */
+  readonly text: string
   /** Undefined if the draft cannot be deployed. */
   readonly contents: BundleContents | undefined
   /** The code that the machines run, except that of Muster's own contexts. */
@@ -76,7 +80,23 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
         ? { cluster: deployed.id, users: deployed.users }
         : undefined,
   }
-  const input = { name, ...flags.cluster, definition, updateImages: flags.updateImages, deployer, local }
+  const input = { name, ...flags.cluster, updateImages: flags.updateImages, deployer, local }
+  let { text } = proposal.definition
+  const draftText = (client: OwnerClient | undefined) => {
+    const { name: _name, ...current } = parseDefinition(text)
+    const options = { signal, now: deps.clock.now(), force: flags.force }
+    return draftDeployment(client, { ...input, definition: current }, options)
+  }
+  /** Only a draft shows whether the cluster is new. It is then made again, so that what is signed matches the file. */
+  const draftWithOwner = async (client: OwnerClient | undefined) => {
+    const draft = await draftText(client)
+    const { roster, firstAdmin } = draft.users
+    const entry = draft.definition.users?.find((user) => user.name === firstAdmin)
+    const isListed = entry?.admin === true && (entry.keys ?? []).length > 0
+    if (roster === undefined || firstAdmin === undefined || isListed) return draft
+    text = writeUsers(text, roster, [firstAdmin])
+    return await draftText(client)
+  }
   let refusals: readonly PlanProblem[] | undefined
   let warn = deps.terminal.warn
   return {
@@ -85,7 +105,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       const api = server === undefined ? undefined : await openServer({ ...deps, server })
       const client = api && (await (isPreview ? openReadingClient : openOwnerClient)(deps, api))
       if (!isPreview) client?.requireAdmitted()
-      const drafted = await draftDeployment(client, input, { signal, now: deps.clock.now(), force: flags.force })
+      const drafted = await draftWithOwner(client)
       refusals ??= await checkLaunches(deps, proposal, drafted)
       const problems = [...drafted.plan.problems, ...refusals, ...explainFit(proposal, drafted)]
       const upgrade = await planUpgrade(deps, drafted, warn)
@@ -103,6 +123,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       return {
         client,
         draft,
+        text,
         contents,
         review: withoutBuiltIn(review ?? [], builtIn),
         hasChanges: hasChanges(draft, flags),

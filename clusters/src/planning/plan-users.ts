@@ -71,7 +71,7 @@ export function planUsers(
   const inherited = isFirst ? predecessor : undefined
   const before = deployed ?? inherited?.users
   const merged = mergeListed(before?.roster ?? { users: [], former }, before?.listed ?? [], listed)
-  const admin = isFirst && deployer ? asFirstAdmin(underFormerName(deployer, merged), listed) : undefined
+  const admin = isFirst && deployer ? planOwner(deployer, merged, listed) : undefined
   const roster = admin === undefined ? merged : withUser(merged, admin)
   const isEmpty = roster.users.length + roster.former.length === 0
   return {
@@ -105,7 +105,10 @@ export function formatUserPlan({ roster, firstAdmin, notes }: UserPlan): readonl
 
 function mergeListed(roster: Roster, before: readonly ClusterUser[], listed: readonly ClusterUser[]): Roster {
   const dropped = before.filter(({ name }) => !hasName(listed, name) && hasName(roster.users, name))
-  let merged = dropped.reduce((result, { name }) => withoutUser(result, name), roster)
+  // A copy of the file from before its owner was written into it must not lock her out.
+  const hasAdmin = [...listed, ...roster.users].some(({ name, admin }) => admin === true && !hasName(dropped, name))
+  const removed = dropped.filter(({ admin }) => hasAdmin || admin !== true)
+  let merged = removed.reduce((result, { name }) => withoutUser(result, name), roster)
   for (const user of listed) {
     const old = before.find(({ name }) => name === user.name)
     const present = merged.users.find(({ name }) => name === user.name)
@@ -120,19 +123,25 @@ function mergeListed(roster: Roster, before: readonly ClusterUser[], listed: rea
   return merged
 }
 
-/** The definition may list the deployer already, also under another name. Then only what it leaves open is filled in. */
-function asFirstAdmin({ name, keys }: Deployer, listed: readonly ClusterUser[]): ClusterUser | undefined {
-  const own =
-    listed.find((user) => user.name === name) ??
-    listed.find((user) => withoutKeys(keys, user.keys ?? []).length < keys.length)
-  if (own === undefined) return keys.length === 0 ? undefined : { name, keys: [...keys], admin: true }
-  return own.admin === false ? undefined : { name: own.name, keys: own.keys ?? [...keys], admin: true }
-}
-
-function underFormerName(deployer: Deployer, { users }: Roster): Deployer {
-  if (hasName(users, deployer.name)) return deployer
-  const own = users.find(({ keys }) => withoutKeys(deployer.keys, keys).length < deployer.keys.length)
-  return { ...deployer, name: own?.name ?? deployer.name }
+/**
+ * The deployer's account in a new cluster, or undefined if the definition settles it. Anybody can hand in her name or her
+ * public key, so neither makes an admin of an account that somebody else can log in to.
+ *
+ * @throws {DeployError} user-refused
+ */
+function planOwner({ name, keys }: Deployer, { users }: Roster, listed: readonly ClusterUser[]): ClusterUser | undefined {
+  const admins = users.filter((user) => user.admin && user.keys.length > 0)
+  const own = admins.find((user) => withoutKeys(keys, user.keys).length < keys.length)
+  if (own !== undefined || keys.length === 0) return own
+  const otherKeys = withoutKeys(users.find((user) => user.name === name)?.keys ?? [], keys)
+  if (otherKeys.length === 0) {
+    const isDeclined = listed.some((user) => user.name === name && user.admin === false)
+    return isDeclined ? undefined : { name, keys: [...keys], admin: true }
+  }
+  if (admins.length > 0) return undefined
+  throw new DeployError('user-refused', `The user ${name} has your name but another key, and no user is an admin`, {
+    hint: `If that is you, add "admin: true" to the entry. Otherwise rename it: it would get any files in /home/${name}.`,
+  })
 }
 
 function unknownUsersProblem(volume: string): PlanProblem {

@@ -40,10 +40,23 @@ describe('the first admin', () => {
     expect(planUsers({ users: [] }, { deployed: { roster, listed: [] }, deployer: BOB }).roster).toEqual(roster)
   })
 
-  test('gets no second account if the definition lists her name or her key', () => {
+  test('gets no second account if the definition lists her', () => {
     expect(createCluster([{ name: 'ada' }]).user('ada')).toMatchObject({ admin: true, keys: ADA.keys })
-    expect(createCluster([{ ...ADA, name: 'lovelace' }]).names()).toEqual(['lovelace*'])
+    expect(createCluster([{ ...ADA, name: 'lovelace', admin: true }]).names()).toEqual(['lovelace*'])
     expect(createCluster([{ ...ADA, admin: false }]).names()).toEqual(['ada'])
+  })
+
+  test('is not somebody who has handed in her public key or her name', () => {
+    expect(createCluster([{ name: 'bob', keys: [...BOB.keys, ...ADA.keys] }]).names()).toEqual(['ada*', 'bob'])
+    for (const keys of [BOB.keys, [...BOB.keys, ...ADA.keys]])
+      expect(() => createCluster([{ name: 'ada', keys }])).toThrow('has your name but another key')
+  })
+
+  test('is removed by a definition only if another admin remains', () => {
+    const [alone, succeeded] = [createCluster([{ ...ADA, admin: true }]), createCluster([{ ...ADA, admin: true }])]
+    alone.deploy([BOB])
+    succeeded.deploy([{ ...BOB, admin: true }])
+    expect([alone.names(), succeeded.names()]).toEqual([['ada*', 'bob'], ['bob*']])
   })
 
   test('needs a key, or the plan warns', () => {
