@@ -95,7 +95,7 @@ export interface ClusterControl extends DeploymentSource {
    * @param forgottenClouds - clouds whose agents are not waited for
    * @param deleteData - the stateful machines to delete; the others are only stopped
    */
-  terminate(forgottenClouds: readonly string[], deleteData: ClusterSlot[]): Promise<void>
+  terminate(forgottenClouds: readonly string[], deleteData: ClusterSlot[], cancelsJobs?: boolean): Promise<void>
   /** Deletes the stored definition. */
   deleteDefinition(): Promise<void>
 }
@@ -219,9 +219,9 @@ export async function openCluster(deps: CliDeps, reference: string, opened?: Api
       return isWaiting ? await started.wait(deps) : reportStarted(deps, started)
     },
 
-    async terminate(forgottenClouds, deleteData) {
+    async terminate(forgottenClouds, deleteData, cancelsJobs) {
       const client = await openOwnerClient(deps, api)
-      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds, deleteData })
+      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds, deleteData, cancelsJobs })
       for (const cloud of clouds) {
         if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
         const remaining = formatCount(cloud.machines.length, 'machine')

@@ -71,7 +71,8 @@ export async function terminateMachines(
     before,
     deleteData,
     lost,
-  }: { readonly before: Deployment; readonly lost: readonly string[]; readonly deleteData: ClusterSlot[] },
+    cancelsJobs,
+  }: { readonly before: Deployment; readonly lost: readonly string[]; readonly deleteData: ClusterSlot[]; readonly cancelsJobs: boolean },
   options: DeleteOptions,
 ): Promise<readonly CloudVolume[]> {
   const { cluster } = control
@@ -79,7 +80,7 @@ export async function terminateMachines(
   const clouds = new Map(before.clouds.map((cloud) => [cloud.name, cloud]))
   // Skip past events, so that only the termination's progress is shown.
   await control.newEvents()
-  await control.terminate([...new Set([...options.forget, ...lost])], deleteData)
+  await control.terminate([...new Set([...options.forget, ...lost])], deleteData, cancelsJobs)
   const confirmed = [...deleteData]
   // A machine that has joined only just now is stopped instead of deleted, so waiting for it would never end.
   const deployment = async () => {

@@ -26,11 +26,6 @@ export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<r
   })
 }
 
-/** Cancels a cluster's jobs if its head can be reached. Its workers would otherwise wait for them, for up to a day. */
-export async function cancelRemainingJobs(deps: CliDeps, cluster: string): Promise<void> {
-  await onHead(deps, cluster, (connection, signal) => connection.call('cancel_all', {}, signal))
-}
-
 /** A broken cluster must still be removable, so a failure yields undefined. */
 async function onHead<T>(
   deps: CliDeps,

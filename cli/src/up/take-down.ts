@@ -25,7 +25,6 @@ import { terminateMachines } from './delete-cluster.ts'
 import { findStayingGateways, type KnownCluster } from './down-scope.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import { type DownFlags, type DownPlan, listOwnClouds, type OpenGateway, planDown } from './plan-down.ts'
-import { cancelRemainingJobs } from './remaining-jobs.ts'
 import type { GatewayTarget } from './targets.ts'
 
 /** A volume that stays, as an agent or its cloud reports it. */
@@ -58,10 +57,9 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
         before,
         deleteData: confirmed?.deleteData.get(control.cluster.id) ?? [],
         lost: await findLostClouds(deps, before, removed),
+        // Only for these has the prompt mentioned the jobs.
+        cancelsJobs: deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp),
       }
-      // For any other cluster, `ssh NAME` may lead to a namesake at another coordinator.
-      if (deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp))
-        await cancelRemainingJobs(deps, reference)
       const volumes = await terminateMachines(asStep(deps), control, ending, flags)
       kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
     }

@@ -140,7 +140,8 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const [record, deployment] = [recordOf(cluster, peer), deps.deploymentOf(cluster)]
     if (assignment === undefined || record === undefined || deployment === undefined) return undefined
     // Without its volumes, a machine would start its services on its own disk.
-    if (!assignment.isDraining && !cachedAssignmentOf(deployment, record).isComplete) return undefined
+    const isWorkExpected = !assignment.isDraining && assignment.ending?.cancelsJobs !== true
+    if (isWorkExpected && !cachedAssignmentOf(deployment, record).isComplete) return undefined
     const moveStatus = request.moveStatus === undefined ? undefined : deps.moveResponseFor(record, deployment)
     const instance = record.instance === undefined ? undefined : deps.instanceOf(record.instance)
     const forwarded = deployment.network && deps.forwarding?.endpointOf(record)

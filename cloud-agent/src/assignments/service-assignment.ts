@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { clusterSecret, secretNamesIn } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { renderServiceContext } from '@muster/clusters/deploy/fill-contexts.ts'
@@ -21,14 +22,15 @@ export interface ServiceAssignment {
  * Builds a service's assignment: its context with placeholders filled in, plus only the secrets that the context
  * references.
  */
-export function serviceAssignment({ definition, bundle }: Deployment, name: string): ServiceAssignment {
+export function serviceAssignment(deployment: Deployment, name: string): ServiceAssignment {
+  const { definition, bundle, isTerminating, cancelsJobs = false } = deployment
   const service = definition.services.find((item) => item.name === name)
   const bundledContext = bundle?.contexts.find(({ reference }) => reference === service?.context)
-  const dependencies = service?.dependsOn === undefined ? {} : { dependsOn: service.dependsOn }
-  if (bundle === undefined) return withVariants({ secrets: {}, ...dependencies })
+  const common = withoutUndefined({ dependsOn: service?.dependsOn, ending: isTerminating ? { cancelsJobs } : undefined })
+  if (bundle === undefined) return withVariants({ secrets: {}, ...common })
   const seed = new Secret(bundle.seed)
   if (bundledContext === undefined)
-    return { ...withVariants({ secrets: {}, ...dependencies }), isBare: service !== undefined }
+    return { ...withVariants({ secrets: {}, ...common }), isBare: service !== undefined }
   const { reference: _, isSealed: _isSealed, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
@@ -39,7 +41,7 @@ export function serviceAssignment({ definition, bundle }: Deployment, name: stri
   return withVariants({
     context,
     secrets: Object.fromEntries(secrets),
-    ...dependencies,
+    ...common,
   })
 }
 

@@ -50,6 +50,8 @@ export interface Deployment {
   readonly signedAt: number
   /** Whether all of the cluster's machines in this cloud are to be deleted. */
   readonly isTerminating: boolean
+  /** Whether the owner has ended the cluster without waiting for its jobs. */
+  readonly cancelsJobs?: boolean | undefined
   readonly definition: ClusterDefinition
   readonly definitionVersion: number
   /** The overlay; absent if the machines use their clouds' own networks. */
@@ -166,7 +168,7 @@ function fieldsOf(state: DesiredState) {
     isPaused,
     ...course,
     ...requests,
-    ...withoutUndefined({ roster: state.roster }),
+    ...withoutUndefined({ roster: state.roster, cancelsJobs: state.cancelsJobs }),
   } satisfies Partial<Deployment>
 }
 

@@ -94,6 +94,8 @@ export async function reviseDeployment(
 export interface EndOptions extends SignOptions, Pick<MachineRequests, 'deleteData'> {
   /** Clouds whose agents are permanently gone. Any machines left there are written off. */
   readonly forgotten?: readonly string[]
+  /** Whether the head cancels all jobs. Otherwise workers finish theirs first. @default false */
+  readonly cancelsJobs?: boolean | undefined
 }
 
 /**
@@ -105,7 +107,7 @@ export interface EndOptions extends SignOptions, Pick<MachineRequests, 'deleteDa
 export async function endDeployment(
   client: OwnerClient,
   cluster: ClusterReference,
-  { forgotten = [], deleteData = [], ...options }: EndOptions,
+  { forgotten = [], deleteData = [], cancelsJobs: isCanceling, ...options }: EndOptions,
 ): Promise<Deployment> {
   const { clusters } = client.api
   const call = { signal: options.signal }
@@ -121,11 +123,14 @@ export async function endDeployment(
     const { state } = requireDeployed(current)
     const confirmed = state.isEnding ? (state.deleteData ?? []) : []
     const added = deleteData.filter((slot) => !confirmed.some((other) => isSameMachine(slot, other)))
-    if (state.isEnding && added.length === 0 && isLatestRevision(current)) return undefined
+    const cancelsJobs = isCanceling === true || state.cancelsJobs
+    const isSame = state.isEnding && added.length === 0 && cancelsJobs === state.cancelsJobs
+    if (isSame && isLatestRevision(current)) return undefined
     const machines = state.machines.map((entry) => ({ ...entry, count: 0 }))
     const ended = { isEnding: true, machines, drained: [], isPaused: false, leaving: [] }
     // The next deployment gives the users the same uids.
-    return { state: { ...ended, ...withoutUndefined({ roster: state.roster }), deleteData: [...confirmed, ...added] } }
+    const kept = withoutUndefined({ roster: state.roster, cancelsJobs })
+    return { state: { ...ended, ...kept, deleteData: [...confirmed, ...added] } }
   }
   try {
     await updateCluster(client, cluster, change, options)
@@ -152,7 +157,7 @@ export function withVerifiedState(view: Deployment, state: DesiredState): Deploy
     deleteDataAtEnd: _deleteDataAtEnd,
     ...reports
   } = view
-  const { isEnding: _isEnding, roster: _roster, ...desired } = state
+  const { isEnding: _isEnding, roster: _roster, cancelsJobs: _cancelsJobs, ...desired } = state
   return { ...reports, ...desired }
 }
 

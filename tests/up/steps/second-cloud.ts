@@ -31,8 +31,8 @@ export const STEPS: Steps<ClusterRig> = {
     after: ['up'],
     async run(rig) {
       const { laptop } = rig
-      await ssh(rig, 'lab', `sbatch --wrap 'touch last-job; sleep 1d'; ${waitFor('[ -e last-job ]')}`)
-      expect(await laptop.run('muster down --yes 2>&1')).toMatch(/1 job of ada will be canceled.*lab\.home/s)
+      await ssh(rig, 'lab', `sbatch --begin=now+1day --wrap true; sbatch --wrap 'touch last-job; sleep 1d'; ${waitFor('[ -e last-job ]')}`)
+      expect(await laptop.run('muster down --yes 2>&1')).toMatch(/2 jobs of ada will be canceled.*lab\.home/s)
       expect(await listCreated(rig)).toEqual(['volume cloud-a'])
     },
   },
@@ -59,6 +59,7 @@ export const STEPS: Steps<ClusterRig> = {
       expect(await ssh(rig, 'lab', 'sudo cat /srv/home/home/shared/notes/all')).toBe('ada\nemmy')
       const history = `sudo sacct --jobs=${rig.first.job} --allocations --noheader --parsable2 --format=User,State`
       expect(await ssh(rig, 'lab', history)).toBe('emmy|COMPLETED')
+      expect(await ssh(rig, 'lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
       expect(await hostKey(rig)).toBe(rig.first.hostKey)
     },
   },

@@ -19,7 +19,7 @@ import { createDrainRunner } from '../batch/drain-service.ts'
 import { createGpuCheck } from '../batch/gpu-check.ts'
 import { BATCH_SYSTEMS, JOB_PROGRAMS } from '../batch/registry.ts'
 import { createRequeueService } from '../batch/requeue-service.ts'
-import { createVolumeFlush } from '../batch/volume-flush.ts'
+import { createShutdown } from '../batch/shutdown.ts'
 import { readJoinFile } from '../cluster/join-file.ts'
 import { createMembership, type Membership } from '../cluster/membership.ts'
 import type { MeshSession } from '../cluster/mesh-session.ts'
@@ -131,7 +131,14 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   })
   const setup = () => (root === '/' ? assignments.current()?.setup : undefined)
   const mountPoints = () => setup()?.volumes?.map(({ mount }) => mount) ?? []
-  const flush = createVolumeFlush({ ...drainDeps, mountPoints, after: work })
+  const shutdown = createShutdown({
+    ...drainDeps,
+    systems: Object.values(BATCH_SYSTEMS),
+    assignment: () => assignments.current(),
+    mountPoints,
+    backups: () => setup()?.backups?.map(({ volume }) => volume) ?? [],
+    after: work,
+  })
   const mesh = () => membership.session()?.mesh
   const connect = createTcpConnector(clock)
   const isReportedByHead = () =>
@@ -190,7 +197,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     applyDeps,
     membership,
     replanning,
-    work: [...work, flush],
+    work: [...work, shutdown],
     evictions,
     health: withNetworkHealth(health, network, () => assignments.record()?.assignment.isDraining === false),
     formatted: storage.formatted,
@@ -220,7 +227,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     membership,
   )
   const lease = openLease(deps, gate, membership)
-  const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(
+  const services = [membership, network, assignments, ...jobs, replanning, shutdown, evictions, health, home, release].map(
     ({ service }) => service,
   )
   return {

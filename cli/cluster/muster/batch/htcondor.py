@@ -74,12 +74,6 @@ class HTCondor(BatchSystem):
             as_text("(JobBatchName ?: Cmd)"),
         )
 
-    def cancel_all(self) -> None:
-        try:
-            capture(["sudo", "-n", "condor_rm", "-all"])
-        except ProgramFailure:
-            capture(["condor_rm", user_name()])
-
     def warm_up(self, name: str, options: List[str]) -> None:
         lines = self._describe(name, options) + [
             "batch_name = " + name,

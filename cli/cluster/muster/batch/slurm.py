@@ -61,14 +61,6 @@ class Slurm(BatchSystem):
         text = capture(["squeue", "--noheader", "--sort=-p,i", columns], {**os.environ, "SLURM_TIME_FORMAT": "%s"})
         return [line.split("\t", 7) for line in text.split("\n") if len(line) > NAME_WIDTH]
 
-    def cancel_all(self) -> None:
-        jobs = sorted(set(capture(["squeue", "--noheader", "--format=%F"]).split()))
-        try:
-            if jobs:
-                capture(["sudo", "-n", "scancel", *jobs])
-        except ProgramFailure:
-            capture(["scancel", "--user=" + user_name()])
-
     def warm_up(self, name: str, options: List[str]) -> None:
         empty_job = ["--time=1", "--deadline=now+1hour", "--chdir=/", "--output=/dev/null", "--wrap=true"]
         capture(["sbatch", *options, "--job-name=" + name, COMMENT, *empty_job])

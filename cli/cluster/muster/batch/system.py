@@ -87,10 +87,6 @@ class BatchSystem(ABC):
         """Lists the ID, user, state, times of submission and start, workers, reason and name of everybody's jobs."""
 
     @abstractmethod
-    def cancel_all(self) -> None:
-        """Without sudo, this cancels only the user's own jobs."""
-
-    @abstractmethod
     def warm_up(self, name: str, options: List[str]) -> None:
         """Submits an empty job, for which the cluster launches a worker."""
 

@@ -40,7 +40,3 @@ def list_queue(request: Request, limit: int) -> Json:
         if seen[user, state] <= limit:
             listed.append(job)
     return {"jobs": listed, "counts": Counter(job[1] for job in jobs)}
-
-
-def cancel_all(request: Request) -> None:
-    request.site.batch.cancel_all()

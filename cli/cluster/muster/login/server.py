@@ -38,7 +38,6 @@ METHODS: List[Callable[..., object]] = [
     results.release,
     queue.list_runs,
     queue.list_queue,
-    queue.cancel_all,
 ]
 
 _output_lock = threading.Lock()

@@ -61,7 +61,6 @@ export interface Requests {
   release: { name: string; carried: Strings }
   list_runs: { job?: string | undefined }
   list_queue: { limit: number }
-  cancel_all: Record<string, never>
 }
 
 const Text = Type.String()
@@ -145,7 +144,6 @@ export const RESULTS = {
   /** Each is checked by itself, so that one damaged run does not hide the others. */
   list_runs: Type.Array(Type.Unknown()),
   list_queue: Type.Object({ jobs: Type.Array(Texts), counts: Type.Record(Text, Count) }),
-  cancel_all: Type.Null(),
 } satisfies Record<keyof Requests, TSchema>
 
 /** What the methods that take long emit before their result. */

@@ -148,6 +148,8 @@ export const Assignment = Type.Object({
   isDraining: Type.Boolean(),
   /** When to requeue the jobs that still run, in epoch milliseconds, because the drain is about to time out. */
   requeueAt: Type.Optional(Type.Number()),
+  /** Set while the cluster's machines in this cloud are being deleted. */
+  ending: Type.Optional(Type.Object({ cancelsJobs: Type.Boolean() })),
 })
 export type Assignment = Static<typeof Assignment>
 

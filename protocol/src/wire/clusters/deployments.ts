@@ -108,6 +108,8 @@ export type MachineRequests = Static<typeof MachineRequests>
 export const DesiredState = Type.Object({
   /** Whether the cluster is being deleted, with all its machines. */
   isEnding: Type.Boolean(),
+  /** Whether that deletion cancels the jobs, instead of waiting for them. */
+  cancelsJobs: Type.Optional(Type.Boolean()),
   machines: Type.Array(DeployedMachines, { maxItems: 4096 }),
   drained: DrainedMachines,
   /** If true, no machines are launched. Running ones stay, and are still removed when idle. */

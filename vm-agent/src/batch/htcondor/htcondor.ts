@@ -29,4 +29,7 @@ export const htcondor: BatchSystem = {
     }),
   jobProcess: 'condor_starter',
   requeueScript: requeueScriptOf('condor'),
+  async cancelJobs({ processes, run }, signal) {
+    if ((await processes()).some(({ name }) => name === 'condor_schedd')) await run(['condor_rm', '-all'], signal)
+  },
 }

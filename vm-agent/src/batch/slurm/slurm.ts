@@ -1,3 +1,4 @@
+import { DATABASE_UNIT } from '@muster/contexts/plugins/slurm/accounting.ts'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
@@ -37,6 +38,12 @@ export const slurm: BatchSystem = {
   },
   jobProcess: 'slurmstepd',
   requeueScript: requeueScriptOf('slurmd'),
+  async cancelJobs({ root, run }, signal) {
+    if ((await slurm.isHead?.(root)) !== true) return
+    // These are all the states that scancel accepts. Pending jobs go first, or they would start in the freed slots.
+    for (const state of ['PENDING', 'RUNNING', 'SUSPENDED']) await run(['scancel', `--state=${state}`], signal)
+  },
+  statefulUnits: ['slurmctld', 'slurmdbd', DATABASE_UNIT],
 }
 
 /** Returns the head's address if the `[slurm]` plugin has written this configuration for a worker. */

@@ -1,0 +1,61 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { htcondor } from '../../src/batch/htcondor/htcondor.ts'
+import { createShutdown, type ShutdownDeps } from '../../src/batch/shutdown.ts'
+
+function startHead() {
+  const [clock, changed, stop] = [createVirtualClock(), createNotifier(), new AbortController()]
+  const head = { jobs: 2, isApplying: false, isQueueUp: true, isFlushed: false, isBackingUp: false }
+  let assignment: ReturnType<ShutdownDeps['assignment']>
+  const shutdown = createShutdown({
+    ...{ clock, changed, root: '/', hasBatchSystem: true },
+    systems: [{ ...htcondor, statefulUnits: ['queue'] }],
+    assignment: () => assignment,
+    processes: async () => [{ pid: 2, parent: 1, name: 'condor_schedd' }],
+    mountPoints: () => ['/data'],
+    backups: () => ['home'],
+    after: [{ isPending: () => head.isApplying }],
+    async run([program, ...args]) {
+      if (program === 'condor_rm' && head.isQueueUp) head.jobs = 0
+      if (program === 'sh') head.isQueueUp = !args.includes('queue')
+      if (program === 'sync') head.isFlushed = !head.isQueueUp
+      if (program === 'systemd-run') head.isBackingUp = true
+      return program === 'systemctl' && !head.isBackingUp ? undefined : ''
+    },
+  })
+  void shutdown.service.run({ signal: stop.signal, ready: () => undefined })
+  onTestFinished(() => stop.abort())
+  const assign = async (next: typeof assignment, ms = 10_000) => {
+    assignment = next
+    changed.notify()
+    await clock.advance(ms)
+    return { ...head, isPending: shutdown.isPending() }
+  }
+  return { head, assign }
+}
+
+test('a head that is replaced saves its queue after all other work, and starts it again if it stays', async () => {
+  const { head, assign } = startHead()
+  head.isApplying = true
+  expect(await assign({ requeueAt: 1 })).toMatchObject({ isQueueUp: true, isPending: true })
+  head.isApplying = false
+  expect(await assign({ requeueAt: 1 })).toMatchObject({ jobs: 2, isFlushed: true, isPending: false })
+  expect(await assign({})).toMatchObject({ isQueueUp: true })
+})
+
+test('an ending head cancels jobs until its own turn, and then waits for its backup', async () => {
+  const { head, assign } = startHead()
+  const ending = { cancelsJobs: true }
+  expect(await assign({ ending })).toMatchObject({ jobs: 0, isQueueUp: true, isBackingUp: false })
+  head.jobs = 1
+  expect(await assign({ ending, requeueAt: 1 })).toMatchObject({ jobs: 0, isBackingUp: true, isPending: true })
+  head.isBackingUp = false
+  expect(await assign({ ending, requeueAt: 1 })).toMatchObject({ isFlushed: true, isPending: false })
+})
+
+test('jobs stay unless the owner cancels them, and a backup that hangs is given up', async () => {
+  const ended = await startHead().assign({ ending: { cancelsJobs: false }, requeueAt: 1 }, 1.1 * HOUR_MS)
+  expect(ended).toMatchObject({ jobs: 2, isBackingUp: true, isPending: false })
+})
