@@ -42,6 +42,8 @@ export interface GatewayJob {
   readonly owner: string
   /** Of an instance of `flavor`, its disks and its address together. */
   readonly hourlyCost?: Price | undefined
+  /** From `readHostKeyFiles`, for a gateway that starts from nothing. They contain a private key. */
+  readonly hostKeyFiles?: Readonly<Record<string, string>> | undefined
   /** Whether the user has agreed to replacing an instance that is `locked-out`. */
   readonly mayReplaceInstance?: boolean
 }

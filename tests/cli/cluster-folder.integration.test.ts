@@ -246,3 +246,41 @@ test('the owner is written into the file, which protects her account while the c
   const list = cli.file('class.csv', `alice@students.example.org,${sshKeyOf('mallory')}\n`)
   expect((await muster('cluster', 'user', 'add', 'lab', '--from', list, '--yes')).stderr).toContain('who is an admin')
 })
+
+test("down cancels the jobs without ssh, and passes this month's costs on to the next up", async () => {
+  const money = [{ amount: 1.25, currency: 'EUR' }]
+  const services = [{ service: 'head', seconds: 60, idleSeconds: 0, unpricedSeconds: 0, money }]
+  const day = new Date().toISOString().slice(0, 10)
+  agent.costs = [{ day: '2020-01-31', services }, { day, services }]
+  define()
+  await succeed(tryUp())
+  expect(await succeed(muster('down', '--yes'))).toContain('lab has cost about 1.25 EUR this month.')
+  expect(agent.state?.cancelsJobs).toBe(true)
+  await succeed(tryUp())
+  define('packages: [jq]')
+  await succeed(tryUp())
+  await succeed(muster('down', '--yes'))
+  expect(agent.state?.earlierCosts).toEqual([{ cloud: 'north', day, services }])
+})
+
+test('host keys survive down and up, unless a device has been removed or new secrets are requested', async () => {
+  define('', 'users: []')
+  await succeed(tryUp('--ssh-key', sshKeyOf('alice')))
+  const invitation = async () => (await muster('cluster', 'user', 'list', 'lab', '--invitations')).stdout
+  const down = ['down', '--yes']
+  const up = ['up', '--yes', '--no-ssh']
+  const addDevice = (name: string) => ['device', 'export', '--key', name]
+  const removeDevice = (name: string) => ['device', 'remove', name, '--yes']
+  const survives = async (...commands: readonly (readonly string[])[]) => {
+    const before = await invitation()
+    for (const command of commands) await succeed(muster(...command))
+    return (await invitation()) === before
+  }
+  expect(await survives(addDevice('one'), addDevice('two'), down, up, down, up)).toBe(true)
+  await succeed(muster(...removeDevice('one')))
+  expect(await survives(down, up)).toBe(false)
+  expect(agent.bundles.at(-1)?.replacesHostKeys).toBe(true)
+  expect(await survives(down, up)).toBe(true)
+  expect(await survives(down, removeDevice('two'), up)).toBe(false)
+  expect(await survives(down, [...up, '--new-secrets'])).toBe(false)
+})

@@ -1,9 +1,8 @@
-import { hostKeySecret } from '@muster/clusters/deploy/cluster-secrets.ts'
+import { hostKeySecret, hostKeySeedOf } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
 import { findLogins, isSimulated, SIMULATED_MACHINES } from '@muster/clusters/status/logins.ts'
 import { hostKeyOf } from '@muster/contexts/cluster/host-key.ts'
-import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import type { SshTarget } from '../ssh/format-config.ts'
@@ -51,7 +50,7 @@ export async function findSshTarget(
       hint: `It needs a fixed service, usually with "access: public". See "muster status ${reference}".`,
     })
   }
-  const seed = new Secret((await openBundle(client.party.identity, current.deployment?.bundle ?? '')).seed)
+  const seed = hostKeySeedOf(await openBundle(client.party.identity, current.deployment?.bundle ?? ''))
   const hostKeys = new Map(
     definition.services.map((one) => [one.name, hostKeyOf(hostKeySecret(seed, one.name)).publicKey]),
   )

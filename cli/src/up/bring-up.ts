@@ -1,3 +1,6 @@
+import { recordHostKeys, routeOf } from './kept-host-keys.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
+import { hasRemovable } from '@muster/gateway/inventory.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { workerLimit } from '@muster/clusters/definition/surge.ts'
@@ -47,8 +50,7 @@ interface UpRun {
 }
 
 /** A run whose deployment has been signed. */
-interface SignedRun extends UpRun {
-  readonly draft: DeploymentDraft
+interface SignedRun extends UpRun, Pick<UpPlan, 'draft' | 'invitedRoute'> {
   readonly started: StartedDeployment
 }
 
@@ -145,13 +147,15 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
     const deps = { ...outer, server: await setUpGateways(outer, proposal, plan.draft.machines, flags, step) }
     if (proposal.clouds.length > 0) await planAgain(deps.server, false)
     for (;;) {
-      const { client, draft, contents, hasChanges } = plan
+      const { client, draft, contents, hasChanges, invitedRoute } = plan
       if (client === undefined) throw new Error('no gateway has set up a coordinator')
       step(`${hasChanges ? 'Deploying' : 'Checking'} ${draft.name}`)
       try {
         const started = await signDraft(deps, client, draft, { ...approval, contents })
         await remember(deps, proposal, draft, started.cluster.id)
-        return { deps, proposal, flags, step, draft, started }
+        const gateways = proposal.clouds.map(({ target }) => [target.choices.gateway, !hasRemovable(target.inventory)] as const)
+        await recordHostKeys(deps, client, draft, new Map(gateways))
+        return { deps, proposal, flags, step, draft, started, invitedRoute }
       } catch (error) {
         // Nobody would look at the new plan of a script, so it must not undo the other change.
         if (!(error instanceof ConcurrentChangeError) || flags.yes === true) throw error
@@ -197,7 +201,8 @@ async function remember(
   }))
 }
 
-async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: SignedRun): Promise<ExitCode> {
+async function waitAndLogIn(run: SignedRun): Promise<ExitCode> {
+  const { deps, proposal, flags, step, draft, started } = run
   const { terminal } = deps
   const { name, definition, users } = draft
   const hasLogin =
@@ -239,12 +244,18 @@ async function waitAndLogIn({ deps, proposal, flags, step, draft, started }: Sig
   terminal.print(
     `\n${name} is up.\n${commands.map(([command = '', what]) => `  ${command.padEnd(width)}   # ${what}`).join('\n')}`,
   )
-  if (draft.running === undefined && (users.roster?.users.length ?? 0) > 1)
-    terminal.note(
-      `The other users need new invitations. To print them, run: muster cluster user list ${name} --invitations`,
-    )
+  if (draft.running === undefined && (users.roster?.users.length ?? 0) > 1) await noteInvitations(run)
   terminal.printJson({ ...result, user, isLoginVerified })
   return EXIT.done
+}
+
+async function noteInvitations({ deps, draft: { name, definition }, invitedRoute }: SignedRun): Promise<void> {
+  const deployment = invitedRoute === undefined ? undefined : await (await openCluster(deps, name)).findDeployment()
+  deps.terminal.note(
+    deployment !== undefined && routeOf(definition, deployment) === invitedRoute
+      ? 'The invitations from before "muster down" are still valid.'
+      : `The other users need new invitations. To print them, run: muster cluster user list ${name} --invitations`,
+  )
 }
 
 /** Says that what was created still costs money, and offers to remove gateways that have no machines yet. */

@@ -1,3 +1,5 @@
+import { findKeptHostKeys } from './kept-host-keys.ts'
+import { findEarlierCosts } from './kept-costs.ts'
 import { writeUsers } from '@muster/clusters/definition/edit-definition.ts'
 import { parseDefinition } from './definition.ts'
 import { isDeepStrictEqual } from 'node:util'
@@ -45,6 +47,8 @@ export interface UpPlan {
   readonly text: string
   /** Undefined if the draft cannot be deployed. */
   readonly contents: BundleContents | undefined
+  /** Set if the invitations from before `down` stay valid, provided that the cluster gets this route again. */
+  readonly invitedRoute: string | undefined
   /** The code that the machines run, except that of Muster's own contexts. */
   readonly review: readonly ServiceReview[]
   readonly hasChanges: boolean
@@ -111,12 +115,14 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       const upgrade = await planUpgrade(deps, drafted, warn)
       // A later plan would repeat the same warnings.
       warn = () => undefined
-      const draft = { ...drafted, upgrade, plan: { ...drafted.plan, problems } }
+      const earlierCosts = await findEarlierCosts(deps, drafted)
+      const draft = { ...drafted, upgrade, earlierCosts, plan: { ...drafted.plan, problems } }
       if (api !== undefined) await requireKnownCloud(api, draft, { signal })
       // A client that is not linked cannot decrypt the deployed secrets, and a preview does not need them.
       const hasNewSecrets = flags.newSecrets === true || (isPreview && client?.isLinked() === false)
       const packing = { hasNewSecrets, secrets, acceptedContexts: flags.acceptContext, open, random, signal }
-      const contents = isDeployable(draft.plan) ? await packDraft(client, draft, packing) : undefined
+      const hostKeys = await findKeptHostKeys(deps, client, draft, flags.newSecrets === true)
+      const contents = isDeployable(draft.plan) ? { ...(await packDraft(client, draft, packing)), ...hostKeys?.bundle } : undefined
       const review =
         contents &&
         (await readClusterReview(api, draft.definition, { packed: contents.contexts, owner: draft.owner, signal }))
@@ -125,6 +131,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
         draft,
         text,
         contents,
+        invitedRoute: hostKeys?.route,
         review: withoutBuiltIn(review ?? [], builtIn),
         hasChanges: hasChanges(draft, flags),
       }

@@ -1,3 +1,4 @@
+import { findGatewayHostKey } from './kept-host-keys.ts'
 import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import { gatewayPrice, planGateway } from '@muster/clusters/planning/plan-gateways.ts'
 import { ensureGateway } from '@muster/gateway/ensure-gateway.ts'
@@ -48,6 +49,7 @@ export async function setUpGateways(
     }
     const machine = survey.gateway?.choice
     if (machine === undefined || 'refusal' in machine) continue
+    const other = coordinator.type === 'signed-in' ? coordinator.server : undefined
     const job = {
       spec: specOf(target),
       cloudName: cloud,
@@ -66,6 +68,7 @@ export async function setUpGateways(
       coordinator,
       // `approveGateways` has the user's consent.
       mayReplaceInstance: survey.gateway?.action === 'locked-out',
+      hostKeyFiles: flags.newSecrets === true ? undefined : await findGatewayHostKey(deps, choices.gateway, other),
       hourlyCost: gatewayPrice(planGateway(survey)),
     }
     server = (await ensureGateway(gatewayDeps(deps, report), job)).server

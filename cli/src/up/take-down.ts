@@ -1,3 +1,7 @@
+import { keepHostKeys } from './kept-host-keys.ts'
+import { keepCosts } from './kept-costs.ts'
+import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
+import { formatMoney } from '@muster/clusters/costs/format-costs.ts'
 import { join } from 'node:path'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
@@ -47,6 +51,8 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   const confirmed = hasWork ? await confirmDown(deps, plan, flags) : undefined
   const step = startSteps(deps)
   const kept: Kept[] = []
+  const costs = new Map<string, CostSum>()
+  if (hasWork) await keepHostKeys(deps, plan)
   const lastClusters = deleted.map(({ name }) => name)
   for (const { inventory } of removed) await updateGateway(deps, inventory.gateway, { lastClusters })
   for (const { control, deployment: before } of stored) {
@@ -63,6 +69,9 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
       const volumes = await terminateMachines(asStep(deps), control, ending, flags)
       kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
     }
+    // Gateways that several clusters share are counted once.
+    const cost = await keepCosts(deps, control, costs.size === 0 ? removed.map(({ inventory }) => inventory.gateway) : [])
+    if (cost !== undefined) costs.set(reference, cost)
     if (flags.keepDefinition !== true) await control.deleteDefinition()
   }
   kept.push(...(await removeGateways(deps, coordinator, removed, step)))
@@ -72,7 +81,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
     kept.push(...(await describeVolumes(deps, account, inventory.gateway, detached)))
   }
   await forgetClusters(deps, deleted)
-  printResult(deps, plan, kept, confirmed?.saved ?? [], flags)
+  printResult(deps, plan, { kept, costs, saved: confirmed?.saved ?? [] }, flags)
   if (plan.isForeign && hasWork)
     await noteUnsearchedClouds(
       deps,
@@ -81,11 +90,18 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   return EXIT.done
 }
 
+interface DownResult {
+  readonly kept: readonly Kept[]
+  /** This month's costs, by cluster. */
+  readonly costs: ReadonlyMap<string, CostSum>
+  /** The paths of the files that were written. */
+  readonly saved: readonly string[]
+}
+
 function printResult(
   { terminal }: CliDeps,
   plan: DownPlan,
-  kept: readonly Kept[],
-  saved: readonly string[],
+  { kept, costs, saved }: DownResult,
   flags: DownFlags,
 ): void {
   const { deleted, stored, gateways, removed, staying } = plan
@@ -102,6 +118,7 @@ function printResult(
     ),
     ...Array.from(staying, ([cloud, reason]) => `The gateway in ${cloud} stays, because ${reason}.`),
     ...(stored.length + gateways.length === 0 ? ['There is nothing to remove.'] : []),
+    ...Array.from(costs, ([name, cost]) => `${name} has cost about ${formatMoney(cost)} this month.`),
     ...formatKept(kept, plan.isForeign ? ` --gateway ${flags.gateway}` : ''),
   ]
   terminal.print(lines.map((line) => printable(line)).join('\n'))
@@ -112,6 +129,7 @@ function printResult(
     removedGateways: clouds,
     keptGateways: Object.fromEntries(staying),
     keptVolumes: kept,
+    monthlyCosts: Object.fromEntries(costs),
     forgotten,
     saved,
   })

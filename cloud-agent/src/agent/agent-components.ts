@@ -45,7 +45,7 @@ import { readOwnAddresses } from '../forwarding/public-machines.ts'
 import { createOccupancyWatch, type OccupancyWatch } from '../health/occupancy.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
-import { clusterCosts } from '../lifecycle/costs.ts'
+import { clusterCosts, withEarlierCosts } from '../lifecycle/costs.ts'
 import { type MachineSize, machineNameOf, type StatusLookup } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, guestAccountOf, launchRateFor, whyOverSpendingLimit } from '../lifecycle/limits.ts'
 import { evictionEvent } from '../lifecycle/spot-eviction.ts'
@@ -503,7 +503,8 @@ function openPeerHandler({ clock }: AgentDeps, components: Omit<AgentComponents,
     state: components.reconciler.state,
     costsOf(cluster) {
       const state = components.reconciler.state()
-      return clusterCosts(state, cluster, recordsOf(state, cluster), now())
+      const days = clusterCosts(state, cluster, recordsOf(state, cluster), now())
+      return withEarlierCosts(days, components.deployments.all().get(cluster), now())
     },
     buildClusterReport(deployment) {
       const state = components.reconciler.state()

@@ -1,10 +1,9 @@
 import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
-import { hostKeySecret } from '@muster/clusters/deploy/cluster-secrets.ts'
+import { hostKeySecret, hostKeySeedOf } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
-import { Secret } from '@muster/protocol/secret.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -51,13 +50,14 @@ export function machineSetup(
 function userSetup(
   { roster, definition, bundle }: Pick<Deployment, 'roster' | 'definition' | 'bundle'>,
   service: string,
-): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey'> {
+): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey' | 'replacesHostKey'> {
   if (roster === undefined) return {}
   return {
     users: roster.users,
     formerUsers: roster.former,
     createsHomes: (findHomeCreator(definition) ?? service) === service,
-    ...(bundle && { hostKey: hostKeySecret(new Secret(bundle.seed), service).reveal() }),
+    ...(bundle && { hostKey: hostKeySecret(hostKeySeedOf(bundle), service).reveal() }),
+    ...withoutUndefined({ replacesHostKey: bundle?.replacesHostKeys }),
   }
 }
 

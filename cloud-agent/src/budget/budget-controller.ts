@@ -19,7 +19,7 @@ import type { EventLog } from '../events/event-log.ts'
 import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
-import { clusterCosts } from '../lifecycle/costs.ts'
+import { clusterCosts, withEarlierCosts } from '../lifecycle/costs.ts'
 import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 
@@ -65,7 +65,7 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
     const state = reconciler.state()
     const localCosts = clusterCosts(state, cluster, recordsOf(state, cluster), now)
     const peerCosts = peerAgentsOf(deployment).flatMap((item) => peerReports.get(keyOf(cluster, item)) ?? [])
-    const days = sumDays([...localCosts, ...peerCosts])
+    const days = sumDays([...withEarlierCosts(localCosts, deployment, now), ...peerCosts])
     totalsCache.set(cluster, { at: now, days })
     return days
   }

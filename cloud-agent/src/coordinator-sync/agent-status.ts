@@ -23,7 +23,7 @@ import type { EventLog } from '../events/event-log.ts'
 import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
 import type { OccupancyWatch } from '../health/occupancy.ts'
 import { planRepair } from '../health/repairs.ts'
-import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
+import { clusterCosts, reportedUntil, withEarlierCosts } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
 import { conditionOf } from '../lifecycle/power.ts'
@@ -122,12 +122,11 @@ export function collectStatus(sources: StatusSources): AgentStatus {
       ),
       ...rejectedClusters(sources),
     ].slice(0, MAX_AGENT_CLUSTERS),
-    costs: deployments.flatMap(({ cluster }) =>
-      clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now)).map((day) => ({
-        cluster,
-        ...day,
-      })),
-    ),
+    costs: deployments.flatMap((deployment) => {
+      const { cluster } = deployment
+      const days = clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now))
+      return withEarlierCosts(days, deployment, now).map((day) => ({ cluster, ...day }))
+    }),
     events: [...sources.events.pending()],
     isEnabled: sources.launchPolicy.isEnabled(),
     received: deployments.map((deployment) => ({

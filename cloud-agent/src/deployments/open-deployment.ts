@@ -91,6 +91,7 @@ export interface Deployment {
   readonly deleteDataAtEnd: boolean
   /** Undefined if the cluster has never had a user. */
   readonly roster?: Roster | undefined
+  readonly earlierCosts?: DesiredState['earlierCosts']
   /** The decrypted contexts. Undefined if the cluster is terminating. */
   readonly bundle: ContextBundle | undefined
 }
@@ -168,7 +169,7 @@ function fieldsOf(state: DesiredState) {
     isPaused,
     ...course,
     ...requests,
-    ...withoutUndefined({ roster: state.roster, cancelsJobs: state.cancelsJobs }),
+    ...withoutUndefined({ roster: state.roster, cancelsJobs: state.cancelsJobs, earlierCosts: state.earlierCosts }),
   } satisfies Partial<Deployment>
 }
 

@@ -1,10 +1,10 @@
-import { GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
+import { GATEWAY_HOST_KEY, GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
 
 /** Folders and files on the state volume, besides `GATEWAY_CREDENTIALS_FOLDER`. */
 export const ON_VOLUME = {
   agent: `${GATEWAY_STATE_FOLDER}/agent`,
   coordinator: `${GATEWAY_STATE_FOLDER}/coordinator`,
-  hostKey: `${GATEWAY_STATE_FOLDER}/ssh/host_key`,
+  hostKey: GATEWAY_HOST_KEY,
   authorizedKeys: `${GATEWAY_STATE_FOLDER}/ssh/authorized_keys`,
   /** A `CredentialUse`. It is written after the credential's files. */
   credentialUse: `${GATEWAY_STATE_FOLDER}/credential.json`,

@@ -1,7 +1,9 @@
+import { Value } from 'typebox/value'
+import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { sumDays } from '@muster/clusters/costs/cost-sums.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
-import { type DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { type CloudDayCosts, DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { AgentState } from './agent-state.ts'
 import { type InstanceRecord, priceOf } from './instance-record.ts'
@@ -61,6 +63,22 @@ export function clusterCosts(
 ): readonly DayCosts[] {
   const previous = costs.get(cluster) ?? []
   return retainedDays([...previous, ...costsOfMachines(records, now)], now)
+}
+
+/** Adds what a cluster had cost in this cloud before it was deleted and deployed again. */
+export function withEarlierCosts(
+  days: readonly DayCosts[],
+  deployment: { readonly cloud: string; readonly earlierCosts?: readonly CloudDayCosts[] | undefined } | undefined,
+  now: number,
+): readonly DayCosts[] {
+  const today = dayOf(now)
+  const earlier = (deployment?.earlierCosts ?? []).filter(
+    ({ cloud, day }) => cloud === deployment?.cloud && day <= today && isRealTime(day),
+  )
+  if (earlier.length === 0) return days
+  const all = retainedDays([...days, ...earlier], now)
+  // A guest signs these, and a sum that is out of range would make the coordinator reject the agent's whole report.
+  return all.every((day) => Value.Check(DayCosts, day)) ? all : days
 }
 
 function withDays(costs: CostsByCluster, cluster: string, days: readonly DayCosts[], now: number): CostsByCluster {

@@ -96,3 +96,15 @@ test('only the first reachable agent emits the event, and does not repeat it aft
   await clock.advance(5 * MINUTE)
   expect(reported).toHaveLength(1)
 })
+
+test("counts what the cluster spent in this cloud before it was deleted, but not its gateway's share", () => {
+  const refusalAfter = (cloud: string, service: string, coreSeconds = 21 * 3600) => {
+    const services = [{ service, coreSeconds, seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: [] }]
+    const day = { cloud, day: isoTime(clock.now()).slice(0, 10), services }
+    return start({ earlierCosts: [day, day] })()
+  }
+  expect(refusalAfter('here', 'worker')).toContain('is spent')
+  expect(refusalAfter('there', 'worker')).toBeUndefined()
+  expect(refusalAfter('here', 'former-gateway')).toBeUndefined()
+  expect(refusalAfter('here', 'worker', Number.MAX_SAFE_INTEGER)).toBeUndefined()
+})

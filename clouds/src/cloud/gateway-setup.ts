@@ -9,6 +9,8 @@ import { GATEWAY_FORMAT } from './gateway-names.ts'
 
 /** The mount point of the state volume. */
 export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
+/** The lasting ssh host key. Its public half is next to it. */
+export const GATEWAY_HOST_KEY = `${GATEWAY_STATE_FOLDER}/ssh/host_key`
 /** Holds the executables, each named by its SHA-256. */
 export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
 /** The coordinator's port for plain HTTP, on loopback only. */

@@ -6,6 +6,8 @@ import { formatCoreHours, formatHours, formatPrice } from './format-costs.ts'
 
 /** Fraction of a budget at which users are warned. */
 const WARNING_THRESHOLD = 0.8
+/** Stands for a deleted gateway in a cluster's costs. Like a running one, it counts toward no budget. */
+export const FORMER_GATEWAY = 'former-gateway'
 const HOUR_S = 3600
 /** Hours per budget period, assuming the longest month. */
 const HOURS_IN = { day: 24, month: 31 * 24 } as const
@@ -31,7 +33,8 @@ export function firstDayOf({ per }: Pick<Budget, 'per'>, now: number): string {
  */
 export function budgetUsed(budget: Budget, days: readonly DayCosts[], now: number): number {
   const firstDay = firstDayOf(budget, now)
-  const { coreSeconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
+  const parts = days.flatMap(({ day, services }) => (day >= firstDay ? services : []))
+  const { coreSeconds, money } = sumCosts(parts.filter(({ service }) => service !== FORMER_GATEWAY))
   if (budget.coreHours !== undefined) return coreSeconds / HOUR_S
   return money.find(({ currency }) => currency === budget.currency)?.amount ?? 0
 }

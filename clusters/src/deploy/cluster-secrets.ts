@@ -1,3 +1,4 @@
+import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { valuesIn } from '@muster/contexts/userdata/config-node.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
@@ -21,6 +22,11 @@ export function clusterSecret(seed: Secret, name: string): Secret {
   return new Secret(
     bytesToHex(hkdf(sha256, decodeBase64url(seed.reveal()), undefined, utf8ToBytes(name), SECRET_BYTES)),
   )
+}
+
+/** The seed that a cluster's host keys are derived from. */
+export function hostKeySeedOf({ seed, hostKeySeed }: Pick<ContextBundle, 'seed' | 'hostKeySeed'>): Secret {
+  return new Secret(hostKeySeed ?? seed)
 }
 
 /** The secret behind a service's ssh host key. No context can obtain it, because their secrets' names have no slash. */

@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { orNone } from '@muster/contexts/context/readable-contexts.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
@@ -102,8 +103,8 @@ export async function packBundle(sources: ContextSources, options: PackOptions):
   }
   requireKnownReferences(definition, contexts)
   requireParameterValues(definition, contexts)
-  const seed = hasNewSecrets === true ? undefined : previous?.seed
-  return { contexts, seed: seed ?? encodeBase64url(random.bytes(32)), secrets: givenSecrets(contexts, options) }
+  const kept = hasNewSecrets === true ? undefined : previous
+  return { seed: kept?.seed ?? encodeBase64url(random.bytes(32)), ...withoutUndefined({ hostKeySeed: kept?.hostKeySeed, replacesHostKeys: kept?.replacesHostKeys }), contexts, secrets: givenSecrets(contexts, options) }
 }
 
 /** The secrets that the owner has set, now or earlier. @throws {DeployError} parameters-missing */

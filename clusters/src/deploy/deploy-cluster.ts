@@ -128,6 +128,8 @@ export interface DeploymentDraft {
   readonly agentChanges: readonly AgentChange[]
   /** Set by `muster up` to upgrade the machines' agents. `from` has the older versions that they are known to run. */
   readonly upgrade?: { readonly release: VmAgentRelease; readonly from: readonly string[] } | undefined
+  /** Set by `muster up` for a cluster that `muster down` has deleted this month. */
+  readonly earlierCosts?: DesiredState['earlierCosts']
   /** Set if this client knows another cluster by this name, which may still be running. */
   readonly nameWarning?: string | undefined
 }
@@ -489,7 +491,7 @@ export async function startDeployment(
 
 /** A deployment keeps what the owner has set for the running cluster, such as a pause or drained machines. */
 function nextState(
-  { definition, machines, deployment, users }: DeploymentDraft,
+  { definition, machines, deployment, users, earlierCosts }: DeploymentDraft,
   current: VerifiedCluster,
   { deleteData = [], deleteDataAtEnd }: Omit<Approval, 'contents'>,
 ): DesiredState {
@@ -503,7 +505,7 @@ function nextState(
     machines: [...recordVacatedClouds(deployed, machines)],
     // A confirmation covers one change only.
     deleteData,
-    ...withoutUndefined({ deleteDataAtEnd, roster: users.roster }),
+    ...withoutUndefined({ deleteDataAtEnd, roster: users.roster, earlierCosts }),
   }
 }
 

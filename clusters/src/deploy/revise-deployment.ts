@@ -129,7 +129,7 @@ export async function endDeployment(
     const machines = state.machines.map((entry) => ({ ...entry, count: 0 }))
     const ended = { isEnding: true, machines, drained: [], isPaused: false, leaving: [] }
     // The next deployment gives the users the same uids.
-    const kept = withoutUndefined({ roster: state.roster, cancelsJobs })
+    const kept = withoutUndefined({ roster: state.roster, cancelsJobs, earlierCosts: state.earlierCosts })
     return { state: { ...ended, ...kept, deleteData: [...confirmed, ...added] } }
   }
   try {
@@ -157,7 +157,7 @@ export function withVerifiedState(view: Deployment, state: DesiredState): Deploy
     deleteDataAtEnd: _deleteDataAtEnd,
     ...reports
   } = view
-  const { isEnding: _isEnding, roster: _roster, cancelsJobs: _cancelsJobs, ...desired } = state
+  const { isEnding: _isEnding, roster: _roster, earlierCosts: _earlierCosts, cancelsJobs: _cancelsJobs, ...desired } = state
   return { ...reports, ...desired }
 }
 

@@ -142,11 +142,11 @@ export function rotateSecrets(client: OwnerClient, options: SignOptions): Promis
     retryOnConflict(async () => {
       const current = await readLive(client, cluster, options)
       if (current.deployment?.state.isEnding !== false) return false
-      const bundle = await openBundle(client.party.identity, current.deployment.bundle)
+      const { contexts, secrets = {} } = await openBundle(client.party.identity, current.deployment.bundle)
       await signCluster(
         client,
         current,
-        { contents: { ...bundle, seed: encodeBase64url(client.random.bytes(32)) } },
+        { contents: { contexts, secrets, seed: encodeBase64url(client.random.bytes(32)) } },
         options,
       )
       return true

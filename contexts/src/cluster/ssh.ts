@@ -41,10 +41,10 @@ Match Group ${USERS_GROUP.name}
   MaxAuthTries 30
 `
 
-/** Takes the certificate's principal. Files are renamed into place, because sshd reads them for every connection. */
+/** Takes the certificate's principal, and whether to replace the kept key. Files are renamed into place, because sshd reads them for every connection. */
 const INSTALL_HOST_KEY = `umask 077
 kept=$(cat ${SOURCE_FILE}) new=${HOST_KEY}.new
-if [ ! -s "$kept" ]; then
+if [ ! -s "$kept" ] || { [ "$2" = true ] && [ "$kept" != ${SERVICE_KEY} ]; }; then
   (umask 022; mkdir -p "\${kept%/*/*}")
   mkdir -p "\${kept%/*}"
   cp ${SERVICE_KEY} "$kept.new"
@@ -86,7 +86,7 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
   const install: Resource = {
     kind: 'command',
     name: 'ssh-host-key',
-    argv: ['/bin/sh', '-ec', INSTALL_HOST_KEY, 'sh', hostKeyAlias(setup.cluster, setup.service)],
+    argv: ['/bin/sh', '-ec', INSTALL_HOST_KEY, 'sh', hostKeyAlias(setup.cluster, setup.service), `${setup.replacesHostKey === true}`],
     completion: { creates: CERTIFICATE },
     rerunOn: [SERVICE_KEY, SOURCE_FILE],
     timeoutSeconds: 60,

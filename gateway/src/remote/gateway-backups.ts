@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { rename, stat } from 'node:fs/promises'
-import { GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
+import { GATEWAY_HOST_KEY, GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -78,6 +78,12 @@ export async function readBackup(deps: GatewayDeps, gateway: string): Promise<Ga
       hint: 'Run "muster up" on another linked computer, or delete the file.',
     },
   )
+}
+
+/** The part of this computer's backup that has a gateway's host key. @throws as `readBackup` */
+export async function readHostKeyFiles(deps: GatewayDeps, gateway: string): Promise<GatewayJob['hostKeyFiles']> {
+  const backup = await readBackup(deps, gateway)
+  return backup && Object.fromEntries(Object.entries(backup.files).filter(([path]) => path.startsWith(GATEWAY_HOST_KEY)))
 }
 
 /** Explains what restoring this computer's backup of a coordinator undoes. */

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
-import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
+import { GATEWAY_FORMAT, gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
 import {
   GATEWAY_PROGRAMS_FOLDER,
   type GatewaySetup,
@@ -371,6 +371,9 @@ async function install(
     run.step("Restoring the gateway from this computer's backup")
     if (server === undefined) deps.emit({ type: 'warning', message: await formatRestoreWarning(deps, setup.gateway) })
     status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, backup)
+  } else if (status.version === undefined && job.hostKeyFiles !== undefined) {
+    const request = { format: GATEWAY_FORMAT, files: job.hostKeyFiles }
+    status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, request)
   }
   // Saved before sshd switches to it.
   const lasting = status.hostKey === undefined ? lastingHostKeys(run.record()) : [status.hostKey]

@@ -28,7 +28,7 @@ import {
   type PendingConsoleRequest,
 } from '@muster/protocol/wire/clusters/consoles.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import type { ContextBundle, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ContextBundle, DesiredState, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -64,6 +64,8 @@ function reportOf(access: CloudAccess | undefined): CloudReport {
 export interface PlayedAgent extends AsyncDisposable {
   /** Context bundles received, newest last. */
   readonly bundles: readonly ContextBundle[]
+  /** The desired state that it has received last. */
+  state?: DesiredState
   /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
   outcome: 'configured' | 'failed'
   /** Whether the machines of stateful services report data on their disks. @default false */
@@ -103,6 +105,7 @@ export async function startFakeAgent(
     const { state: deployment } = verifyDeployment(signed, request.deployment)
     const isEnding = deployment.isEnding || !signed.clouds.some(({ agents }) => agents.some((one) => one.peer === peer))
     if (bundle !== undefined) bundles.push(await openBundle(party.identity, bundle))
+    agent.state = deployment
     holding.set(cluster, { cluster, revision, digest: digestText(request.deployment) })
     const machines = deployment.machines.flatMap(({ service, cloud, count }) => {
       if (cloud !== enrolled.name || isEnding) return []

@@ -32,7 +32,7 @@ export const STEPS: Steps<ClusterRig> = {
     async run(rig) {
       const { laptop } = rig
       await ssh(rig, 'lab', `sbatch --begin=now+1day --wrap true; sbatch --wrap 'touch last-job; sleep 1d'; ${waitFor('[ -e last-job ]')}`)
-      expect(await laptop.run('muster down --yes 2>&1')).toMatch(/2 jobs of ada will be canceled.*lab\.home/s)
+      expect(await laptop.run('muster down --yes 2>&1')).toMatch(/2 jobs of ada will be canceled.*lab has cost.*lab\.home/s)
       expect(await listCreated(rig)).toEqual(['volume cloud-a'])
     },
   },
@@ -44,7 +44,11 @@ export const STEPS: Steps<ClusterRig> = {
       const { site, laptop } = rig
       await shareHomeFolder(site)
       const up = () => laptop.run('muster up --home mounted --yes 2>&1')
-      expect((await Promise.all([up(), up()])).join()).not.toContain('The plan has changed')
+      const output = (await Promise.all([up(), up()])).join()
+      expect(output).not.toContain('The plan has changed')
+      expect(output).toContain('are still valid')
+      expect(await ssh(rig, 'emmy', 'id -un')).toBe('emmy')
+      expect(await laptop.run('muster cluster cost lab')).toContain('former-gateway')
       expect((await listCreated(rig)).filter((kind) => kind.startsWith('instance'))).toHaveLength(2)
       // This gateway cannot download Node.js.
       const progress = await laptop.run(

@@ -40,3 +40,6 @@ export type ClusterDayCosts = Static<typeof ClusterDayCosts>
 /** Daily costs as returned by `GET /clusters/{id}/costs?since=DAY`, oldest first. */
 export const CloudDayCosts = Type.Object({ cloud: ClusterLabel, ...DayCosts.properties })
 export type CloudDayCosts = Static<typeof CloudDayCosts>
+
+/** What a cluster had cost in the month in which it was deleted and deployed again. */
+export const EarlierCosts = Type.Array(CloudDayCosts, { maxItems: 2048 })

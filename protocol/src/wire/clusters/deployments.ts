@@ -1,3 +1,4 @@
+import { EarlierCosts } from './costs.ts'
 import { type Static, Type } from 'typebox'
 import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { BastionRoute } from './bastion.ts'
@@ -121,6 +122,8 @@ export const DesiredState = Type.Object({
   deleteDataAtEnd: Type.Optional(Type.Boolean()),
   /** Absent if the cluster has never had a user. */
   roster: Type.Optional(Roster),
+  /** Each cloud's agent adds its part to what it counts itself. */
+  earlierCosts: Type.Optional(EarlierCosts),
 })
 export type DesiredState = Static<typeof DesiredState>
 
@@ -151,6 +154,10 @@ export const ContextBundle = Type.Object({
    * it.
    */
   seed: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' }),
+  /** The seed of the ssh host keys, if they are those of a deleted cluster. @default seed */
+  hostKeySeed: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' })),
+  /** Set if the host keys that a deleted cluster has left on the volumes must not be used. */
+  replacesHostKeys: Type.Optional(Type.Boolean()),
   /** Secrets that the owner has set, such as an API key, by name. They replace the derived ones. */
   secrets: Type.Optional(
     Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), SecretValue, { maxProperties: 64 }),

@@ -59,5 +59,7 @@ export const MachineSetup = Type.Object({
   sshRelays: Type.Optional(Type.Array(Ipv4Address, { maxItems: MAX_SSH_RELAYS })),
   /** The secret that its service's ssh host key is derived from, in hexadecimal. Absent if the cluster has no users. */
   hostKey: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
+  /** Whether that key also replaces the one that an earlier cluster has left on the machine's volume. */
+  replacesHostKey: Type.Optional(Type.Boolean()),
 })
 export type MachineSetup = Static<typeof MachineSetup>
