@@ -71,6 +71,7 @@ describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['trees'
         formerUsers: former,
         createsHomes: service === 'head',
         hostKey: hostKeySecret(seed, service).reveal(),
+        knownHosts: Object.keys(MACHINES).map((one) => ({ service: one, key: hostKeyOf(hostKeySecret(seed, one)).publicKey })),
       },
     }
     const text = readLibrary(`condor-${service}`)
@@ -123,6 +124,7 @@ describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['trees'
     ).toBe('head-0\n0\nada ada 700\n1')
     const script = 'hostname; sudo -n true 2> /dev/null || echo refused; ls ~ada 2> /dev/null || echo private'
     expect(await ssh('emmy', script, { host: 'worker-north-0.lab' })).toBe('worker-north-0\nrefused\nprivate')
+    expect(await ssh('emmy', 'ssh -n worker-north-0 ssh head-0 hostname')).toBe('head-0')
     expect(await apply(head, 'head')).toEqual({ outcome: 'unchanged', reasons: [] })
   })
 

@@ -1,3 +1,5 @@
+import { hostKeyOf } from '@muster/contexts/cluster/host-key.ts'
+import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
@@ -50,15 +52,26 @@ export function machineSetup(
 function userSetup(
   { roster, definition, bundle }: Pick<Deployment, 'roster' | 'definition' | 'bundle'>,
   service: string,
-): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey' | 'replacesHostKey'> {
+): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey' | 'knownHosts' | 'replacesHostKey'> {
   if (roster === undefined) return {}
   return {
     users: roster.users,
     formerUsers: roster.former,
     createsHomes: (findHomeCreator(definition) ?? service) === service,
     ...(bundle && { hostKey: hostKeySecret(hostKeySeedOf(bundle), service).reveal() }),
+    ...(bundle && definition.home && { knownHosts: knownHostsOf(bundle, definition) }),
     ...withoutUndefined({ replacesHostKey: bundle?.replacesHostKeys }),
   }
+}
+
+/** Deriving a public key is too slow to repeat for thousands of machines. Each deployment has its own bundle object. */
+const knownHostsCache = new WeakMap<ContextBundle, NonNullable<MachineSetup['knownHosts']>>()
+
+function knownHostsOf(bundle: ContextBundle, { services }: ClusterDefinition) {
+  const keyOf = (service: string) => hostKeyOf(hostKeySecret(hostKeySeedOf(bundle), service)).publicKey
+  const known = knownHostsCache.get(bundle) ?? services.map(({ name }) => ({ service: name, key: keyOf(name) }))
+  knownHostsCache.set(bundle, known)
+  return known
 }
 
 /** The service that creates the homes for all others. Undefined if each machine creates them. */

@@ -1,3 +1,4 @@
+import { CLUSTER_KEY, planSshClient } from './ssh-client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { USERS_GROUP } from '@muster/protocol/wire/clusters/users.ts'
@@ -36,7 +37,7 @@ HostCertificate ${CERTIFICATE}
 MaxStartups 100:30:200
 # The cluster's keys are outside the home, where root cannot write, and work while its server is away.
 Match Group ${USERS_GROUP.name}
-  AuthorizedKeysFile ${KEYS_FOLDER}/%u .ssh/authorized_keys
+  AuthorizedKeysFile ${KEYS_FOLDER}/%u .ssh/authorized_keys ${CLUSTER_KEY}.pub
   # A client first offers the other keys in its agent.
   MaxAuthTries 30
 `
@@ -112,6 +113,7 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
     ),
     install,
     textFile(CONFIG, CONFIG_TEXT, [addressOf(install)]),
+    ...planSshClient(setup),
     ...planRelays(setup, addressOf(install)),
     // It is late, because the context's own changes to sshd are merged into this step.
     {

@@ -1,3 +1,4 @@
+import { BastionHostKey } from './bastion.ts'
 import { type Static, Type } from 'typebox'
 import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
@@ -59,6 +60,8 @@ export const MachineSetup = Type.Object({
   sshRelays: Type.Optional(Type.Array(Ipv4Address, { maxItems: MAX_SSH_RELAYS })),
   /** The secret that its service's ssh host key is derived from, in hexadecimal. Absent if the cluster has no users. */
   hostKey: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
+  /** The public host keys of all services. Absent without a shared home. */
+  knownHosts: Type.Optional(Type.Array(Type.Object({ service: ClusterLabel, key: BastionHostKey }), { maxItems: 64 })),
   /** Whether that key also replaces the one that an earlier cluster has left on the machine's volume. */
   replacesHostKey: Type.Optional(Type.Boolean()),
 })
