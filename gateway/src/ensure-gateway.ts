@@ -144,7 +144,7 @@ async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl
   }
   const client = await device.openClient(api)
   if (!client.isLinked()) {
-    throw new OperationError('not-allowed', 'The gateway is running, but this computer is not linked to your account', {
+    throw new OperationError('not-allowed', 'The gateway is running. One step remains: this computer is not linked to your account', {
       hint: 'Run "muster device link", or "muster device import FILE". If you have lost all linked devices and have no such file, run "muster device reset".',
     })
   }

@@ -284,3 +284,11 @@ test('host keys survive down and up, unless a device has been removed or new sec
   expect(await survives(down, removeDevice('two'), up)).toBe(false)
   expect(await survives(down, [...up, '--new-secrets'])).toBe(false)
 })
+
+test('adding a user names the monthly maximum, and how to set a budget', async () => {
+  define('', 'users: []')
+  await succeed(tryUp())
+  expect(await succeed(muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait'))).toMatch(
+    /7\.30 EUR a month.*currency: EUR, per: month/s,
+  )
+})

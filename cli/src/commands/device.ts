@@ -1,3 +1,6 @@
+import { listGatewaysOf } from '@muster/gateway/access/gateway-records.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { formatReviewedList, type ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
 import {
   admitClient,
@@ -342,15 +345,30 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   await confirmOrFail(deps, options, 'Replace the list of devices?')
   await inConfirmedSession(deps, options, 'replace your list of devices', (api) => client.reset(api, signal))
   const pin = formatKeyringPin(client.keyring())
-  terminal.print(`The list was replaced. Except on your gateways, cloud agents and machines still trust the devices that they knew.
-
-On the host of each cloud agent:  muster-cloud-agent trust ${pin}
-Then, for each cluster:           muster up FILE --force
-For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)
-On each paired machine:           muster-agent pair --add`)
+  terminal.print(['The list was replaced. What remains to be done:', ...(await listResetSteps(deps, client, pin))].join('\n'))
   await trustOnGateways(gatewayDeps(deps), client)
   terminal.printJson({ isKnown: true, pin })
   return EXIT.done
+}
+
+/** The steps that apply to this account. What its token may not list is assumed to exist. */
+async function listResetSteps(deps: CliDeps, { api }: OwnerClient, pin: string): Promise<readonly string[]> {
+  const call = { signal: deps.signal }
+  const unknown = (error: unknown) => {
+    if (!(error instanceof ApiError)) throw error
+    return undefined
+  }
+  const clouds = await allItems((page) => api.clouds.list(page), call).catch(unknown)
+  const machines = await api.machines.list(call).catch(unknown)
+  const gateways = await listGatewaysOf(deps, api.baseUrl)
+  const hasOtherAgent = clouds?.some(({ gateway }) => !gateways.some(({ id }) => id === gateway?.id)) ?? true
+  const isSharing = clouds?.some(({ owner, report }) => owner === undefined && (report?.access ?? 0) > 0) ?? true
+  return [
+    hasOtherAgent && `  On the host of each cloud agent:  muster-cloud-agent trust ${pin}`,
+    '  For each cluster:                 muster up FILE --force',
+    isSharing && '  For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)',
+    machines?.items.length !== 0 && '  On each paired machine:           muster-agent pair --add',
+  ].filter((step) => step !== false)
 }
 
 function reportLinked({ terminal }: CliDeps): ExitCode {

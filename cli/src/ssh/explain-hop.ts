@@ -21,7 +21,9 @@ const MOVE_INCLUDE =
   "Move Muster's Include line to the top of ~/.ssh/config: the settings above it override the cluster's. "
 /** An invited user can neither see nor repair the cluster. */
 export const INVITED_HINT =
-  'Check your network, and that your key is unlocked (ssh-add). Then ask the cluster\'s owner: after "muster down" and "muster up", you need a new invitation.'
+  'Check your network, and that your key is unlocked (ssh-add). Then ask the cluster\'s owner: after "muster down" and "muster up", you may need a new invitation.'
+const INVITED_GATEWAY_HINT =
+  'If your network works, the gateway may be down, and then sends no alert: tell the cluster\'s owner, who can repair it with "muster up". If its address has changed, you need a new invitation.'
 
 /** Options of ssh for a login that depends on nothing else, and shows the errors of every hop. */
 export const PROBE_OPTIONS = [
@@ -51,9 +53,9 @@ export async function explainHop(home: string, host: string, errors: string): Pr
   const first = !isPassing && (await hasEarlierSettings(config)) ? MOVE_INCLUDE : ''
   const isDirect = !(await hasGateway(home, host))
   const invited = await isInvited(home, host)
-  const failure = (message: string, hint: string) => ({
+  const failure = (message: string, hint: string, invitedHint = INVITED_HINT) => ({
     message,
-    hint: first + (invited ? INVITED_HINT : hint),
+    hint: first + (invited ? invitedHint : hint),
     isPassing,
   })
   if (reason.startsWith(FROM_GATEWAY)) {
@@ -86,5 +88,6 @@ export async function explainHop(home: string, host: string, errors: string): Pr
   return failure(
     `Cannot reach the gateway of ${host}: ${reason}`,
     'Check your network, and that --ssh-from includes your address. A private address may need a VPN or a ProxyJump. If the gateway is down, "muster up" repairs it.',
+    INVITED_GATEWAY_HINT,
   )
 }

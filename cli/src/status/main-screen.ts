@@ -144,6 +144,7 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
     ['this month', withAge(formatMonth(spending), staleSince)],
     ['by person', formatPeople(overview)],
     ['budget', budget && formatBudgetStatusWithUsage(budget.limit, budget.used, deps.clock.now())],
+    ...formatBackups(summary).map((text) => ['backups', printable(text)] as const),
     ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${outcome}`],
     ['version', running && formatVersions(running)],
     ...images.map((image) => ['image', printable(image)] as const),
@@ -153,6 +154,20 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
       return [`in ${printable(cloud.name)}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince)] as const
     }),
   ])
+}
+
+/** One line for each volume. A machine that sleeps reports nothing. */
+function formatBackups({ cluster, status }: Summary): readonly string[] {
+  return cluster.definition.services.flatMap(({ name: service, volumes = [] }) => {
+    const reports = (status?.machines ?? [])
+      .flatMap((machine) => (machine.service === service ? machine.conditions : []))
+      .filter(({ type }) => type === 'backup-scheduled' || type === 'backup-failing')
+    return volumes.map(({ name, backup }) => {
+      if (backup === undefined) return `none of the volume ${name}. To get them, add "backup" to it in the definition`
+      const report = reports.find(({ message }) => message.includes(`volume ${name} `))
+      return report?.message ?? `scheduled for the volume ${name}, to ${backup.repository}`
+    })
+  })
 }
 
 function formatPeople({ name, jobs }: ClusterOverview): string | undefined {

@@ -24,8 +24,8 @@ export function formatAccessReview({
     ...(home?.share === undefined ? [] : [`/home is stored on ${home.share}.`]),
     ...services
       .flatMap(({ volumes = [] }) => volumes)
-      .flatMap(({ name, backup }) =>
-        backup === undefined ? [] : `The volume ${name} is backed up to ${backup.repository}.`,
+      .map(({ name, backup }) =>
+        backup === undefined ? `The volume ${name} has no backups.` : `The volume ${name} is backed up to ${backup.repository}.`,
       ),
     ...(mirrors === undefined ? [] : [`Mirrors for the jobs' software: ${formatMirrors(mirrors)}.`]),
     ...(packages.length === 0 ? [] : [`Packages on all machines: ${packages.join(', ')}.`]),

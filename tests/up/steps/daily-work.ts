@@ -39,6 +39,8 @@ export const STEPS: Steps<ClusterRig> = {
       const progress = await laptop.run(`muster up --cloud cloud-a --set host_port=${NEAR_PORT} --yes 2>&1`)
       expect(progress).toMatch(/Downloading Node.js on the gateway.*lab is up/s)
       expect(progress).not.toContain('with Node.js')
+      expect(progress).toContain('The volume home has no backups')
+      expect(await laptop.run('muster status')).toMatch(/backups:? +none of the volume home/)
       expect(
         await ssh(rig, 'lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u'),
       ).toBe('ada head-0 debian 13\n0')

@@ -1,3 +1,6 @@
+import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
+import { formatHourlyCost } from '@muster/clusters/costs/format-costs.ts'
+import { formatBudget } from '@muster/clusters/costs/budget.ts'
 import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { freeUid } from '@muster/clusters/definition/validate-users.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
@@ -228,7 +231,25 @@ async function addUsers(
   })
   await report(deps, source, { revision, outcome, isWaiting: flags.wait, json: { users, invitations } })
   if (invitations !== undefined) printInvitations(deps, source, invitations)
+  const hasNewUser = names.some((added) => !source.roster.users.some((one) => one.name === added))
+  if (hasNewUser && source.control !== undefined) await noteSpendingLimit(deps, source.control)
   return EXIT.done
+}
+
+/** Any user's jobs can keep all workers running, at the owner's expense. */
+async function noteSpendingLimit({ terminal, clock }: CliDeps, control: ClusterControl): Promise<void> {
+  const [overview, gateways] = await Promise.all([control.overview(), control.gateways()])
+  const { ceiling, budget, now } = withGatewayCosts(overview.spending, gateways, clock.now())
+  const { prices, unpriced } = ceiling ?? now
+  const example = prices.length === 1 && unpriced === 0 ? `amount: 200, currency: ${prices[0]?.currency}` : 'coreHours: 5000'
+  terminal.note(`\nAt full size, the cost of ${control.cluster.name} is ${printable(formatHourlyCost(ceiling))}.`)
+  terminal.note(
+    printable(
+      budget === undefined
+        ? `It has no budget. To set one, add a line such as "budget: { ${example}, per: month }" to its file, and run "muster up".`
+        : `No workers are launched once its budget of ${formatBudget(budget.limit)} is spent.`,
+    ),
+  )
 }
 
 async function removeUser(deps: CliDeps, source: NamedUsers, name: string, flags: RemoveFlags): Promise<ExitCode> {
