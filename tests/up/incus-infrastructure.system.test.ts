@@ -93,9 +93,11 @@ describe('on a real LXD', { tags: ['lxd-clouds'], timeout: 600_000 }, () => {
     expect(await site.inventory()).toEqual(before)
 
     const gateway = await startGateway(account, 1)
-    const issue = async () =>
-      (await infrastructure.issueCredential(SPEC, gateway.instance, signal)).files['client.pem']?.reveal() ?? ''
-    const [earlier, pem] = [await issue(), await issue()]
+    const issue = () => infrastructure.issueCredential(SPEC, gateway.instance, signal)
+    const issued = [await issue(), await issue()] as const
+    const [earlier = '', pem = ''] = issued.map(({ files }) => files['client.pem']?.reveal())
+    expect(await open('cloud-b', earlier).cloud().list(signal)).toHaveLength(1)
+    await issued[1].revokeEarlier?.(signal)
     expect(await open('cloud-b', pem).cloud().list(signal)).toHaveLength(1)
     await expect(open('cloud-a', pem).cloud().list(signal)).rejects.toMatchObject({ code: 'denied' })
     await expect(open('cloud-b', earlier).cloud().list(signal)).rejects.toMatchObject({ code: 'auth' })

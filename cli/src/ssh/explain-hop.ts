@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { hasEarlierSettings, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
-import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
+import { crowdedAddressHint, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { isInvited } from './invitation.ts'
 
 /** Why a login has failed. */
@@ -85,9 +85,10 @@ export async function explainHop(home: string, host: string, errors: string): Pr
       `If the cluster was created again, run: muster cluster ssh-config ${host}`,
     )
   }
-  return failure(
+  const unreachable = failure(
     `Cannot reach the gateway of ${host}: ${reason}`,
     'Check your network, and that --ssh-from includes your address. A private address may need a VPN or a ProxyJump. If the gateway is down, "muster up" repairs it.',
     INVITED_GATEWAY_HINT,
   )
+  return { ...unreachable, hint: unreachable.hint + crowdedAddressHint(reason) }
 }

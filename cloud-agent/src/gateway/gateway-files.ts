@@ -1,3 +1,4 @@
+import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import {
   type CredentialUse,
   GATEWAY_COORDINATOR_CONFIG,
@@ -156,16 +157,19 @@ ReadWritePaths=${folder}
 `
 }
 
-/** In /proc/net/tcp, 0016 is the ssh port, and the state 01 is "established". */
+const IS_REBOOT_OVERDUE = `find ${REBOOT_REQUIRED} -mmin +${REBOOT_DEADLINE_DAYS * 24 * 60} | grep -q .`
+
+/** Only authenticated connections count. Until then, the titles of sshd's processes end in "[priv]" or "[net]". */
 const REBOOT_UNIT = `${HEADER}[Unit]
-Description=Reboot for security updates, unless the gateway has workers or, before the deadline, connections
+Description=Reboot for security updates, unless the gateway has workers or, before the deadline, logins
 ConditionPathExists=${REBOOT_REQUIRED}
 ConditionPathExists=!${UPDATES_RUNNING}
 
 [Service]
 Type=oneshot
 ExecCondition=/bin/sh -c 'find ${ON_VOLUME.agent}/${IDLE_FILE} -mmin -2 2>/dev/null | grep -q .'
-ExecCondition=/bin/sh -c 'find ${REBOOT_REQUIRED} -mmin +${REBOOT_DEADLINE_DAYS * 24 * 60} | grep -q . || ! grep -qsE ":0016 [0-9A-F:]+ 01 " /proc/net/tcp /proc/net/tcp6'
+ExecCondition=/bin/sh -c '${IS_REBOOT_OVERDUE} || ! pgrep --euid ${BASTION_USER} --full ${RELAY_SCRIPT}'
+ExecCondition=/bin/sh -c '${IS_REBOOT_OVERDUE} || ! pgrep --euid root --full --exact "sshd(-session)?: root(@.*)? *"'
 ExecStart=systemctl --no-block reboot
 `
 

@@ -29,6 +29,14 @@ export function resourceName(gateway: string, part?: string): string {
   return part === undefined ? `muster-${gateway}` : `muster-${gateway}-${part}`
 }
 
+/** A name for a gateway's new credential. Clouds refuse the name of an earlier one that still exists. */
+export function credentialName(gateway: string, earlier: readonly { readonly name: string }[]): string {
+  for (let number = 1; ; number += 1) {
+    const name = resourceName(gateway, number === 1 ? undefined : `${number}`)
+    if (!earlier.some((one) => one.name === name)) return name
+  }
+}
+
 /** Returns the gateway's ID in a name from `resourceName`, or undefined for any other name. */
 export function gatewayInName(name: string): string | undefined {
   return /^muster-(gw[0-9a-f]{10})(-|$)/.exec(name)?.[1]

@@ -28,7 +28,7 @@ DisableForwarding no
 MaxAuthTries 30
 MaxStartups 100:30:150
 PerSourceMaxStartups 25
-LoginGraceTime 60
+LoginGraceTime 30
 `
 
 /** A program on a gateway. Its systemd unit and its Unix user have the same name. */

@@ -62,7 +62,7 @@ export interface Infrastructure {
   /** Makes the gateway's running instance reachable. A rebuilt gateway keeps an address that is not the instance's own. */
   expose(spec: InfrastructureSpec, instance: string, signal: AbortSignal): Promise<GatewayAddresses>
   /**
-   * Issues the credential of the gateway's agent, which replaces any earlier one of this gateway.
+   * Issues the credential of the gateway's agent. Earlier ones stay valid until its `revokeEarlier` is called.
    *
    * @throws {CloudError} denied - only the user's own credential would work, and `spec.mayCopyCredential` is false
    */
@@ -160,6 +160,8 @@ export interface AgentCredential {
   readonly settings: DriverSettings
   /** Whether the metadata service hands out the credential, so that other users of the gateway must not reach it. */
   readonly isFromMetadata?: boolean
+  /** Revokes the gateway's other credentials. Call it once the agent works with this one. It can be repeated. */
+  revokeEarlier?(signal: AbortSignal): Promise<void>
 }
 
 /** A resource that was created for a gateway. */

@@ -12,6 +12,7 @@ import {
   InstallResult,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import {
+  type AgentCredential,
   GATEWAY_PORTS,
   type GatewayAddresses,
   type InfrastructureSpec,
@@ -335,12 +336,10 @@ async function install(
   server: string | undefined,
 ): Promise<GatewayStatus> {
   const { deps, job } = run
+  let newest: AgentCredential | undefined
   const issueCredential = async (): Promise<NonNullable<InstallRequest['credential']>> => {
-    const { files, settings, isFromMetadata } = await job.infrastructure.issueCredential(
-      job.spec,
-      instance,
-      deps.signal,
-    )
+    newest = await job.infrastructure.issueCredential(job.spec, instance, deps.signal)
+    const { files, settings, isFromMetadata } = newest
     const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
     return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
   }
@@ -357,7 +356,7 @@ async function install(
   const prepareInCloud = async () => {
     const access = await attachVolume(run, cloud, volume.id, instance)
     if (launch?.hostKey === undefined) return { access, credential: undefined }
-    // A new instance gets a new credential, which also revokes its predecessor's. If that is denied, the stored one may do.
+    // A new instance gets a new credential. If that is denied, the stored one may do.
     return { access, credential: await issueIfAllowed() }
   }
   const [{ access, credential }] = await Promise.all([prepareInCloud(), isOwnBuild && copyPrograms(run, programs)])
@@ -391,12 +390,13 @@ async function install(
 
   const send = (request: InstallRequest) =>
     callGateway(deps, run.record(), [agent, 'gateway', 'install'], InstallResult, request)
-  // Replaced only now, because that revokes the one that the running agent uses.
   const issued = credential ?? (isExpiring ? await issueIfAllowed() : undefined)
   if ((await send({ setup, ...withoutUndefined({ credential: issued }) })).needsCredential) {
     run.step('Issuing a credential for the gateway')
     await send({ setup, credential: await issueCredential() })
   }
+  // Only now, so that a failure above leaves an agent that can still delete its workers.
+  await withRetries(deps, async (signal) => await newest?.revokeEarlier?.(signal))
   const { hostKey: _, ...launched } = launch ?? { hostKey: undefined }
   await run.save({ hostKeys: lasting, launch: 'generation' in launched ? launched : undefined })
   return status

@@ -189,7 +189,8 @@ function openLaptop(
         owner: 'ada@laptop',
       }
       const record = await withRemoteHost({ ...deps, signal }, job, () => readGatewayRecord(deps, gateway))
-      await job.infrastructure.issueCredential(job.spec, record?.launch?.id ?? '', signal)
+      const credential = await job.infrastructure.issueCredential(job.spec, record?.launch?.id ?? '', signal)
+      await credential.revokeEarlier?.(signal)
       return record
     },
     async down(signal = NEVER, gateway = OWN) {

@@ -4,7 +4,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import { gatewayInName, resourceName } from '../../cloud/gateway-names.ts'
+import { credentialName, gatewayInName } from '../../cloud/gateway-names.ts'
 import {
   type AgentCredential,
   GATEWAY_CREDENTIALS_FOLDER,
@@ -46,7 +46,7 @@ export async function listAgentCertificates(
 }
 
 /**
- * Adds a new certificate for the project to the server's trust store, and removes the gateway's earlier ones. A client
+ * Adds a new certificate for the project to the server's trust store. A client
  * that may not do so hands on its own.
  *
  * @throws {CloudError} denied - that needs the user's consent, or there is no certificate to hand on
@@ -65,16 +65,20 @@ export async function issueAgentCredential(
       hint: "Agree to copying your own certificate to the gateway, or use an administrator's.",
     })
   }
-  const name = resourceName(spec.gateway)
-  const earlier = await listAgentCertificates(client, settings.project, signal)
-  // Recent releases of LXD refuse a second certificate with the same name.
-  for (const { id } of earlier.filter(({ gateway }) => gateway === spec.gateway))
-    await client.run({ method: 'DELETE', path: `/certificates/${id}` }, signal)
+  const listOwn = async (until: AbortSignal) =>
+    (await listAgentCertificates(client, settings.project, until)).filter(({ gateway }) => gateway === spec.gateway)
+  const name = credentialName(spec.gateway, await listOwn(signal))
   const { cert, key } = createSelfSignedCertificate(name)
   const encoded = new X509Certificate(cert).raw.toString('base64')
   const body = { type: 'client', name, certificate: encoded, restricted: true, projects: [settings.project] }
   await client.run({ method: 'POST', path: '/certificates', body, isRepeatable: false }, signal)
-  return await credentialOf(`${cert}\n${key.reveal()}`, server, settings)
+  return {
+    ...(await credentialOf(`${cert}\n${key.reveal()}`, server, settings)),
+    async revokeEarlier(later) {
+      for (const { id } of (await listOwn(later)).filter((one) => one.name !== name))
+        await client.run({ method: 'DELETE', path: `/certificates/${id}` }, later)
+    },
+  }
 }
 
 /** The agent verifies the server as this computer does. Without a certificate authority, it pins the certificate. */

@@ -52,7 +52,7 @@ export function canIssueToken(user: XmlElement, gateway: string, now: number): b
 }
 
 /**
- * Replaces a gateway's token.
+ * Issues another token for a gateway.
  *
  * @param current - the token that the client signs in with. The new one is restricted to the same group
  * @returns `user:token`, or undefined if the cloud issues no token that lasts
@@ -63,22 +63,25 @@ export async function issueToken(
   current: LoginToken | undefined,
   signal: AbortSignal,
 ): Promise<Secret | undefined> {
-  const name = textAt(await readUser(client, signal), 'NAME') ?? ''
-  await revokeTokens(client, gateway, signal)
+  const user = await readUser(client, signal)
+  const name = textAt(user, 'NAME') ?? ''
+  // At the limit, the earlier token has to go first.
+  if (tokensOf(user).length >= MAX_TOKENS) await revokeTokens(client, gateway, signal)
   const token = resourceName(gateway, randomBytes(20).toString('hex'))
   const parameters = [name, token, FOREVER, current?.group ?? ALL_GROUPS]
   const toleratedCodes = [NOT_AUTHORIZED, WRONG_STATE, BAD_PARAMETER]
   await client.call({ method: 'one.user.login', parameters, secrets: [token], toleratedCodes }, signal)
   // OpenNebula shortens the lifetime to its limit without saying so.
-  if (hasLastingToken(await readUser(client, signal), gateway)) return new Secret(`${name}:${token}`)
-  await revokeTokens(client, gateway, signal)
+  const issued = tokensOf(await readUser(client, signal)).find(({ text }) => text.reveal() === token)
+  if (issued !== undefined && !Number.isFinite(issued.expiresAt)) return new Secret(`${name}:${token}`)
+  await revokeTokens(client, gateway, signal, (text) => text.reveal() !== token)
   return undefined
 }
 
 /** Revokes the tokens of one gateway. */
-export async function revokeTokens(client: OpennebulaClient, gateway: string, signal: AbortSignal): Promise<void> {
+export async function revokeTokens(client: OpennebulaClient, gateway: string, signal: AbortSignal, isKept: (text: Secret) => boolean = () => false): Promise<void> {
   const user = await readUser(client, signal)
-  for (const { text } of tokensOf(user).filter((token) => token.gateway === gateway)) {
+  for (const { text } of tokensOf(user).filter((token) => token.gateway === gateway && !isKept(token.text))) {
     const parameters = [textAt(user, 'NAME') ?? '', text.reveal(), REVOKE, ALL_GROUPS]
     await client.call({ method: 'one.user.login', parameters, secrets: [text.reveal()] }, signal)
   }

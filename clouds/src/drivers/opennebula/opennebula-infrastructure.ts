@@ -103,7 +103,12 @@ export async function openOpennebulaInfrastructure(
     async issueCredential({ gateway, mayCopyCredential }, _instance, signal) {
       const user = await readUser(client, signal)
       const token = await issueToken(client, gateway, currentToken(user), signal)
-      if (token !== undefined) return await agentCredentialOf(token, settings.certificates)
+      if (token !== undefined) {
+        return {
+          ...(await agentCredentialOf(token, settings.certificates)),
+          revokeEarlier: (later) => revokeTokens(client, gateway, later, (text) => token.reveal().endsWith(`:${text.reveal()}`)),
+        }
+      }
       if (isSessionExpiring(user)) throw new CloudError('denied', ONLY_EXPIRING.message, { hint: ONLY_EXPIRING.hint })
       if (mayCopyCredential) return await agentCredentialOf(session, settings.certificates)
       throw new CloudError('denied', 'OpenNebula issues no lasting login token to this user (one.user.login)', {

@@ -3,7 +3,7 @@ import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { CloudError } from '../../../cloud/cloud-error.ts'
-import { gatewayInName, resourceName } from '../../../cloud/gateway-names.ts'
+import { credentialName, gatewayInName, resourceName } from '../../../cloud/gateway-names.ts'
 import type {
   AgentCredential,
   InfrastructurePlan,
@@ -89,7 +89,7 @@ export async function issueCredential(
 ): Promise<AgentCredential> {
   const credentials = { ...access.credentials, region: (await access.client.session(signal)).region || undefined }
   try {
-    return agentCredentialOf(await replaceCredential({ ...access, credentials }, spec.gateway, signal))
+    return await createCredential({ ...access, credentials }, spec.gateway, signal)
   } catch (cause) {
     if (!(cause instanceof CloudError && ['denied', 'invalid', 'auth', 'quota'].includes(cause.code))) throw cause
     const copied = LASTING[credentials.login.type]
@@ -99,18 +99,16 @@ export async function issueCredential(
   }
 }
 
-async function replaceCredential(
+async function createCredential(
   { client, credentials, http }: Access,
   gateway: string,
   signal: AbortSignal,
-): Promise<OpenstackCredentials> {
+): Promise<AgentCredential> {
   if (!(await mayIssue(client, signal))) throw new CloudError('denied', NOT_PERMITTED)
-  for (const earlier of await listCredentials(client, signal)) {
-    if (earlier.gateway === gateway) await deleteCredential(client, earlier, signal)
-  }
+  const earlier = (await listCredentials(client, signal)).filter((one) => one.gateway === gateway)
   const { region, roles } = await client.session(signal)
   const fields = {
-    name: resourceName(gateway),
+    name: credentialName(gateway, earlier),
     description: descriptionIn(region),
     unrestricted: false,
     expires_at: new Date(systemClock.now() + LIFETIME_MS).toISOString().replace(/\..*/, ''),
@@ -121,7 +119,12 @@ async function replaceCredential(
   const issued = { ...credentials, login: { type: 'application-credential', id, secret: new Secret(secret) } } as const
   // Keystone creates them even where its operators have not enabled this way to sign in.
   await createKeystone(issued, issued, http).session(undefined, signal)
-  return issued
+  return {
+    ...(await agentCredentialOf(issued)),
+    async revokeEarlier(later) {
+      for (const one of earlier) await deleteCredential(client, one, later)
+    },
+  }
 }
 
 /** The user's roles that the gateway gets. `reader` is listed, because older releases do not derive it from `member` here. */
