@@ -1,5 +1,5 @@
+import { mayBeSecretName } from '@muster/protocol/secret-names.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { findPrivatePieces, type PrivatePiece } from './private-pieces.ts'
 
 /** A private value in a cluster definition. */
@@ -29,7 +29,7 @@ export function findPrivateInDefinition({
 
 /** Finds parameter values whose names suggest a secret. */
 function secretParameters({ parameters = {} }: ClusterService): readonly Pick<PrivatePiece, 'kind'>[] {
-  const filled = Object.entries(parameters).filter(([name, value]) => isSecretName(name) && value !== '')
+  const filled = Object.entries(parameters).filter(([name, value]) => mayBeSecretName(name) && value !== '')
   return filled.map(() => ({ kind: 'secret' }))
 }
 

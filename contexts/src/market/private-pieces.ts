@@ -1,3 +1,5 @@
+import { SECRET_NAME } from '@muster/protocol/secret-names.ts'
+
 /** A range of a text that should not be made public. */
 export interface PrivatePiece {
   readonly kind: 'secret' | 'address'
@@ -17,7 +19,7 @@ interface Pattern {
 }
 
 /** Matches variable and option names that indicate a secret. */
-const SECRET_NAME = '(?:pass(?:word|wd|phrase)|secret|token|api_?key|credentials?)'
+const PRIVATE_NAME = `(?:${SECRET_NAME}|credentials?)`
 
 /** Detection patterns; the first match wins. Each starts with a rare prefix, to keep matching linear. */
 const PATTERNS: readonly Pattern[] = [
@@ -35,7 +37,7 @@ const PATTERNS: readonly Pattern[] = [
   {
     kind: 'secret',
     find: new RegExp(
-      `(?<![\\w$])(?<name>\\w{0,40}${SECRET_NAME}\\d{0,3})=(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>]{1,500}))`,
+      `(?<![\\w$])(?<name>\\w{0,40}${PRIVATE_NAME}\\d{0,3})=(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>]{1,500}))`,
       'dgi',
     ),
     name: 'secret',
@@ -43,7 +45,7 @@ const PATTERNS: readonly Pattern[] = [
   {
     kind: 'secret',
     find: new RegExp(
-      `(?<=\\s)--(?<name>[a-z-]{0,30}${SECRET_NAME})[= ]\\s{0,3}(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>-][^\\s'"\`;&|()<>]{0,500}))`,
+      `(?<=\\s)--(?<name>[a-z-]{0,30}${PRIVATE_NAME})[= ]\\s{0,3}(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>-][^\\s'"\`;&|()<>]{0,500}))`,
       'dgi',
     ),
     name: 'secret',
@@ -89,7 +91,7 @@ export function findPrivatePieces(text: string): readonly PrivatePiece[] {
 /** Derives a valid parameter name from a variable or option name. @param kind - appended unless the name implies it */
 export function parameterName(given: string | undefined, kind: string): string {
   const tokens = (given ?? '').toLowerCase().replace(/[^a-z0-9]+/g, '-')
-  const isImplied = tokens.includes(kind) || new RegExp(SECRET_NAME).test(tokens.replaceAll('-', '_'))
+  const isImplied = tokens.includes(kind) || new RegExp(PRIVATE_NAME).test(tokens.replaceAll('-', '_'))
   const name = isImplied || tokens === '' ? tokens || kind : `${tokens}-${kind}`
   return (
     name

@@ -1,6 +1,6 @@
+import { mayBeSecretName, SECRET_NAME } from '@muster/protocol/secret-names.ts'
 import { JOIN_SECTION } from '../join/join-section.ts'
 import { LITERAL_SECTIONS } from '../parameters/placeholder-forms.ts'
-import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { keyOf } from '../plugins/registry.ts'
 import { splitEntries } from '../sections/option-values.ts'
 import { SECRET_KEYS } from '../userdata/diagnostics/secret-keys.ts'
@@ -79,7 +79,7 @@ function piecesOf(section: string, option: Option): readonly PrivatePiece[] {
   const schema = keyOf(section, key)
   if (schema?.type === 'users') return passwordsOf(option)
   if (schema?.type === 'environment') return variablesOf(option)
-  const isSecret = schema?.isSecret === true || SECRET_KEYS.has(key) || /password|passwd|secret|token/.test(key)
+  const isSecret = schema?.isSecret === true || SECRET_KEYS.has(key) || new RegExp(SECRET_NAME).test(key)
   const isToken = section === JOIN_SECTION && key === 'join-token'
   if ((isSecret || isToken) && isFilled(value)) {
     return [{ kind: 'secret', from: 0, to: value.length, name: parameterName(key, 'secret') }]
@@ -111,7 +111,7 @@ function variablesOf(option: Option): readonly PrivatePiece[] {
     const start = span.start.offset - option.valueSpan.start.offset
     const [, head = '', name = '', value = ''] = /^(([^=]*)=\s*["']?)(.*?)["']?$/.exec(text) ?? []
     const at = start + head.length
-    if (isSecretName(name) && isFilled(value)) {
+    if (mayBeSecretName(name) && isFilled(value)) {
       return [{ kind: 'secret', from: at, to: at + value.length, name: parameterName(name, 'secret') }]
     }
     return findPrivatePieces(value).map((piece) => ({ ...piece, from: at + piece.from, to: at + piece.to }))

@@ -1,3 +1,4 @@
+import { mayBeSecretName } from '@muster/protocol/secret-names.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { JOIN_SECTION } from '../join/join-section.ts'
 import { findPrivatePieces } from '../market/private-pieces.ts'
@@ -6,7 +7,6 @@ import { NO_VALUES, type ParameterValues, withExamples } from '../parameters/fil
 import { replaceParameters } from '../parameters/references.ts'
 import { variableOf, variablesIn } from '../parameters/script-variables.ts'
 import { planContext } from '../plan/plan-context.ts'
-import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { keyOf } from '../plugins/registry.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { KeySchema } from '../sections/schema.ts'
@@ -195,7 +195,7 @@ function maskEntries(value: string, type: KeySchema['type']): string {
   if (type !== 'environment') return value
   const entries = value.split(',').map((entry) => {
     const at = entry.indexOf('=')
-    return at > 0 && isSecretName(entry.slice(0, at)) && !entry.startsWith('/', at + 1)
+    return at > 0 && mayBeSecretName(entry.slice(0, at)) && !entry.startsWith('/', at + 1)
       ? `${entry.slice(0, at)}=${MASK}`
       : entry
   })

@@ -1,3 +1,4 @@
+import { mayBeSecretName, SECRET_NAME } from '@muster/protocol/secret-names.ts'
 import { foldPath } from './inspect-file.ts'
 
 /* What looks like a credential, for everything that leaves a user's computer: jobs, shared folders and variables. */
@@ -57,18 +58,13 @@ const CONTENTS: readonly (readonly RegExp[])[] = [
 
 /** Whether a variable's name or value shows that it is a secret. */
 export function isSecretVariable(name: string, value = ''): boolean {
-  const isSecretName = /(^|_)(SECRET|PASSWORD|PASSWD|PASSPHRASE|TOKEN|(API|ACCESS|SECRET|PRIVATE)_?KEY(_BASE)?)$/i.test(
-    name,
-  )
+  const isSecretName = new RegExp(`(^|_)${SECRET_NAME}$`, 'i').test(name)
   return isSecretName || /:\/\/[^/\s:@]*:[^/\s@]+@/.test(value) || hasCredentialContent(value)
 }
 
-/** Part of a regular expression that finds a hint of a secret in the name of a variable, an option or a field. */
-export const SECRET_NAME_HINT = String.raw`pass(?:w(?:or)?d|phrase)?|[_-]pwd?|secret|token|authorization|_auth\b|cookie|(?:[_-]|api|access|secret|private|shared)key`
-
 /** Like `isSecretVariable`, but any doubt counts. It is for values that the user has not chosen to send. */
 export function mayBeSecretVariable(name: string, value: string): boolean {
-  return isSecretVariable(name, value) || new RegExp(`${SECRET_NAME_HINT}|(^|_)(PIN|T?OTP|PW|KEY)($|_)`, 'i').test(name)
+  return isSecretVariable(name, value) || mayBeSecretName(name)
 }
 
 /** Whether a relative path has the usual name of a credential, or of a folder with credentials. */

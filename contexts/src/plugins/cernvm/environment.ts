@@ -1,3 +1,4 @@
+import { mayBeSecretName } from '@muster/protocol/secret-names.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { quoteForShell } from '../../resources/shell-assignment.ts'
 import { splitEntries, unquote } from '../../sections/option-values.ts'
@@ -53,13 +54,8 @@ export function planEnvironment(variables: readonly Variable[], option: Option |
     // Unlike in the site file, an empty value is kept: the variable is set to the empty string.
     value: value === '' ? '' : quoteForShell(value),
     separator: '=',
-    ...(isSecretName(name) ? { isSecret: true } : {}),
+    ...(mayBeSecretName(name) ? { isSecret: true } : {}),
   }))
   const origin = { plugin: 'cernvm', span: option.valueSpan }
   return [{ kind: 'edit', path: PATH, edits, whenMissing: 'create', mode: 0o644, origin }]
-}
-
-/** Whether a variable name suggests a secret, whose value must be masked. */
-export function isSecretName(name: string): boolean {
-  return /PASS|SECRET|TOKEN|CREDENTIAL|KEY/i.test(name)
 }

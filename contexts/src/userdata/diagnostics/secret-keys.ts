@@ -1,3 +1,4 @@
+import { SECRET_NAME } from '@muster/protocol/secret-names.ts'
 import { suggest } from './suggest.ts'
 
 /**
@@ -26,8 +27,7 @@ export const SECRET_KEYS: ReadonlySet<string> = new Set([
 const MASK = '••••••'
 
 /** Matches the end of a YAML key whose value is secret, such as `hashed_passwd` or `rsa_private`. */
-export const SECRET_YAML_KEY =
-  /(?:passw(?:or)?d|passphrase|secret|token|_private|(?:secret|private|activation|validation)[_-]?key)$/i
+export const SECRET_YAML_KEY = new RegExp(`(?:${SECRET_NAME}|_private)$`, 'i')
 
 /** Masks the value in a line if its key is secret or a misspelling of a secret key. */
 export function maskSecretLine(line: string): string {
