@@ -144,9 +144,13 @@ async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl
   }
   const client = await device.openClient(api)
   if (!client.isLinked()) {
-    throw new OperationError('not-allowed', 'The gateway is running. One step remains: this computer is not linked to your account', {
-      hint: 'Run "muster device link", or "muster device import FILE". If you have lost all linked devices and have no such file, run "muster device reset".',
-    })
+    throw new OperationError(
+      'not-allowed',
+      'The gateway is running. One step remains: this computer is not linked to your account',
+      {
+        hint: 'Run "muster device link", or "muster device import FILE". If you have lost all linked devices and have no such file, run "muster device reset".',
+      },
+    )
   }
   await host.authorize?.(client)
   let cloud: Cloud

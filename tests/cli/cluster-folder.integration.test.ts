@@ -251,7 +251,10 @@ test("down cancels the jobs without ssh, and passes this month's costs on to the
   const money = [{ amount: 1.25, currency: 'EUR' }]
   const services = [{ service: 'head', seconds: 60, idleSeconds: 0, unpricedSeconds: 0, money }]
   const day = new Date().toISOString().slice(0, 10)
-  agent.costs = [{ day: '2020-01-31', services }, { day, services }]
+  agent.costs = [
+    { day: '2020-01-31', services },
+    { day, services },
+  ]
   define()
   await succeed(tryUp())
   expect(await succeed(muster('down', '--yes'))).toContain('lab has cost about 1.25 EUR this month.')
@@ -288,7 +291,7 @@ test('host keys survive down and up, unless a device has been removed or new sec
 test('adding a user names the monthly maximum, and how to set a budget', async () => {
   define('', 'users: []')
   await succeed(tryUp())
-  expect(await succeed(muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait'))).toMatch(
-    /7\.30 EUR a month.*currency: EUR, per: month/s,
-  )
+  expect(
+    await succeed(muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait')),
+  ).toMatch(/7\.30 EUR a month.*currency: EUR, per: month/s)
 })

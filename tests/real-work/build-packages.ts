@@ -1,5 +1,15 @@
 import { createHash } from 'node:crypto'
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chownSync,
+  cpSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { TOOL_PINS } from '@muster/contexts/distributions/tool-pins.ts'
 import { parse } from 'yaml'
@@ -24,6 +34,7 @@ const ENVIRONMENTS = [
   GUIDE_PACKAGES.python,
   GUIDE_PACKAGES.rule,
 ]
+const NOBODY = 65_534
 const PINNED = Object.values(TOOL_PINS.x86_64).flat().map(withoutHash)
 
 interface CondaPackage {
@@ -85,7 +96,8 @@ async function build(folder: string): Promise<void> {
 
 /** It uses the guide's Python, for which some of them are compiled. */
 async function downloadWheels(folder: string): Promise<void> {
-  const prefix = join(folder, 'python')
+  using work = mkdtempDisposableSync(join(tmpdir(), 'muster-wheels-'))
+  const [prefix, home] = [join(work.path, 'python'), join(work.path, 'home')]
   await micromamba(
     'create',
     '--yes',
@@ -94,9 +106,14 @@ async function downloadWheels(folder: string): Promise<void> {
     '--channel=conda-forge',
     ...GUIDE_PACKAGES.python,
   )
-  const pip = ['-m', 'pip', 'wheel', '--quiet', `--wheel-dir=${join(folder, 'wheels')}`, ...GUIDE_PACKAGES.wheels]
-  await outputOf(startProgram(join(prefix, 'bin/python'), pip))
-  rmSync(prefix, { recursive: true })
+  mkdirSync(home)
+  // Building a wheel runs its package's code, which must not be root.
+  const isRoot = process.getuid?.() === 0
+  if (isRoot) for (const path of [work.path, home]) chownSync(path, NOBODY, NOBODY)
+  const user = isRoot ? ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : []
+  const pip = [join(prefix, 'bin/python'), '-m', 'pip', 'wheel', '--quiet', '--no-cache-dir', ...GUIDE_PACKAGES.wheels]
+  await outputOf(startProgram('env', [...user, ...pip], { cwd: home }))
+  cpSync(home, join(folder, 'wheels'), { recursive: true })
   const links = readdirSync(join(folder, 'wheels')).map((name) => `<a href="${name}">${name}</a>\n`)
   writeFileSync(join(folder, 'wheels/index.html'), links.join(''))
 }

@@ -71,7 +71,10 @@ describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['trees'
         formerUsers: former,
         createsHomes: service === 'head',
         hostKey: hostKeySecret(seed, service).reveal(),
-        knownHosts: Object.keys(MACHINES).map((one) => ({ service: one, key: hostKeyOf(hostKeySecret(seed, one)).publicKey })),
+        knownHosts: Object.keys(MACHINES).map((one) => ({
+          service: one,
+          key: hostKeyOf(hostKeySecret(seed, one)).publicKey,
+        })),
       },
     }
     const text = readLibrary(`condor-${service}`)

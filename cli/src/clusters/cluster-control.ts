@@ -221,7 +221,12 @@ export async function openCluster(deps: CliDeps, reference: string, opened?: Api
 
     async terminate(forgottenClouds, deleteData, cancelsJobs) {
       const client = await openOwnerClient(deps, api)
-      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds, deleteData, cancelsJobs })
+      const { clouds } = await endDeployment(client, cluster, {
+        ...signing(),
+        forgotten: forgottenClouds,
+        deleteData,
+        cancelsJobs,
+      })
       for (const cloud of clouds) {
         if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
         const remaining = formatCount(cloud.machines.length, 'machine')

@@ -1,6 +1,3 @@
-import { listGatewaysOf } from '@muster/gateway/access/gateway-records.ts'
-import { allItems } from '@muster/protocol/api/paging.ts'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { formatReviewedList, type ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
 import {
   admitClient,
@@ -13,6 +10,9 @@ import {
   syncClusters,
 } from '@muster/clusters/deploy/sync-clusters.ts'
 import { revokeOnGateways, trustOnGateways } from '@muster/gateway/access/authorize-clients.ts'
+import { listGatewaysOf } from '@muster/gateway/access/gateway-records.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { createClientKey } from '@muster/protocol/orders/client-key.ts'
@@ -345,7 +345,9 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   await confirmOrFail(deps, options, 'Replace the list of devices?')
   await inConfirmedSession(deps, options, 'replace your list of devices', (api) => client.reset(api, signal))
   const pin = formatKeyringPin(client.keyring())
-  terminal.print(['The list was replaced. What remains to be done:', ...(await listResetSteps(deps, client, pin))].join('\n'))
+  terminal.print(
+    ['The list was replaced. What remains to be done:', ...(await listResetSteps(deps, client, pin))].join('\n'),
+  )
   await trustOnGateways(gatewayDeps(deps), client)
   terminal.printJson({ isKnown: true, pin })
   return EXIT.done
@@ -366,7 +368,8 @@ async function listResetSteps(deps: CliDeps, { api }: OwnerClient, pin: string):
   return [
     hasOtherAgent && `  On the host of each cloud agent:  muster-cloud-agent trust ${pin}`,
     '  For each cluster:                 muster up FILE --force',
-    isSharing && '  For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)',
+    isSharing &&
+      '  For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)',
     machines?.items.length !== 0 && '  On each paired machine:           muster-agent pair --add',
   ].filter((step) => step !== false)
 }

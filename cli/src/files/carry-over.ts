@@ -19,7 +19,9 @@ const CarryOver = Type.Object({
     Type.Object({
       since: DeviceEpoch,
       isRevoked: Type.Optional(Type.Boolean()),
-      kept: Type.Optional(Type.Object({ seed: Type.String(), clouds: Type.Array(Type.String()), route: Type.String() })),
+      kept: Type.Optional(
+        Type.Object({ seed: Type.String(), clouds: Type.Array(Type.String()), route: Type.String() }),
+      ),
     }),
   ),
   /** The same by gateway ID. */

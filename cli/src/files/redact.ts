@@ -1,5 +1,5 @@
-import { SECRET_NAME_HINT } from '@muster/protocol/secret-names.ts'
 import { stripVTControlCharacters } from 'node:util'
+import { SECRET_NAME_HINT } from '@muster/protocol/secret-names.ts'
 import { mayBeSecretVariable } from '@muster/runtime/workstation/credential-patterns.ts'
 
 const MASK = '[hidden]'
@@ -9,7 +9,10 @@ const MIN_SECRET_CHARS = 6
 /** What each pattern matches is masked, except for its first group. */
 const PATTERNS = [
   /()-----BEGIN [A-Z ]*PRIVATE KEY[\s\S]*?(?:PRIVATE KEY(?: BLOCK)?-----|$)/g,
-  new RegExp(`((?:${SECRET_NAME_HINT})(?:[_\\d]\\w{0,30})?\\\\?["']?[ \\t]{0,40}[:=] ?)(?:"(?:[^"\\\\\\n]|\\\\.)*"|.+)`, 'gi'),
+  new RegExp(
+    `((?:${SECRET_NAME_HINT})(?:[_\\d]\\w{0,30})?\\\\?["']?[ \\t]{0,40}[:=] ?)(?:"(?:[^"\\\\\\n]|\\\\.)*"|.+)`,
+    'gi',
+  ),
   new RegExp(`(--[\\w-]{0,30}(?:${SECRET_NAME_HINT}) |Bearer )\\S+`, 'gi'),
   /(:\/\/)[^\s/]{1,500}(?=@)/g,
   /(:\/\/[^\s?"]{1,500}\?)[^\s"]+/g,

@@ -157,10 +157,11 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
 }
 
 /** One line for each volume. A machine that sleeps reports nothing. */
-function formatBackups({ cluster, status }: Summary): readonly string[] {
+function formatBackups({ cluster, deployment }: Summary): readonly string[] {
   return cluster.definition.services.flatMap(({ name: service, volumes = [] }) => {
-    const reports = (status?.machines ?? [])
-      .flatMap((machine) => (machine.service === service ? machine.conditions : []))
+    const reports = (deployment?.clouds ?? [])
+      .flatMap(({ machines }) => machines)
+      .flatMap((machine) => (machine.service === service ? (machine.conditions ?? []) : []))
       .filter(({ type }) => type === 'backup-scheduled' || type === 'backup-failing')
     return volumes.map(({ name, backup }) => {
       if (backup === undefined) return `none of the volume ${name}. To get them, add "backup" to it in the definition`

@@ -1,6 +1,3 @@
-import { recordHostKeys, routeOf } from './kept-host-keys.ts'
-import { openCluster } from '../clusters/cluster-control.ts'
-import { hasRemovable } from '@muster/gateway/inventory.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { workerLimit } from '@muster/clusters/definition/surge.ts'
@@ -8,6 +5,7 @@ import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change
 import { definitionChanges, digestDefinition, termsOf } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { planGateway } from '@muster/clusters/planning/plan-gateways.ts'
+import { hasRemovable } from '@muster/gateway/inventory.ts'
 import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -16,6 +14,7 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isAbort } from '../cli-error.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { reportStarted, type StartedDeployment, signDraft } from '../clusters/deploy.ts'
 import { draftJson } from '../clusters/format-deployment.ts'
@@ -32,6 +31,7 @@ import { reportError } from '../terminal/report-error.ts'
 import { approveGateways, approvePlan, requireFeasible, requireYes } from './approve-plan.ts'
 import { saveDefinition } from './definition.ts'
 import { saveNewKey } from './deployer.ts'
+import { recordHostKeys, routeOf } from './kept-host-keys.ts'
 import { createPlanner, type Planner, type UpPlan } from './plan.ts'
 import { printRole } from './print-role.ts'
 import { type Proposal, propose, readyServer, type UpFlags } from './propose.ts'
@@ -153,7 +153,9 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
       try {
         const started = await signDraft(deps, client, draft, { ...approval, contents })
         await remember(deps, proposal, draft, started.cluster.id)
-        const gateways = proposal.clouds.map(({ target }) => [target.choices.gateway, !hasRemovable(target.inventory)] as const)
+        const gateways = proposal.clouds.map(
+          ({ target }) => [target.choices.gateway, !hasRemovable(target.inventory)] as const,
+        )
         await recordHostKeys(deps, client, draft, new Map(gateways))
         return { deps, proposal, flags, step, draft, started, invitedRoute }
       } catch (error) {

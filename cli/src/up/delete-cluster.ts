@@ -72,7 +72,12 @@ export async function terminateMachines(
     deleteData,
     lost,
     cancelsJobs,
-  }: { readonly before: Deployment; readonly lost: readonly string[]; readonly deleteData: ClusterSlot[]; readonly cancelsJobs: boolean },
+  }: {
+    readonly before: Deployment
+    readonly lost: readonly string[]
+    readonly deleteData: ClusterSlot[]
+    readonly cancelsJobs: boolean
+  },
   options: DeleteOptions,
 ): Promise<readonly CloudVolume[]> {
   const { cluster } = control

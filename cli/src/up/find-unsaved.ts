@@ -134,11 +134,7 @@ function outline(definition: ClusterDefinition): ClusterDefinition {
 }
 
 /** Lists the users that a plain `muster up` of this text would not bring back as they are. */
-function addUsers(
-  text: string,
-  roster: Roster | undefined,
-  listed: readonly ClusterUser[],
-): string {
+function addUsers(text: string, roster: Roster | undefined, listed: readonly ClusterUser[]): string {
   if (roster === undefined) return text
   const definition = parseDefinition(text)
   // A file whose edits would be refused must not keep the cluster from being removed.

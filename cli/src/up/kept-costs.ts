@@ -3,6 +3,8 @@ import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
 import { costOverview } from '@muster/clusters/costs/format-costs.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { gatewayDays } from '@muster/clusters/overview/gateways.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { ClusterControl } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadCarryOver, saveCarryOver } from '../files/carry-over.ts'
@@ -14,13 +16,26 @@ import { entryOf } from '../files/up-state.ts'
  * @param removed - the IDs of the gateways that go with it
  * @returns their sum; undefined if nothing was recorded
  */
-export async function keepCosts(deps: CliDeps, control: ClusterControl, removed: readonly string[]): Promise<CostSum | undefined> {
+export async function keepCosts(
+  deps: CliDeps,
+  control: ClusterControl,
+  removed: readonly string[],
+): Promise<CostSum | undefined> {
   const { id, name, owner } = control.cluster
   const now = deps.clock.now()
   const month = firstDayOf({ per: 'month' }, now)
-  const [own, gateways] = await Promise.all([control.costs(month), control.gateways()])
-  if (own.days.length === 0) return undefined
-  const ofGateways = gatewayDays(gateways.filter((one) => removed.includes(one.id)), month, now).map((day) => ({
+  const [own, gateways = []] = await Promise.all([control.costs(month), control.gateways()]).catch((error: unknown) => {
+    // What is left of the cluster must be removed anyway.
+    if (!(error instanceof CodedError)) throw error
+    deps.terminal.warn(printable(`the spending of ${name} is not kept. ${error.message}`))
+    return []
+  })
+  if (own === undefined || own.days.length === 0) return undefined
+  const ofGateways = gatewayDays(
+    gateways.filter((one) => removed.includes(one.id)),
+    month,
+    now,
+  ).map((day) => ({
     ...day,
     services: day.services.map((costs) => ({ ...costs, service: FORMER_GATEWAY })),
   }))

@@ -1,9 +1,9 @@
-import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { hostKeySeedOf } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { type BundleContents, openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { findLogins } from '@muster/clusters/status/logins.ts'
 import { readHostKeyFiles } from '@muster/gateway/remote/gateway-backups.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -76,7 +76,12 @@ export async function keepHostKeys(deps: CliDeps, { coordinator, stored, removed
   }
 }
 
-async function keepClusterKeys(deps: CliDeps, { control, deployment }: StoredCluster, { clusters }: CarryOver, since: DeviceEpoch): Promise<void> {
+async function keepClusterKeys(
+  deps: CliDeps,
+  { control, deployment }: StoredCluster,
+  { clusters }: CarryOver,
+  since: DeviceEpoch,
+): Promise<void> {
   const { name, owner } = control.cluster
   if (owner !== undefined || deployment?.state !== 'running') return
   const before = entryOf(clusters, name)
@@ -118,11 +123,17 @@ export async function findGatewayHostKey(deps: CliDeps, gateway: string, server:
  *
  * @param gateways - the IDs of the gateways that were set up, and whether each started from nothing
  */
-export async function recordHostKeys(deps: CliDeps, client: OwnerClient, draft: DeploymentDraft, gateways: ReadonlyMap<string, boolean>): Promise<void> {
+export async function recordHostKeys(
+  deps: CliDeps,
+  client: OwnerClient,
+  draft: DeploymentDraft,
+  gateways: ReadonlyMap<string, boolean>,
+): Promise<void> {
   const [before, since] = [await loadCarryOver(deps), epochOf(client)]
   for (const [id, isNew] of gateways) {
     const entry = isNew ? { since } : before.gateways[id]
     if (entry !== undefined) await saveCarryOver(deps, 'gateways', id, { since: entry.since })
   }
-  if (draft.running === undefined && draft.owner === undefined) await saveCarryOver(deps, 'clusters', draft.name, { since })
+  if (draft.running === undefined && draft.owner === undefined)
+    await saveCarryOver(deps, 'clusters', draft.name, { since })
 }

@@ -1,9 +1,6 @@
-import { findKeptHostKeys } from './kept-host-keys.ts'
-import { findEarlierCosts } from './kept-costs.ts'
-import { writeUsers } from '@muster/clusters/definition/edit-definition.ts'
-import { parseDefinition } from './definition.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { resolveCloud } from '@muster/clusters/definition/definition-clouds.ts'
+import { writeUsers } from '@muster/clusters/definition/edit-definition.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import {
@@ -33,7 +30,10 @@ import { openServer } from '../auth/server.ts'
 import { createContextOpener } from '../clusters/deploy.ts'
 import type { CliDeps } from '../deps.ts'
 import { readTemplates } from '../files/templates.ts'
+import { parseDefinition } from './definition.ts'
 import { findDeployer, type LocalDeployer } from './deployer.ts'
+import { findEarlierCosts } from './kept-costs.ts'
+import { findKeptHostKeys } from './kept-host-keys.ts'
 import { planUpgrade } from './plan-upgrade.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { readSecrets } from './secret-flags.ts'
@@ -122,7 +122,9 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       const hasNewSecrets = flags.newSecrets === true || (isPreview && client?.isLinked() === false)
       const packing = { hasNewSecrets, secrets, acceptedContexts: flags.acceptContext, open, random, signal }
       const hostKeys = await findKeptHostKeys(deps, client, draft, flags.newSecrets === true)
-      const contents = isDeployable(draft.plan) ? { ...(await packDraft(client, draft, packing)), ...hostKeys?.bundle } : undefined
+      const contents = isDeployable(draft.plan)
+        ? { ...(await packDraft(client, draft, packing)), ...hostKeys?.bundle }
+        : undefined
       const review =
         contents &&
         (await readClusterReview(api, draft.definition, { packed: contents.contexts, owner: draft.owner, signal }))

@@ -41,7 +41,9 @@ export function showPlan(
     ...(flags.newSecrets === true && draft.running !== undefined
       ? ['All generated cluster secrets are replaced.']
       : []),
-    ...(source === undefined && plan.text !== proposal.definition.text ? [`You are added to ${file} as an admin.`] : []),
+    ...(source === undefined && plan.text !== proposal.definition.text
+      ? [`You are added to ${file} as an admin.`]
+      : []),
     ...formatRotationAdvice(draft).map((advice) => advice + howTo),
     ...(flags.dryRun === true ? dataLossLines(draft.dataLoss) : []),
     source === undefined

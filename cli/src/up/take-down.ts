@@ -1,8 +1,6 @@
-import { keepHostKeys } from './kept-host-keys.ts'
-import { keepCosts } from './kept-costs.ts'
+import { join } from 'node:path'
 import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
 import { formatMoney } from '@muster/clusters/costs/format-costs.ts'
-import { join } from 'node:path'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { hasRemovable, inventoryOf, listInventories } from '@muster/gateway/inventory.ts'
@@ -27,6 +25,8 @@ import { findAccounts } from './accounts.ts'
 import { confirmDown } from './confirm-down.ts'
 import { terminateMachines } from './delete-cluster.ts'
 import { findStayingGateways, type KnownCluster } from './down-scope.ts'
+import { keepCosts } from './kept-costs.ts'
+import { keepHostKeys } from './kept-host-keys.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import { type DownFlags, type DownPlan, listOwnClouds, type OpenGateway, planDown } from './plan-down.ts'
 import type { GatewayTarget } from './targets.ts'
@@ -70,7 +70,11 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
       kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
     }
     // Gateways that several clusters share are counted once.
-    const cost = await keepCosts(deps, control, costs.size === 0 ? removed.map(({ inventory }) => inventory.gateway) : [])
+    const cost = await keepCosts(
+      deps,
+      control,
+      costs.size === 0 ? removed.map(({ inventory }) => inventory.gateway) : [],
+    )
     if (cost !== undefined) costs.set(reference, cost)
     if (flags.keepDefinition !== true) await control.deleteDefinition()
   }

@@ -1,4 +1,3 @@
-import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { clusterSecret, secretNamesIn } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { renderServiceContext } from '@muster/clusters/deploy/fill-contexts.ts'
@@ -7,6 +6,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 
@@ -26,7 +26,10 @@ export function serviceAssignment(deployment: Deployment, name: string): Service
   const { definition, bundle, isTerminating, cancelsJobs = false } = deployment
   const service = definition.services.find((item) => item.name === name)
   const bundledContext = bundle?.contexts.find(({ reference }) => reference === service?.context)
-  const common = withoutUndefined({ dependsOn: service?.dependsOn, ending: isTerminating ? { cancelsJobs } : undefined })
+  const common = withoutUndefined({
+    dependsOn: service?.dependsOn,
+    ending: isTerminating ? { cancelsJobs } : undefined,
+  })
   if (bundle === undefined) return withVariants({ secrets: {}, ...common })
   const seed = new Secret(bundle.seed)
   if (bundledContext === undefined)

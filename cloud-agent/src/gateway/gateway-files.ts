@@ -1,4 +1,3 @@
-import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import {
   type CredentialUse,
   GATEWAY_COORDINATOR_CONFIG,
@@ -13,6 +12,7 @@ import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts
 import { WORKER_CEILING } from '@muster/clusters/definition/cluster-size.ts'
 import { kernelLimitsFor } from '@muster/contexts/cluster/kernel-limits.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
+import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import {
   REBOOT_DEADLINE_DAYS,
   REBOOT_REQUIRED,

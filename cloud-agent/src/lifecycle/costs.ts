@@ -1,10 +1,15 @@
-import { Value } from 'typebox/value'
-import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { sumDays } from '@muster/clusters/costs/cost-sums.ts'
+import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
-import { type CloudDayCosts, DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import {
+  type CloudDayCosts,
+  DayCosts,
+  MAX_COSTED_DAYS,
+  type ServiceCosts,
+} from '@muster/protocol/wire/clusters/costs.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { Value } from 'typebox/value'
 import type { AgentState } from './agent-state.ts'
 import { type InstanceRecord, priceOf } from './instance-record.ts'
 import { isBilled } from './monthly-spending.ts'

@@ -1,4 +1,3 @@
-import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { orNone } from '@muster/contexts/context/readable-contexts.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
@@ -9,6 +8,7 @@ import type { RandomBytes } from '@muster/protocol/ports.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ContextBundle, SecretValue } from '@muster/protocol/wire/clusters/deployments.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { parseContextFile } from '../definition/context-files.ts'
 import { DeployError } from '../planning/deploy-error.ts'
@@ -104,7 +104,12 @@ export async function packBundle(sources: ContextSources, options: PackOptions):
   requireKnownReferences(definition, contexts)
   requireParameterValues(definition, contexts)
   const kept = hasNewSecrets === true ? undefined : previous
-  return { seed: kept?.seed ?? encodeBase64url(random.bytes(32)), ...withoutUndefined({ hostKeySeed: kept?.hostKeySeed, replacesHostKeys: kept?.replacesHostKeys }), contexts, secrets: givenSecrets(contexts, options) }
+  return {
+    seed: kept?.seed ?? encodeBase64url(random.bytes(32)),
+    ...withoutUndefined({ hostKeySeed: kept?.hostKeySeed, replacesHostKeys: kept?.replacesHostKeys }),
+    contexts,
+    secrets: givenSecrets(contexts, options),
+  }
 }
 
 /** The secrets that the owner has set, now or earlier. @throws {DeployError} parameters-missing */

@@ -157,7 +157,13 @@ export function withVerifiedState(view: Deployment, state: DesiredState): Deploy
     deleteDataAtEnd: _deleteDataAtEnd,
     ...reports
   } = view
-  const { isEnding: _isEnding, roster: _roster, earlierCosts: _earlierCosts, cancelsJobs: _cancelsJobs, ...desired } = state
+  const {
+    isEnding: _isEnding,
+    roster: _roster,
+    earlierCosts: _earlierCosts,
+    cancelsJobs: _cancelsJobs,
+    ...desired
+  } = state
   return { ...reports, ...desired }
 }
 

@@ -129,7 +129,11 @@ function mergeListed(roster: Roster, before: readonly ClusterUser[], listed: rea
  *
  * @throws {DeployError} user-refused
  */
-function planOwner({ name, keys }: Deployer, { users }: Roster, listed: readonly ClusterUser[]): ClusterUser | undefined {
+function planOwner(
+  { name, keys }: Deployer,
+  { users }: Roster,
+  listed: readonly ClusterUser[],
+): ClusterUser | undefined {
   const admins = users.filter((user) => user.admin && user.keys.length > 0)
   const own = admins.find((user) => withoutKeys(keys, user.keys).length < keys.length)
   if (own !== undefined || keys.length === 0) return own

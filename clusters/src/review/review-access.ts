@@ -25,7 +25,9 @@ export function formatAccessReview({
     ...services
       .flatMap(({ volumes = [] }) => volumes)
       .map(({ name, backup }) =>
-        backup === undefined ? `The volume ${name} has no backups.` : `The volume ${name} is backed up to ${backup.repository}.`,
+        backup === undefined
+          ? `The volume ${name} has no backups.`
+          : `The volume ${name} is backed up to ${backup.repository}.`,
       ),
     ...(mirrors === undefined ? [] : [`Mirrors for the jobs' software: ${formatMirrors(mirrors)}.`]),
     ...(packages.length === 0 ? [] : [`Packages on all machines: ${packages.join(', ')}.`]),

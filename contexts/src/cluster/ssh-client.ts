@@ -24,7 +24,10 @@ ssh-keygen -q -t ed25519 -N '' -f "$key"
 `
 
 /** Lets users log in from one machine to another without a prompt, as some launchers of parallel programs do. */
-export function planSshClient({ cluster, knownHosts }: Pick<MachineSetup, 'cluster' | 'knownHosts'>): readonly Resource[] {
+export function planSshClient({
+  cluster,
+  knownHosts,
+}: Pick<MachineSetup, 'cluster' | 'knownHosts'>): readonly Resource[] {
   if (knownHosts === undefined) return []
   const lines = knownHosts.map(({ service, key }) => `@cert-authority ${hostKeyAlias(cluster, service)} ${key}\n`)
   // ssh uses the first value that matches, and `worker-*` also matches the machines of `worker-large`.

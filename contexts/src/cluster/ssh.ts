@@ -1,4 +1,3 @@
-import { CLUSTER_KEY, planSshClient } from './ssh-client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { USERS_GROUP } from '@muster/protocol/wire/clusters/users.ts'
@@ -8,6 +7,7 @@ import { CLUSTER_ORIGIN as origin, stateFolderOf, stateNeeds, textFile } from '.
 import type { InstanceFacts } from '../resources/facts.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 import { hostKeyAlias, hostKeyOf } from './host-key.ts'
+import { CLUSTER_KEY, planSshClient } from './ssh-client.ts'
 import { EXEMPT_FROM_SSH_LOCKOUTS } from './ssh-lockouts.ts'
 import { KEYS_FOLDER } from './users.ts'
 
@@ -87,7 +87,14 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
   const install: Resource = {
     kind: 'command',
     name: 'ssh-host-key',
-    argv: ['/bin/sh', '-ec', INSTALL_HOST_KEY, 'sh', hostKeyAlias(setup.cluster, setup.service), `${setup.replacesHostKey === true}`],
+    argv: [
+      '/bin/sh',
+      '-ec',
+      INSTALL_HOST_KEY,
+      'sh',
+      hostKeyAlias(setup.cluster, setup.service),
+      `${setup.replacesHostKey === true}`,
+    ],
     completion: { creates: CERTIFICATE },
     rerunOn: [SERVICE_KEY, SOURCE_FILE],
     timeoutSeconds: 60,

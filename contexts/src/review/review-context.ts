@@ -1,5 +1,5 @@
-import { mayBeSecretName } from '@muster/protocol/secret-names.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { mayBeSecretName } from '@muster/protocol/secret-names.ts'
 import { JOIN_SECTION } from '../join/join-section.ts'
 import { findPrivatePieces } from '../market/private-pieces.ts'
 import { type Parameter, readParameters } from '../parameters/declarations.ts'

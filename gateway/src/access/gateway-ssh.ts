@@ -10,7 +10,7 @@ import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
+import { crowdedAddressHint, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
@@ -224,7 +224,7 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
     details: { isDenied, isRefused: REFUSED.test(errors) },
     hint: isDenied
       ? "The gateway does not accept this computer's key. It may have been revoked. On a new gateway, the image may not run cloud-init, or may forbid root to sign in."
-      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config. If the gateway hangs, reboot it in the cloud's dashboard.`,
+      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config. If the gateway hangs, reboot it in the cloud's dashboard.${crowdedAddressHint(errors)}`,
   })
 }
 

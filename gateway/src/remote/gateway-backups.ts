@@ -83,7 +83,9 @@ export async function readBackup(deps: GatewayDeps, gateway: string): Promise<Ga
 /** The part of this computer's backup that has a gateway's host key. @throws as `readBackup` */
 export async function readHostKeyFiles(deps: GatewayDeps, gateway: string): Promise<GatewayJob['hostKeyFiles']> {
   const backup = await readBackup(deps, gateway)
-  return backup && Object.fromEntries(Object.entries(backup.files).filter(([path]) => path.startsWith(GATEWAY_HOST_KEY)))
+  return (
+    backup && Object.fromEntries(Object.entries(backup.files).filter(([path]) => path.startsWith(GATEWAY_HOST_KEY)))
+  )
 }
 
 /** Explains what restoring this computer's backup of a coordinator undoes. */

@@ -38,6 +38,6 @@ export function parseSshFailure(errors: string): SshFailure {
 /** Advice for a server that has accepted a connection and dropped it at once, as sshd does beyond `PerSourceMaxStartups`. */
 export function crowdedAddressHint(errors: string): string {
   return /exchange_identification|Connection (closed|reset) by (?!UNKNOWN)\S+ port/.test(errors)
-    ? ' Somebody who shares your address may also be blocking logins: try another network, such as a phone\'s hotspot.'
+    ? " Somebody who shares your address may also be blocking logins: try another network, such as a phone's hotspot."
     : ''
 }

@@ -131,6 +131,8 @@ export const STEPS: Steps<ClusterRig> = {
       await expect(replacement.run(`${up} --replace-gateway`)).rejects.toThrow('muster device reset')
       await replacement.run('muster device reset --yes')
       await replacement.run('muster cluster new --from ada/lab; muster up lab.yaml --force --yes')
+      await replacement.run(`mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/new
+        muster cluster user add lab ada --key .ssh/new.pub --replace-keys`)
       await replacement.run('muster up --yes')
       rig.laptop = replacement
       // New cluster secrets make Slurm requeue the job.

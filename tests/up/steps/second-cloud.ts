@@ -31,8 +31,14 @@ export const STEPS: Steps<ClusterRig> = {
     after: ['up'],
     async run(rig) {
       const { laptop } = rig
-      await ssh(rig, 'lab', `sbatch --begin=now+1day --wrap true; sbatch --wrap 'touch last-job; sleep 1d'; ${waitFor('[ -e last-job ]')}`)
-      expect(await laptop.run('muster down --yes 2>&1')).toMatch(/2 jobs of ada will be canceled.*lab has cost.*lab\.home/s)
+      await ssh(
+        rig,
+        'lab',
+        `sbatch --begin=now+1day --wrap true; sbatch --wrap 'touch last-job; sleep 1d'; ${waitFor('[ -e last-job ]')}`,
+      )
+      expect(await laptop.run('muster down --yes 2>&1')).toMatch(
+        /2 jobs of ada will be canceled.*lab has cost.*lab\.home/s,
+      )
       expect(await listCreated(rig)).toEqual(['volume cloud-a'])
     },
   },

@@ -227,9 +227,18 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     membership,
   )
   const lease = openLease(deps, gate, membership)
-  const services = [membership, network, assignments, ...jobs, replanning, shutdown, evictions, health, home, release].map(
-    ({ service }) => service,
-  )
+  const services = [
+    membership,
+    network,
+    assignments,
+    ...jobs,
+    replanning,
+    shutdown,
+    evictions,
+    health,
+    home,
+    release,
+  ].map(({ service }) => service)
   return {
     membership,
     replanning,

@@ -43,7 +43,10 @@ export function createShutdown(deps: ShutdownDeps): BatchJobs {
     if (backupDeadline === undefined) {
       backupDeadline = clock.monotonic() + BACKUP_TIMEOUT_MS
       for (const volume of deps.backups())
-        await run(['systemd-run', '--collect', `--unit=${BACKUP_UNIT}-${volume}`, BACKUP_PROGRAM, volume, 'now'], signal)
+        await run(
+          ['systemd-run', '--collect', `--unit=${BACKUP_UNIT}-${volume}`, BACKUP_PROGRAM, volume, 'now'],
+          signal,
+        )
     }
     const units = deps.backups().map((volume) => `${BACKUP_UNIT}-${volume}`)
     const isRunning = (await run(['systemctl', 'is-active', ...units], signal)) !== undefined

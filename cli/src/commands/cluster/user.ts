@@ -1,8 +1,8 @@
-import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
-import { formatHourlyCost } from '@muster/clusters/costs/format-costs.ts'
 import { formatBudget } from '@muster/clusters/costs/budget.ts'
+import { formatHourlyCost } from '@muster/clusters/costs/format-costs.ts'
 import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { freeUid } from '@muster/clusters/definition/validate-users.ts'
+import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
 import { type MachineRollout, rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -241,7 +241,8 @@ async function noteSpendingLimit({ terminal, clock }: CliDeps, control: ClusterC
   const [overview, gateways] = await Promise.all([control.overview(), control.gateways()])
   const { ceiling, budget, now } = withGatewayCosts(overview.spending, gateways, clock.now())
   const { prices, unpriced } = ceiling ?? now
-  const example = prices.length === 1 && unpriced === 0 ? `amount: 200, currency: ${prices[0]?.currency}` : 'coreHours: 5000'
+  const example =
+    prices.length === 1 && unpriced === 0 ? `amount: 200, currency: ${prices[0]?.currency}` : 'coreHours: 5000'
   terminal.note(`\nAt full size, the cost of ${control.cluster.name} is ${printable(formatHourlyCost(ceiling))}.`)
   terminal.note(
     printable(

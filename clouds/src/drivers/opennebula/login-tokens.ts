@@ -79,7 +79,12 @@ export async function issueToken(
 }
 
 /** Revokes the tokens of one gateway. */
-export async function revokeTokens(client: OpennebulaClient, gateway: string, signal: AbortSignal, isKept: (text: Secret) => boolean = () => false): Promise<void> {
+export async function revokeTokens(
+  client: OpennebulaClient,
+  gateway: string,
+  signal: AbortSignal,
+  isKept: (text: Secret) => boolean = () => false,
+): Promise<void> {
   const user = await readUser(client, signal)
   for (const { text } of tokensOf(user).filter((token) => token.gateway === gateway && !isKept(token.text))) {
     const parameters = [textAt(user, 'NAME') ?? '', text.reveal(), REVOKE, ALL_GROUPS]

@@ -106,7 +106,8 @@ export async function openOpennebulaInfrastructure(
       if (token !== undefined) {
         return {
           ...(await agentCredentialOf(token, settings.certificates)),
-          revokeEarlier: (later) => revokeTokens(client, gateway, later, (text) => token.reveal().endsWith(`:${text.reveal()}`)),
+          revokeEarlier: (later) =>
+            revokeTokens(client, gateway, later, (text) => token.reveal().endsWith(`:${text.reveal()}`)),
         }
       }
       if (isSessionExpiring(user)) throw new CloudError('denied', ONLY_EXPIRING.message, { hint: ONLY_EXPIRING.hint })

@@ -1,5 +1,5 @@
-import { BastionHostKey } from './bastion.ts'
 import { type Static, Type } from 'typebox'
+import { BastionHostKey } from './bastion.ts'
 import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
 import { ClusterLabel, MAX_PACKAGES, MachineName, PackageName } from './labels.ts'
