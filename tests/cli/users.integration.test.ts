@@ -145,10 +145,11 @@ describe('muster cluster ssh-config', () => {
         await promisify(execFile)('ssh', ['-F', config, '-G', host], { env: { ...env, PATH: '/usr/bin:/bin' } })
       ).stdout.split('\n')
     const knownHosts = () => readFileSync(join(home, '.ssh/muster/login.known_hosts'), 'utf8')
-    // On the computer that started the cluster, `down` would remove the ssh settings.
-    const deleteElsewhere = () => {
+    // On the computer that started the cluster, `down` would remove the ssh settings and keep the host keys.
+    const deleteElsewhere = async () => {
       rmSync(join(cli.folder, 'config/muster/clusters.json'))
-      return muster('down', 'login', '--yes')
+      await muster('down', 'login', '--yes')
+      rmSync(join(cli.folder, 'config/muster/carry-over.json'))
     }
     const before = knownHosts()
     expect(new Set(before.match(/AAAA\S+/g)).size).toBe(3)
@@ -237,7 +238,7 @@ describe('invitations', () => {
     for (const command of ['status', 'jobs'])
       expect(await asEmmy(command)).toMatchObject({ code: 69, stderr: expect.stringContaining('new invitation') })
     await muster('down', 'class', '--yes')
-    await muster('up', join(cli.folder, 'class.yaml'), '--yes', '--no-ssh')
+    await muster('up', join(cli.folder, 'class.yaml'), '--yes', '--no-ssh', '--new-secrets')
     const next = JSON.parse((await muster('cluster', 'user', 'add', 'class', 'emmy', '--json')).stdout).invitations.emmy
     expect([(await accept(next)).code, (await accept(next, '--yes')).code]).toEqual([64, 0])
   })

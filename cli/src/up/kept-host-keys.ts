@@ -30,10 +30,9 @@ export interface KeptHostKeys {
   readonly route?: string
 }
 
-/** Adding a device raises both numbers by one. A removal or a reset raises only the version. */
 function epochOf(client: OwnerClient): DeviceEpoch {
-  const { accountId, version, clients } = client.keyring()
-  return { account: accountId, epoch: version - clients.length }
+  const { accountId, lastRemoval = 0 } = client.keyring()
+  return { account: accountId, epoch: lastRemoval }
 }
 
 /** If this computer has not seen the keys come into use, any removal counts. */

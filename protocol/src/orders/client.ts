@@ -274,7 +274,8 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     async reset(session, signal) {
       const { version: after } = await api.orders.keyring({ after: record.keyring.version, signal })
       const clients = record.keyring.version > 0 && isListed(record, party) ? record.keyring.clients : [self]
-      const keyring = { accountId, version: Math.max(after, record.keyring.version) + 1, clients }
+      const version = Math.max(after, record.keyring.version) + 1
+      const keyring = { accountId, version, clients, lastRemoval: version }
       const statement = signKeyring(keyring, party.signer)
       await session.orders.changeKeyring({ version: keyring.version, after, statement, isReset: true }, { signal })
       await keep({ keyring })

@@ -90,5 +90,6 @@ export function withClient(keyring: Keyring, client: Client): Keyring {
 /** The next version of a keyring with this client removed. */
 export function withoutClient(keyring: Keyring, signingKey: string): Keyring {
   const clients = keyring.clients.filter(({ signing }) => signing !== signingKey)
-  return { ...keyring, version: keyring.version + 1, clients }
+  const version = keyring.version + 1
+  return { ...keyring, version, clients, lastRemoval: version }
 }

@@ -34,6 +34,8 @@ export const Keyring = Type.Object({
    */
   version: Type.Integer({ minimum: 0 }),
   clients: Type.Array(Client, { minItems: 1, maxItems: MAX_CLIENTS }),
+  /** The last version that has removed a client, or reset the list. Absent if none has. */
+  lastRemoval: Type.Optional(Type.Integer({ minimum: 1 })),
 })
 export type Keyring = Static<typeof Keyring>
 
