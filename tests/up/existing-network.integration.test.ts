@@ -61,7 +61,8 @@ async function openAccount(kind: keyof typeof MACHINES, laptop: AccountSearch, o
     /** Opens the driver with only what the gateway receives. */
     async openAgent(spec = SPEC) {
       const { home } = laptopWith({})
-      const { files, settings: paths } = await infrastructure.issueCredential(spec, '', signal)
+      const { files, settings: paths, revokeEarlier } = await infrastructure.issueCredential(spec, '', signal)
+      await revokeEarlier?.(signal)
       for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text.reveal(), { mode: 0o600 })
       const { agentSettings } = await create()
       expect(agentSettings['endpoint']).toBe(settings['gateway_endpoint'])
