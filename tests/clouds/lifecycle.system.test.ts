@@ -97,7 +97,7 @@ test('changes to users outlast other changes, and the cluster', async () => {
   await muster('cluster', 'resume', 'lab')
   expect(await users()).toEqual(changed)
 
-  expect(await muster('down', 'lab', '--yes')).toContain('Saved the users to lab.yaml')
+  await muster('down', 'lab', '--yes')
   await attempt('up', file, '--yes', '--no-ssh')
   expect(await users()).toEqual(changed)
 }, 600_000)

@@ -159,12 +159,14 @@ export const STEPS: Steps<TeamRig> = {
     after: ['backup'],
     async run(rig) {
       const { laptop, world } = rig
+      await laptop.run('lab', 'echo since the backup >~/last')
       await laptop.muster('down', 'lab', '--yes')
       await deploy(rig, 'far', { cloud: 'cloud-b' })
       await world.muster('cluster', 'ssh-config', 'far')
       expect((await laptop.ssh('far', 'sudo muster-backup home now')).stderr).toContain('muster volume restore')
       await laptop.muster('volume', 'restore', 'far', 'home', '--yes')
       expect(await laptop.run('far', THESIS)).toBe('emmy\nchapter one')
+      expect(await laptop.run('far', 'cat ~/last')).toBe('since the backup')
       await laptop.run('far', 'sudo muster-backup home now 2>&1')
       await laptop.muster('down', 'far', '--yes')
       expect(await instancesOf(rig.bed)).toEqual([])

@@ -94,7 +94,9 @@ export const STEPS: Steps<ClusterRig> = {
       ]
       expect(await ssh(rig, 'lab', script.join('\n'))).toMatch(/^42\n285\n\[8, 9\]$/m)
       const image = `${MIRRORS.registry.replace('http', 'docker')}/library/busybox`
-      expect(await ssh(rig, 'lab', `srun apptainer exec --unsquash --no-https ${image} cat /etc/os-release`)).toBe('ID=busybox')
+      expect(await ssh(rig, 'lab', `srun apptainer exec --unsquash --no-https ${image} cat /etc/os-release`)).toBe(
+        'ID=busybox',
+      )
       expect(await ssh(rig, 'lab', 'ssh -o BatchMode=yes "$(srun hostname)" hostname')).toMatch(/^worker-/)
     },
   },
