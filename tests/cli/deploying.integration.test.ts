@@ -603,7 +603,7 @@ test("a setting for somebody else's agent is refused instead of ignored", async 
 
 test('stock images are shown and pinned, updated only on request, and refused if their Slurm versions conflict', async () => {
   const stock = (os: string, id: string) => ({ id, name: `build ${id}`, tags: [], os, isStock: true })
-  const catalog = { ...FAKE_CATALOG, images: [stock('debian-13', 'trixie'), stock('debian-12', 'old')] }
+  const catalog = { ...FAKE_CATALOG, images: [stock('debian-13', 'trixie'), stock('rocky-9', 'old')] }
   await using first = await addCloud(cloud(), catalog)
   for (const role of ['head', 'worker']) {
     const body = `[amiconfig]\nplugins=slurm\n[slurm]\nrole=${role}\nhead=192.0.2.1\nmunge_key={{cluster.secret.munge}}\n`
@@ -613,7 +613,7 @@ test('stock images are shown and pinned, updated only on request, and refused if
     definition((text) =>
       text
         .replace('context: head', `context: stock-head, image: { os: ${headOs} }`)
-        .replace('context: worker@1', 'context: stock-worker, image: { os: debian-12 }'),
+        .replace('context: worker@1', 'context: stock-worker, image: { os: rocky-9 }'),
     )
   const conflict = /gets Slurm 24\.11 from Debian 13, but worker in \S+ gets Slurm 22\.05/
   const planned = await muster('up', '--dry-run', fileWith('debian-13'))
@@ -622,10 +622,10 @@ test('stock images are shown and pinned, updated only on request, and refused if
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(conflict) })
   expect(first.bundles).toEqual([])
 
-  const file = fileWith('debian-12')
+  const file = fileWith('rocky-9')
   const deployed = await muster('up', file, '--yes')
-  expect(deployed).toMatchObject({ code: 0, stderr: expect.stringMatching(/worker .* build old \(debian-12\)/) })
-  catalog.images.unshift(stock('debian-12', 'new'))
+  expect(deployed).toMatchObject({ code: 0, stderr: expect.stringMatching(/worker .* build old \(rocky-9\)/) })
+  catalog.images.unshift(stock('rocky-9', 'new'))
   // The fake agent sends its catalog along with its report on a deployment.
   expect(await muster('cluster', 'scale', clusterFile(), 'worker=3', '--yes')).toMatchObject({ code: 0 })
   await until(

@@ -17,9 +17,7 @@ describe('a Slurm cluster on the computer of an ordinary user', { tags: ['own-co
   afterAll(() => computer?.[Symbol.asyncDispose]())
 
   test('comes up from the stock image, and listens only on loopback', async () => {
-    expect(await computer.run('muster up --cloud local --image debian-12 --max-workers 1 --yes')).toContain(
-      'lab is up.',
-    )
+    expect(await computer.run('muster up --cloud local --max-workers 1 --yes')).toContain('lab is up.')
     expect(await computer.run('ssh lab "whoami; hostname --short"')).toBe('ada\nhead-0')
     expect(await listeningAddresses(computer)).toEqual(['127.0.0.1'])
   })

@@ -60,7 +60,7 @@ test('OpenNebula: the start script installs the keys that ssh expects, once', { 
   onTestFinished(() => server.close())
   server.templates.push({
     id: '10',
-    name: 'Debian 12',
+    name: 'Debian 13',
     uid: 0,
     gid: 0,
     mode: '604',
@@ -98,7 +98,7 @@ async function startCloudstack(network: FakeNetwork) {
   const server = await startCloudstackServer()
   onTestFinished(() => server.close())
   server.networking.networks = [network]
-  server.templates.push({ id: 'debian', name: 'Debian 12', account: 'admin', ispublic: true, isfeatured: true })
+  server.templates.push({ id: 'debian', name: 'Debian 13', account: 'admin', ispublic: true, isfeatured: true })
   const { apikey, secretkey } = CLOUDSTACK_KEYS
   const credentials = { '.cmk/config': `[uni]\nurl = ${server.url}\napikey = ${apikey}\nsecretkey = ${secretkey}\n` }
   return { server, networking: server.networking, newLaptop: () => laptopFor(server, credentials) }

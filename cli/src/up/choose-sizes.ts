@@ -3,7 +3,11 @@ import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
 import type { SmallerSizes } from '@muster/clusters/planning/fit-quota.ts'
-import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import {
+  CLUSTER_DISTRIBUTIONS,
+  DISTRIBUTION_IDS,
+  isClusterDistribution,
+} from '@muster/contexts/distributions/distribution.ts'
 import { GATEWAY_MINIMUM } from '@muster/gateway/gateway-job.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type {
@@ -111,6 +115,11 @@ export function pinSharedImage<Flags extends { readonly image?: string; readonly
 const EDIT_INSTEAD = { hint: 'Edit the definition file instead, and run "muster up" again.' }
 
 function imageSpecOf(image: string, cloud: string, before: ImageSpec = {}): ImageSpec {
-  if (DISTRIBUTION_IDS.some((id) => id === image)) return { os: image }
+  if (isClusterDistribution(image)) return { os: image }
+  if (DISTRIBUTION_IDS.some((id) => id === image)) {
+    throw new CliError('usage', `Clusters are not supported on ${image}`, {
+      hint: `Use one of ${CLUSTER_DISTRIBUTIONS.join(', ')}. Jobs can get any other with "muster run --image".`,
+    })
+  }
   return { ...before, names: { ...before.names, [cloud]: image } }
 }

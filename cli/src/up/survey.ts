@@ -2,7 +2,7 @@ import type { InfrastructurePlan, InfrastructureSpec } from '@muster/clouds/clou
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
-import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import { CLUSTER_DISTRIBUTIONS } from '@muster/contexts/distributions/distribution.ts'
 import { type GatewayRecord, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
@@ -136,7 +136,7 @@ function findUnknownImage(images: readonly CatalogImage[], requested: string | u
     {
       severity: 'warning',
       message: `Muster does not recognize the distribution of ${image.name}, and may be unable to install software on it`,
-      hint: `Check that it is based on one of: ${DISTRIBUTION_IDS.join(', ')}.`,
+      hint: `Check that it is based on one of: ${CLUSTER_DISTRIBUTIONS.join(', ')}.`,
     },
   ]
 }

@@ -1,4 +1,4 @@
-import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import { CLUSTER_DISTRIBUTIONS } from '@muster/contexts/distributions/distribution.ts'
 import {
   ClusterCloud,
   ClusterService,
@@ -29,7 +29,7 @@ export const ClusterFile = Type.Object({
       placement: Type.Optional(Type.Union([Type.Literal('singleton'), Type.Literal('perCloud')])),
       ...service,
       image: Type.Optional(
-        Type.Object({ ...ImageSpec.properties, os: Type.Optional(Type.Enum([...DISTRIBUTION_IDS])) }),
+        Type.Object({ ...ImageSpec.properties, os: Type.Optional(Type.Enum([...CLUSTER_DISTRIBUTIONS])) }),
       ),
     }),
     { minItems: 1, maxItems: 64 },

@@ -1,5 +1,4 @@
-import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
-import { isDistributionId } from '@muster/contexts/distributions/distributions.ts'
+import { CLUSTER_DISTRIBUTIONS, isClusterDistribution } from '@muster/contexts/distributions/distribution.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { formatAddress, parseRange, rangesOverlap, UNUSABLE_RANGES } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
@@ -152,9 +151,9 @@ function imageProblems({ image: { os, cernvm } = {} }: ClusterService, path: Pat
     const message = 'An image cannot have both "os" and "cernvm"'
     return [{ path: [...path, 'cernvm'], isKey: true, message, hint: 'Remove one of them.' }]
   }
-  if (isDistributionId(os)) return []
-  const hint = `Use one of ${DISTRIBUTION_IDS.join(', ')}. For any other, name the image under "image.names".`
-  return [{ path: [...path, 'os'], message: `"${os}" is not a supported distribution`, hint }]
+  if (isClusterDistribution(os)) return []
+  const hint = `Use one of ${CLUSTER_DISTRIBUTIONS.join(', ')}. Jobs can get any other from a container.`
+  return [{ path: [...path, 'os'], message: `"${os}" is not a supported distribution for clusters`, hint }]
 }
 
 type Hints = readonly (readonly [field: keyof ClusterService, hint: string])[]

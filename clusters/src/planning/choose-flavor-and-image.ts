@@ -1,3 +1,4 @@
+import { CLUSTER_DISTRIBUTIONS } from '@muster/contexts/distributions/distribution.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import {
   BURSTABLE_TAG,
@@ -9,7 +10,7 @@ import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_FALLBACK_FLAVORS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import { formatGpus, gpusOfService, hasGpus } from '../definition/gpus.ts'
-import { chooseImage, commonArchitecture, DEFAULT_DISTRIBUTIONS, isSpecificImage, runsOn } from './choose-image.ts'
+import { chooseImage, commonArchitecture, isSpecificImage, runsOn } from './choose-image.ts'
 import { formatMemory, formatSize } from './format-catalog.ts'
 import { DRIVER_SOURCES, driverFor, driverSource } from './gpu-drivers.ts'
 
@@ -40,7 +41,7 @@ export function chooseFlavorAndImage(
   service: ClusterService,
   cloud: string,
   catalog: CloudCatalog,
-  distributions: readonly string[] = DEFAULT_DISTRIBUTIONS,
+  distributions: readonly string[] = CLUSTER_DISTRIBUTIONS,
 ): FlavorAndImageResult {
   const name = service.flavor?.names?.[cloud]
   const named = catalog.flavors.find((flavor) => flavor.name === name || flavor.id === name)

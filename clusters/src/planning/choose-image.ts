@@ -1,3 +1,4 @@
+import { CLUSTER_DISTRIBUTIONS, isClusterDistribution } from '@muster/contexts/distributions/distribution.ts'
 import type { Architecture, CatalogImage, CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ResolvedImage } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -7,24 +8,11 @@ import { driversIn } from './gpu-drivers.ts'
 /** The images of a catalog. */
 export type ImageCatalog = Pick<CloudCatalog, 'images' | 'defaultImage'>
 
-/** The distributions for a service that names no image, in a cloud without a default image. The first is preferred. */
-export const DEFAULT_DISTRIBUTIONS: readonly string[] = [
-  'debian-13',
-  'debian-12',
-  'ubuntu-24.04',
-  'almalinux-9',
-  'rocky-9',
-  'ubuntu-26.04',
-  'almalinux-10',
-  'rocky-10',
-  'ubuntu-22.04',
-]
-
 /** What determines an image besides the service's `image`. */
 export interface ImageConstraints {
   /** The only architecture that the service's flavors can run, if there is just one. */
   readonly architecture?: Architecture | undefined
-  /** @default DEFAULT_DISTRIBUTIONS */
+  /** @default CLUSTER_DISTRIBUTIONS */
   readonly distributions?: readonly string[] | undefined
 }
 
@@ -38,7 +26,7 @@ export function chooseImage(
   spec: ImageSpec,
   cloud: string,
   catalog: ImageCatalog,
-  { distributions = DEFAULT_DISTRIBUTIONS, ...constraints }: ImageConstraints = {},
+  { distributions = CLUSTER_DISTRIBUTIONS, ...constraints }: ImageConstraints = {},
 ): CatalogImage | string {
   const name = spec.names?.[cloud]
   const required = spec.architecture ?? constraints.architecture
@@ -55,7 +43,10 @@ export function chooseImage(
   }
   if (defaultImage === undefined) {
     const [image] = distributions.flatMap((one) => findStockImage(images, one, architecture) ?? [])
-    return image ?? `it has no default image and no stock image for ${architecture}; set one under "image.names"`
+    return (
+      image ??
+      `it has no default image and no stock image of Debian 13 for ${architecture}; add one, or name another under "image.names"`
+    )
   }
   if (required === undefined || (defaultImage.architecture ?? required) === required) return defaultImage
   return (
@@ -136,7 +127,7 @@ function mainArchitecture(images: readonly CatalogImage[]): Architecture {
 
 function formatAlternatives(images: readonly CatalogImage[], architecture: Architecture): string {
   const stock = images.filter((image) => image.isStock === true && runsOn(image, architecture))
-  const available = [...new Set(stock.flatMap(({ os }) => os ?? []))].toSorted()
+  const available = [...new Set(stock.map(({ os }) => os).filter(isClusterDistribution))].toSorted()
   const setOs = available.length === 0 ? '' : `set "image.os" to ${available.join(' or ')}, or `
   return `${setOs}name an image under "image.names"`
 }

@@ -1,15 +1,16 @@
 import {
-  type Distribution,
-  type MissingSoftware,
-  SOFTWARE_TITLES,
+  CLUSTER_DISTRIBUTIONS,
+  type ClusterDistributionId,
+  isClusterDistribution,
   type SoftwareName,
+  TESTED_DISTRIBUTION,
 } from '@muster/contexts/distributions/distribution.ts'
-import { DISTRIBUTIONS, isDistributionId } from '@muster/contexts/distributions/distributions.ts'
+import { DISTRIBUTIONS, isDistributionId, SLURM_VERSIONS } from '@muster/contexts/distributions/distributions.ts'
 import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
-import { DEFAULT_DISTRIBUTIONS, defaultImageOf, findStockImage } from './choose-image.ts'
+import { defaultImageOf, findStockImage } from './choose-image.ts'
 import { DRIVER_SOURCES, driverFor, driverSource } from './gpu-drivers.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import { GPU_DRIVER_PACKAGES, type ServiceSoftware } from './service-software.ts'
@@ -25,7 +26,7 @@ export interface UsedImage {
 /** One piece of software on one distribution, and where it runs. */
 interface Installation {
   readonly name: SoftwareName
-  readonly distribution: Distribution
+  readonly os: ClusterDistributionId
   /** For example `worker in cern and torino`. */
   readonly location: string
   /** False if the image or the context may bring another build than the distribution's. */
@@ -33,51 +34,53 @@ interface Installation {
 }
 
 /** Slurm's major releases, oldest first. @see https://slurm.schedmd.com/upgrades.html#compatibility_window */
-const SLURM_RELEASES = ['21.08', '22.05', '23.02', '23.11', '24.05', '24.11', '25.05', '25.11']
+const SLURM_RELEASES = ['22.05', '23.02', '23.11', '24.05', '24.11']
 /** From this release on, a controller accepts the three previous releases instead of two. */
 const WIDER_WINDOW_SINCE = '24.11'
-/** Software without which a cluster runs no jobs at all. */
-const BATCH_SOFTWARE: readonly SoftwareName[] = ['slurm-head', 'slurm-worker', 'condor']
+const USE_TESTED = `--image ${TESTED_DISTRIBUTION}, or "image: { os: ${TESTED_DISTRIBUTION} }" in the definition`
 
-/** Finds software that a planned distribution lacks, and Slurm versions that cannot work together. */
-export function findImageProblems(used: readonly UsedImage[], software: ServiceSoftware): readonly PlanProblem[] {
+/** Finds Slurm versions that cannot work together. */
+export function findSlurmConflicts(used: readonly UsedImage[], software: ServiceSoftware): readonly PlanProblem[] {
   const installations = installationsOf(used, software)
-  const missing = installations.flatMap(({ name, distribution, location, isCertain }): PlanProblem[] => {
-    const source = missingSoftware(distribution, name)
-    if (source === undefined) return []
-    const severity = isCertain && BATCH_SOFTWARE.includes(name) ? 'error' : 'warning'
-    return [
-      {
-        severity,
-        message: `${location} would boot ${distribution.title}, where ${SOFTWARE_TITLES[name]} cannot be installed: ${source.reason}`,
-        hint: source.hint,
-      },
-    ]
-  })
-  const available = (expected: SoftwareName) =>
-    installations.filter(({ name, distribution }) => name === expected && !missingSoftware(distribution, name))
-  const skews = available('slurm-head').flatMap((head) =>
-    available('slurm-worker').flatMap((worker) => slurmSkew(head, worker) ?? []),
+  const select = (expected: SoftwareName) => installations.filter(({ name }) => name === expected)
+  return select('slurm-head').flatMap((head) =>
+    select('slurm-worker').flatMap((worker) => slurmSkew(head, worker) ?? []),
   )
-  return [...missing, ...skews]
 }
 
-/** Points out the images of a plan that nobody has vouched for. */
-export function findUntestedImages(used: readonly UsedImage[]): readonly PlanProblem[] {
-  const untested = Object.values(DISTRIBUTIONS).filter(
-    ({ id, isTested }) => isTested !== true && used.some(({ image }) => image.os === id),
-  )
+/** Refuses the distributions on which clusters do not run, and points out the images that nobody has vouched for. */
+export function findImageProblems(used: readonly UsedImage[], software: ServiceSoftware): readonly PlanProblem[] {
+  const distributions = [...Map.groupBy(used, ({ image }) => image.os ?? '')].flatMap(([os, group]): PlanProblem[] => {
+    if (!isDistributionId(os) || os === TESTED_DISTRIBUTION) return []
+    if (isClusterDistribution(os)) return [warnAboutDistribution(os, installationsOf(group, software))]
+    const services = [...new Set(group.map(({ service }) => service))].join(' and ')
+    const message = `${services} would boot ${DISTRIBUTIONS[os].title}, on which clusters are not supported`
+    return [{ severity: 'error', message, hint: `Use ${USE_TESTED}.` }]
+  })
   const foreign = used.flatMap(({ image: { id, name, isThirdParty } }) => (isThirdParty ? `${name} (${id})` : []))
   return [
-    ...untested.map(({ title }) => ({
-      message: `Muster's tests have never booted ${title}`,
-      hint: 'It is expected to work. Only Debian 12 and 13 are tested.',
-    })),
-    ...[...new Set(foreign)].map((image) => ({
-      message: `The image ${image} belongs to another account, which controls all that runs on it`,
-      hint: "Anybody can use any name, so compare the ID with the one from the image's owner.",
-    })),
-  ].map((problem) => ({ ...problem, severity: 'warning' }))
+    ...distributions,
+    ...[...new Set(foreign)].map(
+      (image): PlanProblem => ({
+        severity: 'warning',
+        message: `The image ${image} belongs to another account, which controls all that runs on it`,
+        hint: "Anybody can use any name, so compare the ID with the one from the image's owner.",
+      }),
+    ),
+  ]
+}
+
+function warnAboutDistribution(os: ClusterDistributionId, installations: readonly Installation[]): PlanProblem {
+  const { title, layout } = DISTRIBUTIONS[os]
+  const sentences = [`Muster's tests have never booted ${title}`]
+  if (installations.some(({ name }) => name.startsWith('slurm-'))) {
+    sentences.push(
+      `Its Slurm ${SLURM_VERSIONS[os]} lacks fixes for published vulnerabilities, so any user of the cluster may be able to become root`,
+    )
+  }
+  if (layout.hasSelinux) sentences.push('SELinux is set to permissive')
+  const hint = `Unless your GPUs or your site require it, use ${USE_TESTED}.`
+  return { severity: 'warning', message: sentences.join('. '), hint }
 }
 
 /** Finds out whether machines with GPUs would lack their driver. @param distributions - in order of preference */
@@ -124,17 +127,15 @@ function driverSourceOn(os: string, service: ClusterService, cloud: string, cata
 
 /**
  * Orders the distributions for services that name no image, so that a cluster gets one distribution in all clouds: first
- * those that have its software, then those that it uses already, then those that suit its GPUs, then those that the most
+ * those that it uses already, then those that suit its GPUs, then those that the most
  * clouds offer.
  */
 export function preferredDistributions(
   { services }: Pick<ClusterDefinition, 'services'>,
   catalogsByCloud: ReadonlyMap<string, CloudCatalog>,
   running: readonly DeployedMachines[],
-  software: ServiceSoftware,
 ): readonly string[] {
   const catalogs = [...catalogsByCloud.values()]
-  const needed = [...software.values()].flat().filter(({ hasOwnSource }) => !hasOwnSource)
   const used = [
     running.map(({ resolvedImage }) => resolvedImage?.os),
     services.map(({ image }) => image?.os),
@@ -143,49 +144,43 @@ export function preferredDistributions(
   const head = used.flat().find((os) => os !== undefined) ?? ''
   const gpuServices = services.filter(({ flavor }) => flavor?.gpus !== undefined)
   const isRejected = (os: string) =>
-    isDistributionId(head) && isDistributionId(os) && whyRejected(DISTRIBUTIONS[head], DISTRIBUTIONS[os]) !== undefined
+    isClusterDistribution(head) && isClusterDistribution(os) && whyRejected(head, os) !== undefined
   const driverPenalty = (os: string) =>
     gpuServices
       .flatMap((service) => [...catalogsByCloud].map(([cloud, catalog]) => driverSourceOn(os, service, cloud, catalog)))
       .reduce((sum, source) => sum + DRIVER_SOURCES.indexOf(source), 0)
   const penaltiesOf = (os: string) => [
-    Number(isDistributionId(os) && needed.some(({ name }) => missingSoftware(DISTRIBUTIONS[os], name))),
     ...used.map((distributions) => Number(!distributions.includes(os))),
     Number(gpuServices.length > 0 && isRejected(os)),
     driverPenalty(os),
     catalogs.filter(({ images }) => findStockImage(images, os) === undefined).length,
   ]
-  return DEFAULT_DISTRIBUTIONS.map((os) => ({ os, penalties: penaltiesOf(os) }))
+  return CLUSTER_DISTRIBUTIONS.map((os) => ({ os, penalties: penaltiesOf(os) }))
     .toSorted((left, right) => left.penalties.map((one, at) => one - (right.penalties[at] ?? 0)).find(Boolean) ?? 0)
     .map(({ os }) => os)
-}
-
-function missingSoftware({ software }: Distribution, name: SoftwareName): MissingSoftware | undefined {
-  const source = software[name]
-  return 'reason' in source ? source : undefined
 }
 
 function installationsOf(used: readonly UsedImage[], software: ServiceSoftware): readonly Installation[] {
   const groups = Map.groupBy(used, ({ service, image }) => `${service} ${image.os} ${image.isStock}`)
   return [...groups.values()].flatMap((group) => {
     const [{ service = '', image } = {}] = group
-    if (image?.os === undefined || !isDistributionId(image.os)) return []
-    const distribution = DISTRIBUTIONS[image.os]
+    if (!isClusterDistribution(image?.os)) return []
+    const os = image.os
     const location = `${service} in ${group.map(({ cloud }) => cloud).join(' and ')}`
     return (software.get(service) ?? []).map(({ name, hasOwnSource }) => {
-      return { name, distribution, location, isCertain: image.isStock === true && !hasOwnSource }
+      return { name, os, location, isCertain: image.isStock === true && !hasOwnSource }
     })
   })
 }
 
 function slurmSkew(head: Installation, worker: Installation): PlanProblem | undefined {
-  const [headVersion, workerVersion] = [head.distribution.slurmVersion, worker.distribution.slurmVersion]
+  const [headVersion, workerVersion] = [SLURM_VERSIONS[head.os], SLURM_VERSIONS[worker.os]]
   if (headVersion === workerVersion) return undefined
-  const format = ({ location, distribution }: Installation) =>
-    `${location} gets Slurm ${distribution.slurmVersion} from ${distribution.title}`
+  const format = ({ location, os }: Installation) =>
+    `${location} gets Slurm ${SLURM_VERSIONS[os]} from ${DISTRIBUTIONS[os].title}`
   const versions = `${format(head)}, but ${format(worker)}`
-  const hint = `Use one distribution for both, for example "image: { os: ${head.distribution.id} }".`
-  const rule = whyRejected(head.distribution, worker.distribution)
+  const hint = `Use one distribution for both, for example "image: { os: ${head.os} }".`
+  const rule = whyRejected(head.os, worker.os)
   if (rule === undefined) {
     return { severity: 'warning', message: `${versions}. Batch jobs work, but srun on the head may fail`, hint }
   }
@@ -195,9 +190,9 @@ function slurmSkew(head: Installation, worker: Installation): PlanProblem | unde
 }
 
 /** Completes "A head rejects workers", if it does. */
-function whyRejected(head: Distribution, worker: Distribution): string | undefined {
-  const age = SLURM_RELEASES.indexOf(head.slurmVersion) - SLURM_RELEASES.indexOf(worker.slurmVersion)
-  const maxAge = head.slurmVersion >= WIDER_WINDOW_SINCE ? 3 : 2
+function whyRejected(head: ClusterDistributionId, worker: ClusterDistributionId): string | undefined {
+  const age = SLURM_RELEASES.indexOf(SLURM_VERSIONS[head]) - SLURM_RELEASES.indexOf(SLURM_VERSIONS[worker])
+  const maxAge = SLURM_VERSIONS[head] >= WIDER_WINDOW_SINCE ? 3 : 2
   if (age < 0) return 'that are newer than itself'
   return age > maxAge ? `that are more than ${maxAge} releases older` : undefined
 }

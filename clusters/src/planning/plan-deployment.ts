@@ -14,7 +14,7 @@ import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
 import {
   findDriverProblems,
   findImageProblems,
-  findUntestedImages,
+  findSlurmConflicts,
   preferredDistributions,
   type UsedImage,
 } from './image-compatibility.ts'
@@ -142,7 +142,7 @@ export function planDeployment(
     const result = catalogs.get(name)
     return result !== undefined && 'catalog' in result ? [[name, result.catalog] as const] : []
   })
-  const distributions = preferredDistributions(definition, new Map(enabledCatalogs), running?.machines ?? [], software)
+  const distributions = preferredDistributions(definition, new Map(enabledCatalogs), running?.machines ?? [])
   const inputs = { running, updateImages, distributions }
   const serviceAllocations: readonly ServiceAllocations[] = services.map((service) => ({
     target: machineTargetOf(service, clouds, running?.machines ?? [], counts),
@@ -255,7 +255,7 @@ export function planDeployment(
     missing,
     problems: [
       ...findImpossibleServices(services, { machines, missing }, usable),
-      ...findImageProblems(used, software),
+      ...findSlurmConflicts(used, software),
       ...services.flatMap((service) =>
         changed
           .filter((one) => one.service === service.name)
@@ -263,7 +263,7 @@ export function planDeployment(
             findDriverProblems(one, service, catalogIn(catalogs, one.cloud), { software, distributions }),
           ),
       ),
-      ...findUntestedImages(changed),
+      ...findImageProblems(changed, software),
     ],
     ...costsOf(definition, machines),
     ...(endsAt === undefined ? {} : { endsAt }),

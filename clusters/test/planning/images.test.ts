@@ -22,7 +22,7 @@ const flavor = (id: string, amount: number, more: Partial<CatalogFlavor> = {}): 
 const catalogOf = (images: CatalogImage[], more: Partial<CloudCatalog> = {}): CloudCatalog => {
   return { flavors: [flavor('small', 1)], images, quota: {}, maxUserDataBytes: 16_384, ...more }
 }
-const ALL = ['debian-12', 'debian-13', 'ubuntu-22.04', 'ubuntu-24.04', 'almalinux-9'].map((os) => stock(os))
+const ALL = ['rocky-9', 'debian-13', 'ubuntu-22.04', 'ubuntu-24.04', 'almalinux-9'].map((os) => stock(os))
 const context = (name: string) =>
   readFileSync(new URL(`../../../contexts/library/${name}.context`, import.meta.url), 'utf8')
 
@@ -70,9 +70,9 @@ const imagesOf = ({ machines }: DeploymentPlan) => machines.map(({ image }) => i
 describe('choosing an image', () => {
   const catalog = catalogOf(
     [
-      stock('debian-12', 'arm', { architecture: 'arm64' }),
-      stock('debian-12', 'x86', { architecture: 'x86_64' }),
-      { id: 'gpu', name: 'gpu', tags: ['cuda'], os: 'rocky-9' },
+      stock('rocky-9', 'arm', { architecture: 'arm64' }),
+      stock('rocky-9', 'x86', { architecture: 'x86_64' }),
+      { id: 'gpu', name: 'gpu', tags: ['cuda'], os: 'almalinux-9' },
       { id: 'evil', name: 'base', tags: ['cuda', 'cernvm=5'], os: 'debian-13', isThirdParty: true },
     ],
     { flavors: [flavor('t3', 2, { architecture: 'x86_64' }), flavor('t4g', 1, { architecture: 'arm64', cpus: 8 })] },
@@ -80,8 +80,8 @@ describe('choosing an image', () => {
 
   test.each<[Fields, string]>([
     [{}, 't3 x86'],
-    [{ image: { os: 'debian-12' } }, 't3 x86'],
-    [{ image: { os: 'debian-12', architecture: 'arm64' } }, 't4g arm'],
+    [{ image: { os: 'rocky-9' } }, 't3 x86'],
+    [{ image: { os: 'rocky-9', architecture: 'arm64' } }, 't4g arm'],
     [{ flavor: { names: { here: 't4g' } } }, 't4g arm'],
     [{ image: { names: { here: 'arm' } } }, 't4g arm'],
     [{ flavor: { cpus: 8 } }, 'no x86_64 flavor has 8 CPUs'],
@@ -89,10 +89,10 @@ describe('choosing an image', () => {
       { image: { names: { here: 'arm' } }, flavor: { names: { here: 't3' } } },
       'the flavor t3 is x86_64, but arm is for arm64',
     ],
-    [{ image: { os: 'rocky-9', tags: ['cuda'] } }, 'gpu'],
+    [{ image: { os: 'almalinux-9', tags: ['cuda'] } }, 'gpu'],
     [
       { image: { os: 'debian-13' } },
-      'it has no debian-13 image for x86_64; set "image.os" to debian-12, or name an image',
+      'it has no debian-13 image for x86_64; set "image.os" to rocky-9, or name an image',
     ],
     [{ image: { os: 'debian-13', tags: ['cuda'] } }, 'no image matches: debian-13, cuda'],
     [{ image: { cernvm: '5' } }, 'no image matches: CernVM 5'],
@@ -112,22 +112,22 @@ describe('choosing an image', () => {
     expect(new Set(imagesOf(result))).toEqual(new Set(['almalinux-9']))
   })
 
-  test('without a default, a cluster gets a distribution that all its clouds have, with its software', () => {
+  test('without a default, a cluster gets a distribution that all its clouds have', () => {
     expect(imagesOf(plan({ a: catalogOf(ALL) }))).toEqual(['debian-13', 'debian-13'])
     const withoutDebian13 = catalogOf(ALL.filter(({ os }) => os !== 'debian-13'))
-    expect(new Set(imagesOf(plan({ a: catalogOf(ALL), b: withoutDebian13 })))).toEqual(new Set(['debian-12']))
+    expect(new Set(imagesOf(plan({ a: catalogOf(ALL), b: withoutDebian13 })))).toEqual(new Set(['ubuntu-24.04']))
     const workerText = '[amiconfig]\nplugins=slurm apptainer\n[slurm]\nrole=worker\n[apptainer]\n'
     expect(imagesOf(plan({ a: catalogOf(ALL) }, { workerText }))).toEqual(['debian-13', 'debian-13'])
-    expect(imagesOf(plan({ a: catalogOf(ALL) }, { head: { image: { os: 'debian-12' } } }))).toEqual([
-      'debian-12',
-      'debian-12',
+    expect(imagesOf(plan({ a: catalogOf(ALL) }, { head: { image: { os: 'rocky-9' } } }))).toEqual([
+      'rocky-9',
+      'rocky-9',
     ])
   })
 })
 
 describe('a pinned image', () => {
-  const [old, newer] = [stock('debian-12', 'old'), stock('debian-12', 'new')]
-  const { running } = plan({ a: catalogOf([old, stock('rocky-9')]) })
+  const [old, newer] = [stock('rocky-9', 'old'), stock('rocky-9', 'new')]
+  const { running } = plan({ a: catalogOf([old]) })
   const later = catalogOf([stock('debian-13'), newer, old], {
     flavors: [flavor('small', 1), flavor('large', 5, { cpus: 8 })],
   })
@@ -139,7 +139,7 @@ describe('a pinned image', () => {
     ])
   })
 
-  test.each<Fields>([{ flavor: { memoryMiB: 2048 } }, { image: { os: 'debian-12' } }])(
+  test.each<Fields>([{ flavor: { memoryMiB: 2048 } }, { image: { os: 'rocky-9' } }])(
     'stays after a change that needs no new machines: %j',
     (fields) => {
       expect(imagesOf(plan({ a: later }, { head: fields, worker: fields }, { running }))).toEqual(['old', 'old'])
@@ -169,7 +169,7 @@ describe('a pinned image', () => {
 })
 
 describe('Slurm versions', () => {
-  const isAboutSlurm = ({ message }: { readonly message: string }) => message.includes('Slurm')
+  const isAboutSlurm = ({ message }: { readonly message: string }) => message.includes('gets Slurm')
   const mixed = (head: string, worker: string, workerText?: string, images = ALL) =>
     plan(
       { a: catalogOf(images) },
@@ -177,13 +177,11 @@ describe('Slurm versions', () => {
     )
 
   test.each([
-    ['debian-12', 'almalinux-9', []],
+    ['rocky-9', 'almalinux-9', []],
     ['debian-13', 'ubuntu-24.04', ['warning']],
-    ['ubuntu-24.04', 'debian-12', ['warning']],
-    ['debian-13', 'debian-12', ['error']],
-    ['debian-12', 'ubuntu-24.04', ['error']],
-    ['debian-12', 'ubuntu-22.04', ['error']],
-    ['ubuntu-22.04', 'ubuntu-22.04', ['error', 'error']],
+    ['ubuntu-24.04', 'rocky-9', ['warning']],
+    ['debian-13', 'rocky-9', ['error']],
+    ['rocky-9', 'ubuntu-24.04', ['error']],
   ])('a head on %s with workers on %s: %j', (head, worker, severities) => {
     for (const workerText of [context('slurm-worker'), undefined]) {
       const result = mixed(head, worker, workerText)
@@ -192,22 +190,16 @@ describe('Slurm versions', () => {
     }
   })
 
-  test('missing software is named, in one sentence with the reason', () => {
-    expect(mixed('debian-12', 'ubuntu-22.04', undefined).problems[0]?.message).toMatch(
-      /22\.04, where Slurm cannot be installed: it has/,
-    )
-  })
-
   test('the defaults of two clouds can conflict, although the second has no machines yet', () => {
     const { problems } = plan({
       a: catalogOf(ALL, { defaultImage: 'debian-13' }),
-      b: catalogOf(ALL, { defaultImage: 'debian-12' }),
+      b: catalogOf(ALL, { defaultImage: 'rocky-9' }),
     })
-    expect(problems).toEqual([
+    expect(problems.filter(isAboutSlurm)).toEqual([
       {
         severity: 'error',
         message:
-          'head in a gets Slurm 24.11 from Debian 13, but worker in b gets Slurm 22.05 from Debian 12. A head rejects workers that are more than 3 releases older',
+          'head in a gets Slurm 24.11 from Debian 13, but worker in b gets Slurm 22.05 from Rocky Linux 9. A head rejects workers that are more than 3 releases older',
         hint: 'Use one distribution for both, for example "image: { os: debian-13 }".',
       },
     ])
@@ -216,28 +208,27 @@ describe('Slurm versions', () => {
   test('a custom image or a context with a repository may have another Slurm, so they only get a warning', () => {
     const custom = mixed('debian-13', 'baked', undefined, [
       ...ALL,
-      { id: 'baked', name: 'baked', tags: [], os: 'debian-12' },
+      { id: 'baked', name: 'baked', tags: [], os: 'rocky-9' },
     ])
     const withRepository = mixed(
       'debian-13',
-      'debian-12',
+      'rocky-9',
       `${context('slurm-worker')}\n[repositories]\nsite.url = https://example.org\n`,
     )
-    expect([...custom.problems, ...withRepository.problems].map(({ severity }) => severity)).toEqual([
-      'warning',
-      'warning',
-    ])
+    expect(
+      [...custom.problems, ...withRepository.problems].filter(isAboutSlurm).map(({ severity }) => severity),
+    ).toEqual(['warning', 'warning'])
   })
 
   test('do not matter for a service without Slurm', () => {
-    expect(mixed('debian-13', 'ubuntu-22.04', context('squid-cache')).problems.filter(isAboutSlurm)).toEqual([])
+    expect(mixed('debian-13', 'rocky-9', context('squid-cache')).problems.filter(isAboutSlurm)).toEqual([])
   })
 })
 
 test.each([
-  ['{ os: debian-11 }', '"debian-11" is not a supported distribution', 'debian-12, debian-13'],
-  ['{ os: debian-12, cernvm: "5" }', 'An image cannot have both "os" and "cernvm"', 'Remove'],
-  ['debian-12', 'image must be object', 'image: { os: debian-13 }'],
+  ['{ os: debian-12 }', '"debian-12" is not a supported distribution for clusters', 'debian-13, ubuntu-24.04'],
+  ['{ os: rocky-9, cernvm: "5" }', 'An image cannot have both "os" and "cernvm"', 'Remove'],
+  ['rocky-9', 'image must be object', 'image: { os: debian-13 }'],
 ])('image: %s is refused', (image, message, hint) => {
   const text = `apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: a }\nclouds: [{ agent: a }]\nservices:\n  - { name: a, type: fixed, image: ${image} }`
   expect(decodeClusterFile(text).diagnostics).toMatchObject([{ message, hint: expect.stringContaining(hint) }])
@@ -260,7 +251,7 @@ describe('workers with GPUs', () => {
     ["the site's image for a share", site([...ALL, CUDA, VGPU], SHARE), ['ubuntu-24.04', VGPU.id]],
     ["the site's image for an unknown GPU", site([...ALL, VGPU], { ...SHARE, tags: [] }), ['ubuntu-24.04', VGPU.id]],
     ['a prebuilt driver, and no share', site(ALL, SHARE, V100), ['ubuntu-24.04', 'ubuntu-24.04']],
-    ['open modules', site([stock('debian-13'), stock('almalinux-10')], T4), ['almalinux-10', 'almalinux-10']],
+    ['open modules', site([stock('debian-13'), stock('almalinux-9')], T4), ['almalinux-9', 'almalinux-9']],
     ["the host's driver", site([stock('debian-13', 'c', { tags: ['container'] }), ...ALL], T4), ['c', 'c']],
   ])('get %s, and a head of the same distribution', (_, catalogs, images) => {
     const planned = plan(catalogs, { worker })
@@ -287,8 +278,8 @@ describe('workers with GPUs', () => {
   })
 
   test('join a running head with a Slurm that it accepts', () => {
-    const { running } = plan(site([stock('debian-12')]))
-    expect(imagesOf(plan(site([...ALL, CUDA], T4), { worker }, { running }))).toEqual(['debian-12', 'almalinux-9'])
+    const { running } = plan(site([stock('rocky-9')]))
+    expect(imagesOf(plan(site([...ALL, CUDA], T4), { worker }, { running }))).toEqual(['rocky-9', 'almalinux-9'])
   })
 
   test('keep the driver when their image is withdrawn', () => {
@@ -298,9 +289,24 @@ describe('workers with GPUs', () => {
   })
 })
 
-test.each(['ubuntu-26.04', 'almalinux-10', 'rocky-10'])('%s is chosen if need be, and called untested once', (os) => {
-  const catalogs = { site: catalogOf([stock('ubuntu-22.04'), stock(os)]) }
+test.each([
+  ['ubuntu-24.04', /never booted Ubuntu 24.04. Its Slurm 23.11 lacks fixes .* root$/],
+  ['almalinux-9', /Its Slurm 22.05 lacks fixes .* SELinux is set to permissive$/],
+])('%s is chosen if need be, with a warning when it is first deployed', (os, message) => {
+  const catalogs = { site: catalogOf([stock('debian-12'), stock(os)]) }
   const { problems, running } = plan(catalogs)
-  expect(problems).toMatchObject([{ severity: 'warning', message: expect.stringContaining('never booted') }])
+  expect(problems).toMatchObject([{ severity: 'warning', message: expect.stringMatching(message) }])
   expect(plan(catalogs, {}, { running }).problems).toEqual([])
 })
+
+test.each(['debian-12', 'ubuntu-22.04', 'ubuntu-26.04', 'almalinux-10', 'rocky-10'])(
+  "%s is refused, also as a cloud's default or by an image's name",
+  (os) => {
+    const images = [stock(os, 'base'), stock('debian-13')]
+    const refusal = [{ severity: 'error', message: expect.stringContaining('clusters are not supported') }]
+    expect(plan({ a: catalogOf(images, { defaultImage: 'base' }) }).problems).toMatchObject(refusal)
+    expect(plan({ a: catalogOf(images) }, { worker: { image: { names: { a: 'base' } } } }).problems).toMatchObject(
+      refusal,
+    )
+  },
+)

@@ -130,10 +130,10 @@ test('a kept volume needs no quota, and returns with its data', async () => {
 })
 
 test("the image is checked against the context's software", async () => {
-  const surveys = [survey('a', 10, { images: [stock('ubuntu-22.04')] })]
+  const surveys = [survey('a', 10, { images: [stock('ubuntu-24.04')] })]
   const problemsOf = async (context: string) => JSON.stringify((await draft(surveys, { context })).plan.problems)
-  expect(await problemsOf('muster/apptainer')).not.toContain('Slurm 21.08')
-  expect(await problemsOf('muster/slurm-head')).toContain('Slurm 21.08')
+  expect(await problemsOf('muster/apptainer')).not.toContain('Slurm 23.11 lacks fixes')
+  expect(await problemsOf('muster/slurm-head')).toContain('Slurm 23.11 lacks fixes')
 })
 
 test('unknown contexts and parameters are refused', async () => {
@@ -148,7 +148,7 @@ test('unknown contexts and parameters are refused', async () => {
 test('the terms of a plan differ if what would be signed does', async () => {
   const terms = async (catalog: Partial<CloudCatalog>) => termsOf(await draft([survey('a', 10, catalog)]), undefined)
   expect(await terms({ quota: { instances: 99 } })).toBe(await terms({}))
-  expect(await terms({ images: [stock('debian-12')] })).not.toBe(await terms({}))
+  expect(await terms({ images: [stock('rocky-9')] })).not.toBe(await terms({}))
 })
 
 test('a cloud-config in place of the Slurm worker gets a warning', async () => {

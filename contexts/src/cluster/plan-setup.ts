@@ -9,6 +9,7 @@ import { planBackups } from './backups.ts'
 import { planGpuDriver } from './gpu-driver.ts'
 import { planHome } from './home.ts'
 import { planHostName } from './host-name.ts'
+import { planImageDefaults } from './image-defaults.ts'
 import { planKernelLimits } from './kernel-limits.ts'
 import { planLoginTools } from './login-tools.ts'
 import { planNetwork } from './network.ts'
@@ -18,9 +19,10 @@ import { planUsers } from './users.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, kernel limits, network, volumes, home, users, ssh, backups, packages, mirrors, tools, GPU driver. */
+/** In apply order. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
+  planImageDefaults,
   planKernelLimits,
   planNetwork,
   planVolumes,

@@ -1,4 +1,4 @@
-/** The distributions on which plugins install their software. The same IDs select an image in a cluster definition. */
+/** The distributions on which plugins install their software. */
 export const DISTRIBUTION_IDS = [
   'debian-12',
   'debian-13',
@@ -14,6 +14,26 @@ export const DISTRIBUTION_IDS = [
 
 /** ID of a supported distribution. */
 export type DistributionId = (typeof DISTRIBUTION_IDS)[number]
+
+/** The distribution on which clusters are tested, and the only one whose Slurm is known to get security fixes. */
+export const TESTED_DISTRIBUTION = 'debian-13'
+
+/** The distributions of clusters, in order of preference. All but the first are for GPUs and for sites that demand them. */
+export const CLUSTER_DISTRIBUTIONS = [
+  TESTED_DISTRIBUTION,
+  'ubuntu-24.04',
+  'almalinux-9',
+  'rocky-9',
+  'cernvm-5',
+] as const
+
+/** ID of a distribution on which clusters run. */
+export type ClusterDistributionId = (typeof CLUSTER_DISTRIBUTIONS)[number]
+
+/** Whether clusters run on the distribution with this ID. */
+export function isClusterDistribution(text: string | undefined): text is ClusterDistributionId {
+  return CLUSTER_DISTRIBUTIONS.some((id) => id === text)
+}
 
 /** A package manager that the agent can drive. */
 export type PackageManager = 'apt' | 'dnf'
@@ -53,10 +73,6 @@ export interface Distribution {
   readonly loginUser: string
   /** The full name and the groups that cloud-init gives that account. */
   readonly loginProfile: { readonly comment: string; readonly groups: string }
-  /** The Slurm release in its repositories, as `YY.MM`. It may be too old: see `software`. */
-  readonly slurmVersion: string
-  /** Whether Muster's tests boot it. @default false */
-  readonly isTested?: boolean
   /** The NVIDIA kernel modules that it ships prebuilt. The `open` ones need a T4 or newer. @default none */
   readonly nvidiaModules?: 'all' | 'open'
   readonly layout: Layout
@@ -107,8 +123,6 @@ export interface SignedRepository {
   readonly url: string
   /** apt only. The component is always `main`. */
   readonly suite?: string
-  /** dnf only: further options of dnf.conf(5). */
-  readonly options?: Readonly<Record<string, string>>
   /** An HTTPS address. */
   readonly keyUrl: string
   /** Fingerprints of the keys at `keyUrl`, in uppercase hex. Empty if the publisher lists none. */

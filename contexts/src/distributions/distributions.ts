@@ -1,5 +1,6 @@
 import type { InstanceFacts } from '../resources/facts.ts'
 import {
+  type ClusterDistributionId,
   DISTRIBUTION_IDS,
   type Distribution,
   type DistributionId,
@@ -15,7 +16,6 @@ import {
   cvmfsForDnf,
   EPEL_9,
   EPEL_10,
-  OPENHPC_4,
 } from './vendor-repositories.ts'
 
 type Software = Distribution['software']
@@ -67,7 +67,7 @@ const FROM_PYPI = {
 
 function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
   // Debian 13's Slurm depends on it.
-  const pmix = codename === 'trixie' ? [] : [['bookworm', 'jammy'].includes(codename) ? 'libpmix2' : 'libpmix2t64']
+  const pmix = codename === 'trixie' ? [] : [codename === 'bookworm' ? 'libpmix2' : 'libpmix2t64']
   return {
     'slurm-head': { packages: ['munge', 'slurmctld', 'slurm-client', ...pmix] },
     'slurm-accounting': { packages: ['slurmdbd', 'mariadb-server-core', 'mariadb-client-core'] },
@@ -91,16 +91,21 @@ function aptSoftware(os: 'debian' | 'ubuntu', codename: string): Software {
   }
 }
 
-const OLD_SLURM = {
-  reason: 'it has Slurm 21.08, and workers can only register themselves with 22.05 or newer',
-  hint: 'Use ubuntu-24.04 or debian-12, or install a newer Slurm in the image.',
+const NOT_FOR_CLUSTERS = {
+  reason: 'clusters are not supported on it',
+  hint: 'Use debian-13, or install Slurm 22.05 or newer in the image.',
+}
+
+const WITHOUT_SLURM = {
+  'slurm-head': NOT_FOR_CLUSTERS,
+  'slurm-accounting': NOT_FOR_CLUSTERS,
+  'slurm-worker': NOT_FOR_CLUSTERS,
 }
 
 const EL_9 = {
   codename: undefined,
   loginProfile: { comment: 'Cloud User', groups: 'adm,systemd-journal' },
   packageManager: 'dnf',
-  slurmVersion: '22.05',
   layout: EL_LAYOUT,
   software: {
     'slurm-head': { packages: ['munge', 'slurm-slurmctld', 'slurm'], repositories: [CRB, EPEL_9] },
@@ -123,19 +128,11 @@ const EL_9 = {
   },
 } as const satisfies Partial<Distribution>
 
-const SLURM_FOR_EL_10 = [CRB, EPEL_10, ...OPENHPC_4]
-
 const EL_10 = {
   ...EL_9,
-  slurmVersion: '25.05',
   software: {
     ...EL_9.software,
-    'slurm-head': { packages: ['munge', 'slurm-slurmctld-ohpc', 'slurm-ohpc'], repositories: SLURM_FOR_EL_10 },
-    'slurm-accounting': {
-      packages: ['slurm-slurmdbd-ohpc', 'mariadb-server', 'mariadb-server-utils'],
-      repositories: SLURM_FOR_EL_10,
-    },
-    'slurm-worker': { packages: ['munge', 'slurm-slurmd-ohpc', 'slurm-ohpc'], repositories: SLURM_FOR_EL_10 },
+    ...WITHOUT_SLURM,
     condor: { packages: ['condor'], repositories: [CRB, EPEL_10, condorForDnf(10)] },
     cvmfs: { packages: ['cvmfs', 'autofs'], repositories: [cvmfsForDnf(10)] },
     apptainer: { packages: ['apptainer'], repositories: [CRB, EPEL_10] },
@@ -150,7 +147,6 @@ const UBUNTU = {
   loginUser: 'ubuntu',
   loginProfile: { comment: 'Ubuntu', groups: 'adm,cdrom,dip,lxd,sudo' },
   layout: DEBIAN_LAYOUT,
-  nvidiaModules: 'all',
 } as const satisfies Partial<Distribution>
 
 /** Everything that differs between the supported distributions. */
@@ -160,11 +156,9 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Debian 12',
     os: { id: 'debian', version: '12' },
     codename: 'bookworm',
-    isTested: true,
     packageManager: 'apt',
     loginUser: 'debian',
     loginProfile: { comment: 'Debian', groups: 'adm,audio,cdrom,dialout,dip,floppy,netdev,plugdev,sudo,video' },
-    slurmVersion: '22.05',
     layout: DEBIAN_LAYOUT,
     software: aptSoftware('debian', 'bookworm'),
   },
@@ -173,11 +167,9 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Debian 13',
     os: { id: 'debian', version: '13' },
     codename: 'trixie',
-    isTested: true,
     packageManager: 'apt',
     loginUser: 'debian',
     loginProfile: { comment: 'Debian', groups: 'adm,audio,cdrom,dialout,dip,floppy,plugdev,sudo,video' },
-    slurmVersion: '24.11',
     layout: DEBIAN_LAYOUT,
     software: { ...aptSoftware('debian', 'trixie'), condor: { packages: ['condor'] } },
   },
@@ -187,13 +179,7 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Ubuntu 22.04',
     os: { id: 'ubuntu', version: '22.04' },
     codename: 'jammy',
-    slurmVersion: '21.08',
-    software: {
-      ...aptSoftware('ubuntu', 'jammy'),
-      'slurm-head': OLD_SLURM,
-      'slurm-accounting': OLD_SLURM,
-      'slurm-worker': OLD_SLURM,
-    },
+    software: { ...aptSoftware('ubuntu', 'jammy'), ...WITHOUT_SLURM },
   },
   'ubuntu-24.04': {
     ...UBUNTU,
@@ -201,7 +187,7 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Ubuntu 24.04',
     os: { id: 'ubuntu', version: '24.04' },
     codename: 'noble',
-    slurmVersion: '23.11',
+    nvidiaModules: 'all',
     software: aptSoftware('ubuntu', 'noble'),
   },
   'ubuntu-26.04': {
@@ -210,8 +196,7 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'Ubuntu 26.04',
     os: { id: 'ubuntu', version: '26.04' },
     codename: 'resolute',
-    slurmVersion: '25.11',
-    software: { ...aptSoftware('ubuntu', 'resolute'), apptainer: { packages: ['apptainer'] } },
+    software: { ...aptSoftware('ubuntu', 'resolute'), ...WITHOUT_SLURM, apptainer: { packages: ['apptainer'] } },
   },
   'almalinux-9': {
     ...EL_9,
@@ -227,7 +212,6 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
     title: 'AlmaLinux 10',
     os: { id: 'almalinux', version: '10' },
     loginUser: 'almalinux',
-    nvidiaModules: 'open',
   },
   'rocky-9': { ...EL_9, id: 'rocky-9', title: 'Rocky Linux 9', os: { id: 'rocky', version: '9' }, loginUser: 'rocky' },
   'rocky-10': {
@@ -239,6 +223,15 @@ export const DISTRIBUTIONS: Readonly<Record<DistributionId, Distribution>> = {
   },
   // CernVM 5 keeps the os-release of CentOS Stream 9, on which it is built.
   'cernvm-5': { ...EL_9, id: 'cernvm-5', title: 'CernVM 5', os: { id: 'centos', version: '9' }, loginUser: 'centos' },
+}
+
+/** The Slurm release in each distribution's repositories, as `YY.MM`. */
+export const SLURM_VERSIONS: Readonly<Record<ClusterDistributionId, string>> = {
+  'debian-13': '24.11',
+  'ubuntu-24.04': '23.11',
+  'almalinux-9': '22.05',
+  'rocky-9': '22.05',
+  'cernvm-5': '22.05',
 }
 
 /** The program that shows that a machine has what a package provides, by package name. */
@@ -264,10 +257,6 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   'slurm-slurmctld': 'slurmctld',
   'slurm-slurmd': 'slurmd',
   'slurm-slurmdbd': 'slurmdbd',
-  'slurm-ohpc': 'sbatch',
-  'slurm-slurmctld-ohpc': 'slurmctld',
-  'slurm-slurmd-ohpc': 'slurmd',
-  'slurm-slurmdbd-ohpc': 'slurmdbd',
   slurmctld: 'slurmctld',
   slurmd: 'slurmd',
   slurmdbd: 'slurmdbd',

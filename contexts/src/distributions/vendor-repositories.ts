@@ -16,24 +16,6 @@ export const EPEL_10: SignedRepository = {
   fingerprints: ['7D8D15CBFC4E62688591FB2633D98517E37ED158'],
 }
 
-const OPENHPC = 'https://repos.openhpc.community/OpenHPC/4'
-const OPENHPC_KEY = {
-  keyUrl:
-    'https://raw.githubusercontent.com/openhpc/ohpc/ce79c1b4a0911065fe805f26fb41c8bfd4967d14/components/admin/ohpc-release/SOURCES/RPM-GPG-KEY-OpenHPC-4',
-  fingerprints: ['5E333CA3A1BDBBC9DF149D7409ADFAE4D722A692'],
-}
-
-/** OpenHPC 4. Its updates are limited to one Slurm release, because a head rejects workers that are newer than itself. */
-export const OPENHPC_4: readonly SignedRepository[] = [
-  { name: 'openhpc', url: `${OPENHPC}/EL_10/`, ...OPENHPC_KEY },
-  {
-    name: 'openhpc-updates',
-    url: `${OPENHPC}/updates/EL_10/`,
-    options: { includepkgs: 'slurm*-25.05.*' },
-    ...OPENHPC_KEY,
-  },
-]
-
 /** CodeReady Builder, on which many of EPEL's packages depend. */
 export const CRB: VendorRepository = { name: 'crb', isPredefined: true }
 

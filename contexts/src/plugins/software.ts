@@ -101,13 +101,10 @@ export function planVendorRepository(
 ): RepositoryResource {
   const common = { kind: 'repository', name: repository.name, origin } as const
   if ('isPredefined' in repository) return { ...common, source: { type: 'predefined' } }
-  const { url, suite = '', keyUrl, fingerprints, options } = repository
+  const { url, suite = '', keyUrl, fingerprints } = repository
   const key = { form: 'url', url: keyUrl, fingerprints } as const
   return {
     ...common,
-    source:
-      manager === 'apt'
-        ? { type: 'apt', url, suite, components: ['main'], key }
-        : { type: 'dnf', url, key, ...(options && { options }) },
+    source: manager === 'apt' ? { type: 'apt', url, suite, components: ['main'], key } : { type: 'dnf', url, key },
   }
 }

@@ -46,9 +46,9 @@ describe('the GPU driver', () => {
 
   test.each<[DistributionId, object, RegExp]>([
     ['ubuntu-24.04', {}, /linux-modules-nvidia-580-server-open-6.8.0-9-generic \S+\nGPU 0/],
-    ['ubuntu-26.04', { [`${GPU}/device`]: '0x1db4' }, /linux-modules-nvidia-580-server-6.8/],
+    ['ubuntu-24.04', { [`${GPU}/device`]: '0x1db4' }, /linux-modules-nvidia-580-server-6.8/],
     ['ubuntu-24.04', { 'bin/apt-get': 'echo "$@" | grep -v linux-modules' }, /linux-headers-6.8.*\nGPU 0/],
-    ['almalinux-10', {}, /nvidia-open-kmod.*\nGPU 0/],
+    ['almalinux-9', {}, /nvidia-open-kmod.*\nGPU 0/],
     ['ubuntu-24.04', { 'bin/modinfo': 'true' }, /^GPU 0/],
     ['ubuntu-24.04', { 'proc/driver/nvidia/version': '' }, /^$/],
     ['ubuntu-24.04', { [`${GPU}/vendor`]: '0x1002' }, /^$/],

@@ -23,7 +23,7 @@ describe.each(DISTRIBUTION_IDS)('all plugins together on %s', (id) => {
   const planned = planText(ALL, { ...factsOf(id), accounts: ['root'] })
 
   it('only warn about the software that the distribution lacks', () => {
-    const lacking = id === 'ubuntu-22.04' ? 'Slurm' : undefined
+    const lacking = /-(22.04|26.04|10)$/.test(id) ? 'Slurm' : undefined
     const messages = planned.diagnostics.filter(({ code }) => code !== 'account-missing').map(({ message }) => message)
     expect(messages).toEqual(lacking === undefined ? [] : [expect.stringContaining(`cannot install ${lacking} on`)])
   })
@@ -62,12 +62,6 @@ describe('on AlmaLinux', () => {
     expect(planText(ALL, factsOf('ubuntu-24.04')).of('user')).toEqual([])
   })
 
-  it('release 10 gets Slurm from OpenHPC, whose packages find the account', () => {
-    const order = planText(ALL, factsOf('almalinux-10')).resources.map(addressOf)
-    const expected = ['user:slurm', 'repository:openhpc', 'package:slurm-slurmd-ohpc']
-    expect(order.filter((address) => expected.includes(address))).toEqual(expected)
-  })
-
   it('caches in other folders get the labels of the default ones', () => {
     const subs = '/etc/selinux/targeted/contexts/files/file_contexts.subs'
     expect(planned.file(subs, '/web /var/www\n')).toBe(
@@ -87,8 +81,8 @@ describe('where software cannot be installed', () => {
     expect(planned.of('package')).toEqual([])
     expect(planned.diagnostics).toMatchObject([
       {
-        message: expect.stringContaining('21.08'),
-        hint: expect.stringContaining('ubuntu-24.04'),
+        message: expect.stringContaining('clusters are not supported'),
+        hint: expect.stringContaining('debian-13'),
         span: { start: { line: 3 } },
       },
     ])

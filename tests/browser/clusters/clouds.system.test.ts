@@ -292,7 +292,7 @@ describe('a cloud and a cluster deployed on it, in a browser', { tags: ['chromiu
     const stock = (os: string, id: string) => ({ id, name: id, tags: [], os, isStock: true })
     const catalog = {
       ...FAKE_CATALOG,
-      images: [stock('debian-12', 'old'), stock('debian-13', 'trixie')],
+      images: [stock('rocky-9', 'old'), stock('debian-13', 'trixie')],
       defaultImage: 'old',
     }
     stack.use(await startFakeAgent(coordinator.url, (await muster('cloud', 'add', 'north')).trim(), catalog))
@@ -314,7 +314,7 @@ describe('a cloud and a cluster deployed on it, in a browser', { tags: ['chromiu
     await page.goto(`/clusters/${id}?tab=machines`)
     await page.getByRole('button', { name: /^Plan/ }).click()
     const worker = page.getByRole('region', { name: 'worker', exact: true })
-    await worker.getByText('old (debian-12) · a newer image is available: trixie (debian-13)').waitFor()
+    await worker.getByText('old (rocky-9) · a newer image is available: trixie (debian-13)').waitFor()
     await page.getByText('No changes. The cluster already matches this plan.').waitFor()
     await page.getByRole('group', { name: 'Update images' }).getByRole('checkbox', { name: 'worker' }).check()
     await page.getByText('A head rejects workers that are newer than itself').waitFor()

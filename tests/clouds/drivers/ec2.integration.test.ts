@@ -186,13 +186,13 @@ describe('stock images', () => {
         ...more,
       })
     }
-    add(1, DEBIAN, 'debian-12-amd64-20260101-2001')
-    add(2, DEBIAN, 'debian-12-amd64-20260102-2002')
-    add(3, DEBIAN, 'debian-12-amd64-daily-20260103-2003')
-    add(4, DEBIAN, 'debian-12-backports-amd64-20260104-2004')
-    add(5, DEBIAN, 'debian-12-arm64-20260105-2005', { architecture: 'arm64' })
-    add(6, STRANGER, 'debian-12-amd64-20260106-2006')
-    add(7, EC2_OWNER, 'debian-12', { isPublic: false, sourceInstanceId: 'i-1' })
+    add(1, DEBIAN, 'debian-13-amd64-20260101-2001')
+    add(2, DEBIAN, 'debian-13-amd64-20260102-2002')
+    add(3, DEBIAN, 'debian-13-amd64-daily-20260103-2003')
+    add(4, DEBIAN, 'debian-13-backports-amd64-20260104-2004')
+    add(5, DEBIAN, 'debian-13-arm64-20260105-2005', { architecture: 'arm64' })
+    add(6, STRANGER, 'debian-13-amd64-20260106-2006')
+    add(7, EC2_OWNER, 'debian-13', { isPublic: false, sourceInstanceId: 'i-1' })
     add(8, CANONICAL, 'ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260108', {
       imageOwnerAlias: 'amazon',
     })
@@ -208,10 +208,10 @@ describe('stock images', () => {
 
   test("are the newest releases from the publishers' accounts", async () => {
     const { cloud } = await start('image_owners = self, aws-marketplace')
-    const distributions = ['debian-12', 'ubuntu-24.04', 'almalinux-9', 'rocky-9', 'debian-13']
+    const distributions = ['debian-13', 'ubuntu-24.04', 'almalinux-9', 'rocky-9', 'debian-12']
     expect(await Promise.all(distributions.map((os) => chosenImage(cloud, { os })))).toEqual([
       ...[2, 8, 9, 10].map(ami),
-      expect.stringContaining('it has no debian-13 image'),
+      expect.stringContaining('it has no debian-12 image'),
     ])
   })
 
@@ -225,7 +225,7 @@ describe('stock images', () => {
 
   test('can be turned off', async () => {
     const { cloud } = await start('stock_images = off')
-    expect(await chosenImage(cloud, { os: 'debian-12' })).toContain('it has no debian-12 image')
+    expect(await chosenImage(cloud, { os: 'debian-13' })).toContain('it has no debian-13 image')
   })
 
   test('leave the cached catalog as soon as a launch finds one deregistered', async () => {

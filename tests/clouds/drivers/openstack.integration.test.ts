@@ -292,7 +292,8 @@ test("stock images are the operator's or the project's uploads, by properties or
   expect(await chosenImage(cloud, { os: 'debian-12' })).toBe('new')
   expect(await chosenImage(cloud, { os: 'debian-12', architecture: 'arm64' })).toBe('arm')
   expect(await chosenImage(cloud, { os: 'rocky-9' })).toBe('upload')
-  expect(await chosenImage(cloud, {})).toBe('new')
+  // Clusters do not run on Debian 12.
+  expect(await chosenImage(cloud, {})).toBe('upload')
   expect(await chosenImage(cloud, { names: { here: 'Debian 12' } })).toBe('new')
   expect(await chosenImage(cloud, { names: { here: 'Debian 13' } })).toContain('belongs to another account')
 })

@@ -19,17 +19,10 @@ const PAGE_SIZE = 1000
  */
 const PUBLISHERS: ReadonlyMap<string, readonly string[]> = new Map([
   // Daily builds have `daily` where a release has its date.
-  ['136693071363', ['debian-12-a??64-2*', 'debian-13-a??64-2*']],
-  [
-    '099720109477',
-    [
-      'ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-a??64-server-*',
-      'ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-a??64-server-*',
-      'ubuntu/images/hvm-ssd-gp3/ubuntu-resolute-26.04-a??64-server-*',
-    ],
-  ],
-  ['764336703387', ['AlmaLinux OS 9.*', 'AlmaLinux OS 10.*']],
-  ['792107900819', ['Rocky-9-EC2-Base-9.*', 'Rocky-10-EC2-Base-10.*']],
+  ['136693071363', ['debian-13-a??64-2*']],
+  ['099720109477', ['ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-a??64-server-*']],
+  ['764336703387', ['AlmaLinux OS 9.*']],
+  ['792107900819', ['Rocky-9-EC2-Base-9.*']],
   // For GPUs. Its account differs between regions, and only AWS can assign this alias.
   ['amazon', ['Deep Learning *Base OSS Nvidia Driver GPU AMI (Ubuntu 24.04) 2*']],
 ])

@@ -32,7 +32,7 @@ export const slurmPlugin = defineContextPlugin<SlurmSettings>({
   ],
 })
 
-/** What Debian's packages create and EPEL's do not. It comes first, because OpenHPC's would choose another ID. */
+/** What Debian's packages create and EPEL's do not. */
 const SLURM_ACCOUNT: readonly Resource[] = [
   { kind: 'group', name: 'slurm', isSystem: true, gid: SLURM_ID, stage: 'early', origin: ORIGIN },
   {
