@@ -123,8 +123,6 @@ export interface SignedRepository {
   readonly url: string
   /** apt only. The component is always `main`. */
   readonly suite?: string
-  /** An HTTPS address. */
-  readonly keyUrl: string
-  /** Fingerprints of the keys at `keyUrl`, in uppercase hex. Empty if the publisher lists none. */
-  readonly fingerprints: readonly string[]
+  /** The keys themselves, or else their HTTPS address. */
+  readonly key: { readonly armored: string } | { readonly url: string }
 }

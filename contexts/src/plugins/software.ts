@@ -8,7 +8,13 @@ import {
 } from '../distributions/distribution.ts'
 import { DISTRIBUTIONS, findDistribution, findSoftware, layoutOf, PROGRAMS } from '../distributions/distributions.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
-import { addressOf, type Origin, type RepositoryResource, type Resource } from '../resources/resource.ts'
+import {
+  addressOf,
+  type Origin,
+  type RepositoryResource,
+  type Resource,
+  type SigningKey,
+} from '../resources/resource.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { problem } from '../userdata/diagnostics/problem.ts'
 import type { Span } from '../userdata/text.ts'
@@ -101,8 +107,11 @@ export function planVendorRepository(
 ): RepositoryResource {
   const common = { kind: 'repository', name: repository.name, origin } as const
   if ('isPredefined' in repository) return { ...common, source: { type: 'predefined' } }
-  const { url, suite = '', keyUrl, fingerprints } = repository
-  const key = { form: 'url', url: keyUrl, fingerprints } as const
+  const { url, suite = '' } = repository
+  const key: SigningKey =
+    'url' in repository.key
+      ? { form: 'url', ...repository.key, fingerprints: [] }
+      : { form: 'inline', ...repository.key }
   return {
     ...common,
     source: manager === 'apt' ? { type: 'apt', url, suite, components: ['main'], key } : { type: 'dnf', url, key },

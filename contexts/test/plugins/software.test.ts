@@ -45,7 +45,8 @@ describe.each(DISTRIBUTION_IDS)('all plugins together on %s', (id) => {
     for (const { providedBy } of planned.of('package')) expect(providedBy).toBeDefined()
     for (const { isOnDemand, source } of planned.of('repository')) {
       expect(isOnDemand).toBe(true)
-      if (source.type !== 'predefined') expect(source.key).toMatchObject({ url: expect.stringMatching(/^https:/) })
+      if (source.type !== 'predefined' && source.key.form !== 'inline')
+        expect(source.key).toMatchObject({ url: expect.stringMatching(/^https:/) })
     }
   })
 })
