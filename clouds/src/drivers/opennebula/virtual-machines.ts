@@ -128,9 +128,9 @@ export function extraTemplate(
     throw new CloudError('invalid', `There is no size ${flavor}`, { hint: 'Add it to the "sizes" setting.' })
   }
   const script = plainScriptOf(userData.reveal())
+  // No SET_HOSTNAME: one-context would apply it at every boot, and so undo the name that the cluster gives the machine.
   const context = {
     NETWORK: 'YES',
-    SET_HOSTNAME: tags.name,
     USER_DATA: Buffer.from(userData.reveal()).toString('base64'),
     USERDATA_ENCODING: 'base64',
     // OpenNebula's own images have one-context instead of cloud-init. It runs this script at every boot.

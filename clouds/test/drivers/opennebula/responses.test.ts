@@ -127,7 +127,7 @@ describe('settings', () => {
       'MEMORY="4096"',
       `MUSTER_NAME="${TAGS.name}"`,
       'MUSTER_AGENT="a1"',
-      `CONTEXT=[NETWORK="YES",SET_HOSTNAME="${TAGS.name}",USER_DATA="${data}",USERDATA_ENCODING="base64"]`,
+      `CONTEXT=[NETWORK="YES",USER_DATA="${data}",USERDATA_ENCODING="base64"]`,
       'NIC=[NETWORK_ID="4"]',
     ])
     expect(() => extraTemplate({ ...request, flavor: '1x1' }, settings)).toThrow('There is no size 1x1')
