@@ -9,6 +9,8 @@ import { type Finding, type NotDoneNote, notDoneHere, type ResourceHandler, type
 const DIRECTORY = '/etc/sudoers.d'
 const MAX_SUDOERS_BYTES = 1024 * 1024
 const INCLUDE = /^\s*[#@]includedir\s+"?\/etc\/sudoers\.d\/?"?\s*$/m
+/** sudo-rs opens /dev/stdin, which needs a real pipe: Node's are sockets. */
+const CHECK_RULES = 'command -v visudo >/dev/null || exit 0; cat | visudo --check --file -'
 
 /** Manages an account's rules in a file of their own. A live system checks them first, since bad syntax can disable sudo. */
 export const sudoHandler: ResourceHandler<'sudo'> = {
@@ -24,7 +26,7 @@ export const sudoHandler: ResourceHandler<'sudo'> = {
     const content = new TextEncoder().encode(text)
     const file = await fileHandler.inspect({ kind: 'file', path, content, mode: 0o440, owner: {}, origin }, machine)
     if (file.action !== 'none' && machine.setting.isLive) {
-      const result = await machine.runTool({ argv: ['visudo', '--check', '--file', '-'], input: text })
+      const result = await machine.runTool({ argv: ['sh', '-c', CHECK_RULES], input: text })
       if (result.exitCode !== 0 && result.startError === undefined) return invalid(desired, firstLineOf(result))
     }
     const finding = { ...file, notDone: [...(file.notDone ?? []), ...(await findObstacles(machine, user))] }
