@@ -12,7 +12,8 @@ const MORE_WORK: Steps<Target> = {
   'srun-mpi': {
     title: "srun starts the environment's MPI too, with several ranks on each worker",
     async run(target) {
-      const command = `muster run --nodes 2 --cpus 2 -- sh -c 'make && srun ./pi && rm pi'`
+      // The task prolog must supply the variable, as it does for a plain srun.
+      const command = `muster run --nodes 2 --cpus 2 -- sh -c 'make && env -u PMIX_MCA_psec srun ./pi && rm pi'`
       const { stdout, stderr } = await runIn(target, 'examples/mpi', command)
       expect(stdout.match(/^rank \d of 4 /gm)).toHaveLength(4)
       expect(stderr).not.toContain('PMIx')

@@ -23,6 +23,8 @@ export function taskProlog(cluster: MachineSetup | undefined): string {
   return `default() { printenv "$1" >/dev/null || echo "export $1=$2"; }
 # With PMIx 5, tasks cannot open the shared memory that slurmstepd creates for them.
 default PMIX_MCA_gds hash
+# Conda's PMIx has no MUNGE plugin, and every rank would warn about that. The server also accepts a socket's credentials.
+default PMIX_MCA_psec ^munge
 # A job's CPUs are threads, but Open MPI 4 and 5 count cores, and would refuse to start that many processes.
 default OMPI_MCA_hwloc_base_use_hwthreads_as_cpus 1
 default PRTE_MCA_rmaps_default_mapping_policy :hwtcpus
