@@ -3,6 +3,7 @@ import { ApiError, repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
+import { isTransient, withRetries } from '@muster/protocol/errors/transient.ts'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -14,7 +15,7 @@ import type { Enrollment, GatewayHost } from './host.ts'
 import { type LocalGatewayJob, openLocalHost } from './local/local-host.ts'
 import { withRemoteHost } from './remote/remote-host.ts'
 import { RENEW_WITHIN_MS } from './renew-token.ts'
-import { isTransient, waitFor, withRetries } from './retries.ts'
+import { waitFor } from './retries.ts'
 
 const CATALOG_TIMEOUT_MS = 180_000
 
@@ -53,7 +54,8 @@ export async function ensureGateway(deps: GatewayDeps, job: GatewayJob | LocalGa
 }
 
 function isInterruption(error: unknown): boolean {
-  if (error instanceof ApiError) return [0, 429, 502, 503, 504].includes(error.status)
+  // A tunnel that breaks during the handshake looks like a failure of TLS.
+  if (error instanceof ApiError) return error.code === 'unreachable'
   return error instanceof GatewayError && error.code === 'gateway-unreachable'
 }
 

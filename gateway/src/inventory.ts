@@ -3,10 +3,10 @@ import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { Infrastructure, InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { parseVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { GatewayDeps } from './deps.ts'
-import { withRetries } from './retries.ts'
 
 /** Everything in a cloud account that carries one gateway's ID. */
 export interface Inventory {

@@ -1,37 +1,12 @@
-import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Computer } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
 
-const TRANSIENT: ReadonlySet<CloudErrorCode> = new Set(['unavailable', 'ambiguous', 'throttled'])
-const RETRY_DELAYS_MS = [500, 2000, 5000]
 const FIRST_POLL_MS = 200
 const MAX_POLL_MS = 3000
 /** The pause between polls as a share of the time waited so far, which bounds the delay that polling adds. */
 const POLL_SHARE = 0.05
-
-/** Whether a failed request may succeed if it is sent again. */
-export function isTransient(error: unknown): error is CloudError {
-  return error instanceof CloudError && TRANSIENT.has(error.code)
-}
-
-/** Sends an idempotent cloud request, and retries it a few times after transient errors. */
-export async function withRetries<T>(
-  { clock, signal }: Pick<Computer, 'clock' | 'signal'>,
-  request: (signal: AbortSignal) => Promise<T>,
-  shouldRetry: (error: unknown) => boolean = isTransient,
-): Promise<T> {
-  for (let attempt = 0; ; attempt += 1) {
-    try {
-      return await request(signal)
-    } catch (error) {
-      signal.throwIfAborted()
-      const delayMs = RETRY_DELAYS_MS[attempt]
-      if (delayMs === undefined || !shouldRetry(error)) throw error
-      await clock.sleep(delayMs, signal)
-    }
-  }
-}
 
 /**
  * Repeats `attempt` until it returns a value. Transient errors and conflicts of the cloud count as "not yet".
@@ -54,7 +29,7 @@ export async function poll<T>(
       if (result !== undefined) return result
     } catch (error) {
       signal.throwIfAborted()
-      if (!(error instanceof CloudError && (error.code === 'conflict' || isTransient(error)))) throw error
+      if (!(error instanceof CloudError && (error.code === 'conflict' || error.isTransient))) throw error
       cause = error
     }
     if (waitedMs >= timeoutMs) throw onTimeout(cause)

@@ -3,7 +3,7 @@ import type { DriverSettings, Infrastructure } from '@muster/clouds/cloud/infras
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
-import { withRetries } from '@muster/gateway/retries.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import type { NamedAccount } from './accounts.ts'

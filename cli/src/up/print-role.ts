@@ -1,4 +1,4 @@
-import { withRetries } from '@muster/gateway/retries.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'

@@ -7,7 +7,7 @@ import { type GatewayRecord, readGatewayRecord } from '@muster/gateway/access/ga
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
 import { inspectGateway } from '@muster/gateway/remote/inspect-gateway.ts'
-import { withRetries } from '@muster/gateway/retries.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CliDeps } from '../deps.ts'

@@ -26,7 +26,12 @@ export type CloudErrorCode =
   | 'not-admitted'
 
 /** A failed cloud request (exit code 69). The message includes the cloud's own error text, truncated. */
-export class CloudError extends CodedError<CloudErrorCode> {}
+export class CloudError extends CodedError<CloudErrorCode> {
+  /** Whether an idempotent request may succeed if it is sent again. */
+  get isTransient(): boolean {
+    return ['unavailable', 'ambiguous', 'throttled'].includes(this.code) && this.details['isTransient'] !== false
+  }
+}
 
 /** Maximum length of error text from a cloud. */
 const MAX_CLOUD_MESSAGE_CHARS = 300

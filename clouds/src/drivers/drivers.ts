@@ -66,8 +66,8 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map(
     }),
     incus: driverOf({
       fields: INCUS_FIELDS,
-      open: async (settings, { clock, environment }) =>
-        (await import('./incus/incus-cloud.ts')).openIncusCloud(settings, clock, environment),
+      open: async (settings, context) =>
+        (await import('./incus/incus-cloud.ts')).openIncusCloud(settings, context.clock, context),
       gateway: {
         title: 'Incus or LXD',
         findAccounts: async (search) => (await import('./incus/find-accounts.ts')).findIncusAccounts(search),

@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
+import { isTransientConnectionError, transientDelayMs } from '@muster/protocol/errors/transient.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type ProxyEnvironment, ProxyError, proxyFor } from '@muster/runtime/http/proxy.ts'
 import { createTransport, readBody, type TransportOptions } from '@muster/runtime/http/transport.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
@@ -11,7 +13,8 @@ const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 /** Timeout for one request, after which the response is considered lost. */
 const RESPONSE_TIMEOUT_MS = 60_000
 const MAX_CONNECTIONS = 8
-const RETRY_DELAYS_MS = [200, 1000, 3000]
+/** The longest pause that a cloud can request with `Retry-After`. */
+const MAX_RETRY_AFTER_MS = 60_000
 /** AWS reports throttling with the statuses 400 and 503. */
 const THROTTLED = /(<Code>|["#])(RequestLimitExceeded|Throttling|TooManyRequests)/
 
@@ -120,22 +123,25 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
 /** Under a steady rate limit, a step with dozens of requests would never succeed if only whole steps were repeated. */
 function retrying(send: CloudHttp, clock: Clock): CloudHttp {
   return async (request) => {
-    for (const delayMs of RETRY_DELAYS_MS) {
+    for (let retries = 0; ; retries += 1) {
+      const delayMs = transientDelayMs(retries)
+      if (delayMs === undefined) return await send(request)
       const response = await send(request).catch((error: unknown) => {
         const isCut = error instanceof CloudError && /ECONNRESET|EPIPE|socket hang up/.test(error.message)
         if (!isCut || !isReadOnly(request)) throw error
         return undefined
       })
       if (response !== undefined && !isWorthRetrying(request, response)) return response
-      await clock.sleep(delayMs, request.signal)
+      const requestedMs = Math.min(MAX_RETRY_AFTER_MS, 1000 * Number(response?.headers['retry-after']) || 0)
+      await clock.sleep(Math.max(delayMs, requestedMs), request.signal)
     }
-    return await send(request)
   }
 }
 
 function isWorthRetrying(request: CloudRequest, { status, text }: CloudResponse): boolean {
   if (status === 429 || (status >= 400 && THROTTLED.test(text.slice(0, 1000)))) return true
-  return isReadOnly(request) && [502, 503, 504].includes(status)
+  // Clouds also use the other transient statuses for final errors. Their drivers tell those apart, and the step is repeated.
+  return isReadOnly(request) && [408, 502, 503, 504].includes(status)
 }
 
 function isReadOnly(request: CloudRequest): boolean {
@@ -147,6 +153,7 @@ function verifyFingerprint(raw: Uint8Array, fingerprint: string): void {
   if (actual === fingerprint.toLowerCase().replaceAll(':', '')) return
   throw new CloudError('unavailable', "The cloud's certificate does not match the configured fingerprint", {
     hint: `If the cloud has a new certificate, set "fingerprint" to ${actual}.`,
+    details: { isTransient: false },
   })
 }
 
@@ -157,13 +164,16 @@ function toConnectionError(request: CloudRequest, isSent: boolean, proxy: URL | 
   const { isRepeatable = isReadOnly(request) } = request
   if (isSent && !isRepeatable)
     return new CloudError('ambiguous', `No complete response from ${host}: ${reason}`, { cause })
+  const details = { isTransient: isTransientConnectionError(systemCode(cause)) }
   if (proxy !== undefined) {
     return new CloudError('unavailable', `Cannot reach the cloud API at ${host} through ${proxy.host}: ${reason}`, {
+      details,
       hint: 'Check the proxy, the URL and the certificate. To bypass the proxy, add the host to NO_PROXY.',
     })
   }
   return new CloudError('unavailable', `Cannot reach the cloud API at ${host}: ${reason}`, {
     cause,
+    details,
     hint: 'Check the URL, the network connection and the certificate.',
   })
 }

@@ -93,4 +93,9 @@ export type VmErrorCode =
   | 'port-in-use'
 
 /** A failure of a hypervisor or of an image. */
-export class VmError extends CodedError<VmErrorCode> {}
+export class VmError extends CodedError<VmErrorCode> {
+  /** Whether another attempt at a failed download may succeed. */
+  get isTransient(): boolean {
+    return this.details['isTransient'] === true
+  }
+}

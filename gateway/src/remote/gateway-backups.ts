@@ -5,6 +5,7 @@ import { GATEWAY_HOST_KEY, GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@mus
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -15,7 +16,6 @@ import { callGateway, INSTALLED_AGENT } from '../access/gateway-commands.ts'
 import { backupPaths, type GatewayRecord, listGatewayRecords } from '../access/gateway-records.ts'
 import type { GatewayDeps } from '../deps.ts'
 import type { GatewayJob } from '../gateway-job.ts'
-import { withRetries } from '../retries.ts'
 import type { Survey } from './survey.ts'
 
 /*

@@ -1,5 +1,6 @@
 import type { Static } from 'typebox'
 import { CodedError, type CodedErrorOptions } from '../errors/coded-error.ts'
+import { isTransientStatus } from '../errors/transient.ts'
 import type { ProblemItem } from '../wire/common.ts'
 import { PIN_MISMATCH } from './pinned-url.ts'
 
@@ -53,7 +54,7 @@ export class ApiError extends CodedError<string> {
   /** True if a retry may succeed: no response, rate limiting, or a server error. */
   get isTransient(): boolean {
     if (this.code === 'unreachable') return this.kind !== 'tls'
-    return this.status === 429 || this.status >= 500
+    return isTransientStatus(this.status)
   }
 }
 

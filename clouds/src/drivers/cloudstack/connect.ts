@@ -11,13 +11,13 @@ import type { CloudstackKey } from './sign.ts'
 /** Creates a client. @throws {ConfigError} if the keys or certificates cannot be read */
 export async function connectCloudstack(
   settings: CloudstackSettings,
-  { clock, environment }: DriverContext,
+  { clock, environment, isRetrying }: DriverContext,
 ): Promise<CloudstackClient> {
   const { certificates, endpoint } = settings
   const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
   const readKey = () => readCloudstackKey(settings, environment)
   await readKey()
-  return createCloudstackClient(endpoint, readKey, createCloudHttp({ clock, environment, ...ca }), clock)
+  return createCloudstackClient(endpoint, readKey, createCloudHttp({ clock, environment, isRetrying, ...ca }), clock)
 }
 
 /** Reads the keys from the credentials file, or else from the environment. @throws {ConfigError} */

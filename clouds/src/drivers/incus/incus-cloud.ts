@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
-import type { ProxyEnvironment } from '@muster/runtime/http/proxy.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CloudCatalog, CreateRequest, Image } from '../../cloud/cloud.ts'
@@ -46,13 +45,13 @@ const SERVER_LABEL = 'the server'
 export async function openIncusCloud(
   settings: IncusSettings,
   clock: Clock,
-  environment?: ProxyEnvironment,
+  { environment, isRetrying }: Pick<CloudHttpOptions, 'environment' | 'isRetrying'> = {},
 ): Promise<Cloud> {
   const { image_servers: urls, image_type: type = 'container' } = settings
-  const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment }), clock)
+  const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment, isRetrying }), clock)
   const own = await readClientCertificate(settings)
   return {
-    ...createIncusCloud(await connectIncus(settings, { clock, environment }), settings, imageServers),
+    ...createIncusCloud(await connectIncus(settings, { clock, environment, isRetrying }), settings, imageServers),
     credentialExpiry: async () => own && new X509Certificate(own.certificate).validToDate.getTime(),
   }
 }
@@ -60,13 +59,14 @@ export async function openIncusCloud(
 /** Creates the client for the configured server and project. @throws {ConfigError} as `openIncusCloud` */
 export async function connectIncus(
   settings: IncusSettings,
-  { clock, environment }: Pick<CloudHttpOptions, 'clock' | 'environment'>,
+  { clock, environment, isRetrying }: Pick<CloudHttpOptions, 'clock' | 'environment' | 'isRetrying'>,
 ): Promise<IncusClient> {
   const { endpoint, certificates, fingerprint, project } = settings
   const clientCertificate = await readClientCertificate(settings)
   const http = createCloudHttp({
     clock,
     environment,
+    isRetrying,
     ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
     ...withoutUndefined({ clientCertificate, fingerprint, socketPath: endpoint.socketPath }),
   })

@@ -55,7 +55,7 @@ export async function openOpennebulaCloud(settings: OpennebulaSettings, context:
 /** Reads the credentials and certificates. @throws {ConfigError} as `openOpennebulaCloud` does */
 export async function connectOpennebula(
   settings: OpennebulaSettings,
-  { clock, environment }: DriverContext,
+  { clock, environment, isRetrying }: DriverContext,
 ): Promise<{ readonly session: Secret; readonly http: CloudHttp }> {
   if (settings.public_network !== undefined && settings.network === undefined) {
     throw new ConfigError('missing', 'The "network" setting is missing', {
@@ -67,7 +67,7 @@ export async function connectOpennebula(
     throw new ConfigError('invalid', `${settings.credentials} must contain one line: user:password`)
   }
   const ca = settings.certificates === undefined ? {} : { ca: await readFile(settings.certificates, 'utf8') }
-  return { session: new Secret(text), http: createCloudHttp({ clock, environment, ...ca }) }
+  return { session: new Secret(text), http: createCloudHttp({ clock, environment, isRetrying, ...ca }) }
 }
 
 /**

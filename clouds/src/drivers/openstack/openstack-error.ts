@@ -1,4 +1,5 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { isTransientStatus } from '@muster/protocol/errors/transient.ts'
 import type { InstanceFailure } from '../../cloud/cloud.ts'
 import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudResponse } from '../../http/cloud-http.ts'
@@ -17,7 +18,10 @@ export interface FailedRequest {
 export function toCloudError(response: CloudResponse, { service, isRepeatable, secrets }: FailedRequest): CloudError {
   const message = extractMessage(response, secrets)
   // A proxy may return 502, 503 or 504 while the service behind it keeps processing the request.
-  const code = response.status >= 500 && !isRepeatable ? 'ambiguous' : codeOf(response, message, isRepeatable)
+  const code =
+    (response.status >= 500 || response.status === 408) && !isRepeatable
+      ? 'ambiguous'
+      : codeOf(response, message, isRepeatable)
   const hint = HINTS[code]
   return new CloudError(code, `${service} returned ${response.status}: ${message}`, hint === undefined ? {} : { hint })
 }
@@ -71,7 +75,7 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
     case 429:
       return 'throttled'
     default:
-      return status >= 400 && status < 500 ? 'invalid' : 'unavailable'
+      return status >= 400 && status < 500 && !isTransientStatus(status) ? 'invalid' : 'unavailable'
   }
 }
 

@@ -2,13 +2,14 @@ import { createHash } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
 import { chmod, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { transientDelayMs } from '@muster/protocol/errors/transient.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import { tryFileLock } from '@muster/runtime/files/file-lock.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Host, VmError } from '../hypervisor.ts'
-import { downloadFailed, type FileResponse, httpGet, isTransient } from './http-get.ts'
+import { downloadFailed, type FileResponse, httpGet } from './http-get.ts'
 
 /** A file to download. */
 export interface RemoteFile {
@@ -28,8 +29,6 @@ export interface DownloadOptions {
 const MAX_BYTES = 20e9
 /** Disk space that a download leaves free. */
 const RESERVE_BYTES = 200e6
-/** Waits between consecutive attempts that make no progress. */
-const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000]
 const PROGRESS_INTERVAL_MS = 5000
 const LOCK_POLL_MS = 500
 /** Number of checksum digits that a cached file's name begins with. */
@@ -133,9 +132,9 @@ async function downloadWithRetries(host: Host, file: RemoteFile, partial: string
       const size = await sizeOf(partial)
       if (size > largestSize) failures = 0
       largestSize = Math.max(largestSize, size)
-      const delayMs = RETRY_DELAYS_MS[failures]
-      if (!isTransient(error) || delayMs === undefined) throw error
-      options.report(`${error.message}. Retrying in ${formatDuration(delayMs)}.`)
+      const delayMs = transientDelayMs(failures)
+      if (!(error instanceof VmError && error.isTransient) || delayMs === undefined) throw error
+      options.report(`${error.message}. Retrying.`)
       await host.clock.sleep(delayMs, options.signal)
     }
   }

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { isTransientConnectionError, isTransientStatus } from '@muster/protocol/errors/transient.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { createTransport } from '@muster/runtime/http/transport.ts'
@@ -35,7 +36,7 @@ export async function httpGet(host: Host, url: string, offset: number, signal: A
     if (status === 200 || (offset > 0 && (status === 206 || status === 416))) return response
     response[Symbol.dispose]()
     if (!REDIRECTS.includes(status) || headers.location === undefined)
-      throw downloadFailed(target, `HTTP status ${status}`, { isTransient: status >= 500 || status === 429 })
+      throw downloadFailed(target, `HTTP status ${status}`, { isTransient: isTransientStatus(status) })
     const next = URL.parse(headers.location, target.href)
     // Checksums are only as trustworthy as the connection that delivers them.
     if (next === null || !['https:', target.protocol].includes(next.protocol))
@@ -50,11 +51,6 @@ export function downloadFailed(url: string | URL, reason: string, { isTransient 
   const { origin, pathname } = new URL(url)
   const message = `Cannot download ${origin}${pathname}: ${reason}`
   return new VmError('download-failed', message, { hint, details: { isTransient } })
-}
-
-/** Whether another attempt at a failed download may succeed. */
-export function isTransient(error: unknown): error is VmError {
-  return error instanceof VmError && error.details['isTransient'] === true
 }
 
 async function send(host: Host, url: URL, offset: number, signal: AbortSignal): Promise<FileResponse> {
@@ -101,7 +97,7 @@ function connectionFailed(url: URL, error: unknown): VmError {
   const code = systemCode(error) ?? ''
   // Node quotes the proxy's URL with its password, and has no message if several addresses failed.
   const message = messageOf(error).replace(/\/\/\S*@/g, '//') || code
-  if (/CERT|SIGNATURE/.test(code)) {
+  if (!isTransientConnectionError(code)) {
     const hint =
       "Check this computer's clock. If your network inspects TLS, set NODE_EXTRA_CA_CERTS to its certificate."
     return downloadFailed(url, message, { hint })

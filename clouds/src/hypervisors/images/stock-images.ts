@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { Type } from 'typebox'
 import { type Host, VmError } from '../hypervisor.ts'
@@ -59,7 +60,7 @@ async function ensureStockImage(host: Host, name: StockImageName, options: Downl
   const cached = await findCached(host, source, record)
   if (cached?.isFresh === true) return cached.path
   try {
-    const { path, hex } = await downloadLatest(host, source, options)
+    const { path, hex } = await downloadLatest(host, source, options, cached !== undefined)
     await replaceFile(record, JSON.stringify({ hex, checkedAt: host.clock.now() }))
     return path
   } catch (cause) {
@@ -123,9 +124,10 @@ async function findCached(host: Host, source: Source, record: string) {
   return existsSync(path) ? { path, isFresh: Math.abs(host.clock.now() - latest.checkedAt) < MAX_AGE_MS } : undefined
 }
 
-async function downloadLatest(host: Host, source: Source, options: DownloadOptions) {
+/** @param hasFallback - whether an earlier build is cached, so that a user who is offline need not wait for retries */
+async function downloadLatest(host: Host, source: Source, options: DownloadOptions, hasFallback: boolean) {
   const downloadBuild = async (hex: string) => ({ hex, path: await download(host, buildOf(source, hex), options) })
-  const hex = await fetchChecksum(host, source, options.signal)
+  const hex = await (hasFallback ? requestChecksum : fetchChecksum)(host, source, options.signal)
   try {
     return await downloadBuild(hex)
   } catch (error) {
@@ -137,7 +139,11 @@ async function downloadLatest(host: Host, source: Source, options: DownloadOptio
   }
 }
 
-async function fetchChecksum(host: Host, source: Source, signal: AbortSignal): Promise<string> {
+function fetchChecksum(host: Host, source: Source, signal: AbortSignal): Promise<string> {
+  return withRetries({ clock: host.clock, signal }, () => requestChecksum(host, source, signal))
+}
+
+async function requestChecksum(host: Host, source: Source, signal: AbortSignal): Promise<string> {
   const url = `${source.folder}/${source.checksums}`
   using response = await httpGet(host, url, 0, signal)
   let text = ''

@@ -1,6 +1,7 @@
 import type { SigningKey } from '@muster/contexts/resources/resource.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { isTransientStatus } from '@muster/protocol/errors/transient.ts'
 import { createTransport, type HttpResponse, ResponseTooLargeError, readBody } from '@muster/runtime/http/transport.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { throwIfStopped } from '../apply-error.ts'
@@ -110,9 +111,8 @@ async function download(
     const { statusCode: status = 0, headers } = response
     if (status === 200) return await readBody(response, MAX_KEY_BYTES)
     response.destroy()
-    const isTransient = status >= 500 || status === 429
     if (status >= 400 || headers.location === undefined)
-      return downloadFailure(isTransient ? 'mirror' : 'signature', start, `HTTP status ${status}`)
+      return downloadFailure(isTransientStatus(status) ? 'mirror' : 'signature', start, `HTTP status ${status}`)
     const next = new URL(headers.location, url)
     if (next.protocol !== 'https:' && next.protocol !== url.protocol)
       return downloadFailure('signature', start, 'it redirects to an unencrypted address')
