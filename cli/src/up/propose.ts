@@ -84,10 +84,11 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   requireOwnGateway(focus, flags)
   const gateways = await withNeededPorts(deps, known, { name, targets, isSpanning: (own?.length ?? 0) > 1 }, flags)
   if (gateways.length > 0) await requireSsh(deps)
+  const named = editClusterFile(found.text, { name, clouds: own })
   const surveyed = await Promise.all(
     gateways.map(async (target) => ({
       target,
-      survey: await surveyCloud(deps, target, target.cloud === focus.cloud ? flags : {}),
+      survey: await surveyCloud(deps, target, parseDefinition(named), target.cloud === focus.cloud ? flags : {}),
     })),
   )
   // With "--cloud A --add-cloud B" the flags apply to B, but a new definition must fit both.
@@ -97,7 +98,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const withClouds = others.reduce(
     (text, { survey }) =>
       editClusterFile(text, { services: chooseServiceEdits(parseDefinition(text), survey, {}, true) }),
-    editClusterFile(found.text, { name, clouds: own }),
+    named,
   )
   const catalog =
     surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey.catalog ??

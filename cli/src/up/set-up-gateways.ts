@@ -9,6 +9,7 @@ import { updateUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { ownerOf, userOf } from './deployer.ts'
 import { findGatewayHostKey } from './kept-host-keys.ts'
+import { importImage } from './import-image.ts'
 import { restartMachines } from './local-cloud.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { architectureOf, specOf } from './survey.ts'
@@ -29,6 +30,10 @@ export async function setUpGateways(
   // The IDs are saved before anything carries them, so that an interrupted run continues with the same ones.
   const saved = Object.fromEntries(proposal.clouds.map(({ target }) => [target.cloud, target.choices]))
   await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...saved } }))
+  // Before any gateway, so that a site's refusal leaves no machine behind in any cloud.
+  for (const { cloud, imageImport } of proposal.clouds.map(({ survey }) => survey)) {
+    if (imageImport !== undefined) await importImage(deps, imageImport, (text) => step(`${cloud}: ${text}`))
+  }
   let server = proposal.coordinator.state === 'none' ? undefined : proposal.coordinator.server
   for (const { target, survey } of proposal.clouds) {
     const { account, cloud, choices } = target

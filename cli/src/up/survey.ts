@@ -9,17 +9,21 @@ import { nameOfVolume } from '@muster/gateway/inventory.ts'
 import { inspectGateway } from '@muster/gateway/remote/inspect-gateway.ts'
 import { withRetries } from '@muster/protocol/errors/transient.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { planSettings, RECREATE_GATEWAY } from './changed-settings.ts'
 import { chooseGatewayMachine, pinSharedImage } from './choose-sizes.ts'
+import { needsTestedImage, type PlannedImport, surveyImages } from './import-image.ts'
 import { surveyComputer } from './local-cloud.ts'
 import type { GatewayTarget } from './targets.ts'
 
 /** What was read from a cloud, for the plan and for setting up its gateway. */
 export interface Survey extends CloudSurvey {
   readonly credential?: InfrastructurePlan['credential']
+  /** `catalog` has its image already. */
+  readonly imageImport?: PlannedImport | undefined
   /** Whether the machines on this computer run without acceleration. */
   readonly isEmulated?: boolean
 }
@@ -28,7 +32,8 @@ export interface Survey extends CloudSurvey {
 export async function surveyCloud(
   deps: CliDeps,
   target: GatewayTarget,
-  flags: Parameters<typeof chooseGatewayMachine>[1] & { readonly yes?: boolean },
+  definition: ClusterDefinition,
+  flags: Parameters<typeof chooseGatewayMachine>[1] & { readonly yes?: boolean; readonly gpus?: number },
 ): Promise<Survey> {
   const { cloud, account, inventory, choices, listed } = target
   const { api, driver } = account
@@ -60,7 +65,10 @@ export async function surveyCloud(
     withRetries(deps, (signal) => account.infrastructure.plan({ ...specOf(target), mayCopyCredential: true }, signal)),
   ])
   const { resources, problems, credential, cpuQuotas = [], isAlwaysPublic } = infrastructure
-  const catalog = toWireCatalog(available, {
+  const isNeeded = needsTestedImage(definition, cloud, flags)
+  const { images, imageImport, ...imagePlan } = await surveyImages(deps, target, specOf(target), available, isNeeded)
+  const withImport = { ...available, images }
+  const catalog = toWireCatalog(withImport, {
     ...extras,
     machineExtras: { ...extras.machineExtras, ...withoutUndefined({ isAlwaysPublic }) },
     volumes: {
@@ -100,10 +108,12 @@ export async function surveyCloud(
   ]
   return {
     ...common,
-    hasAgent: isReportCurrent && hasInstance,
+    hasAgent: isReportCurrent && hasInstance && imageImport === undefined,
+    imageImport,
     catalog,
-    resources: [...resources, ...settings.resources],
+    resources: [...imagePlan.resources, ...resources, ...settings.resources],
     problems: [
+      ...imagePlan.problems,
       ...settings.problems,
       ...refusals.map((one) => toPlanError(cloud, one)),
       ...findUnknownImage(catalog.images, flags.image),

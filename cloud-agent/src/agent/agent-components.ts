@@ -253,7 +253,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const forwarding = openForwarding(deps, { ...shared, reconciler })
   const assignments = openAssignments(deps, { ...shared, reconciler, volumes, forwarding })
   const clusterNodes = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
-  const catalogPoller = openCatalogPoller(deps, { changeNotifier, instanceCache, launchPolicy, reconciler })
+  const catalogPoller = openCatalogPoller(deps, { agentTag, changeNotifier, instanceCache, launchPolicy, reconciler })
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
   const consoleDeps = { readConsole, authorityOf: deployments.authorityOf, requireFresh: createReplayGuard(clock) }
   const deploymentOf = (cluster: string) => deployments.all().get(cluster)
@@ -357,11 +357,13 @@ function openCatalogPoller(
     instanceCache,
     launchPolicy,
     reconciler,
-  }: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'launchPolicy' | 'reconciler'>,
+    agentTag,
+  }: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'launchPolicy' | 'reconciler' | 'agentTag'>,
 ): CatalogPoller {
   return createCatalogPoller({
     ...deps,
     cloud: instanceCache.cloud,
+    agentTag,
     prices: deps.settings.prices,
     gpus: deps.settings.gpus,
     limits: launchPolicy.limits,

@@ -1,3 +1,4 @@
+import { withoutOthersImports } from '@muster/clouds/cloud/catalog-images.ts'
 import type { Cloud, CloudAccount, CloudCatalog, Flavor } from '@muster/clouds/cloud/cloud.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -48,6 +49,8 @@ export interface PriceTable {
 export interface CatalogPollerDeps {
   readonly cloud: Pick<Cloud, 'catalog' | 'account'>
   readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
+  /** Selects the image that was imported for this agent's gateway. */
+  readonly agentTag?: string
   readonly prices: PriceTable
   /** Overrides what the cloud reports about GPUs, by flavor name or ID. Null means none. */
   readonly gpus?: ReadonlyMap<string, Gpus | null>
@@ -104,6 +107,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
         requestedAt,
         catalog: {
           ...fetched,
+          images: withoutOthersImports(fetched.images, deps.agentTag),
           flavors: fetched.flavors.map((flavor) => withGpus(withPrice(flavor, deps.prices), deps.gpus)),
         },
       }

@@ -44,6 +44,11 @@ export function rankImages(
   return { images, ...withoutUndefined({ defaultImage: configured?.id }) }
 }
 
+/** Omits the imports of a project's other gateways, whose `muster down` would take them away from running clusters. */
+export function withoutOthersImports(images: readonly Image[], agentTag: string | undefined): readonly Image[] {
+  return images.filter(({ importedFor }) => importedFor === undefined || importedFor === agentTag)
+}
+
 /** Finds an image by ID, by name or by distribution. */
 function findConfiguredImage(images: readonly CatalogImage[], requested: string): CatalogImage | undefined {
   const named = chooseImage({ names: { here: requested } }, 'here', { images: [...images] })

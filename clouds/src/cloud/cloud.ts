@@ -240,6 +240,8 @@ export interface Image {
   readonly stockRank?: number
   /** True if it belongs to neither the cloud's provider nor this account, so that its name proves nothing. */
   readonly isThirdParty?: boolean
+  /** The gateway for which `muster up` has imported it, and with which it is deleted. */
+  readonly importedFor?: string
 }
 
 /** The account's remaining quota. A value is undefined if it is unlimited or not reported. */

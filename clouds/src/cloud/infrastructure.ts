@@ -1,6 +1,8 @@
 import type { CpuQuota } from '@muster/clusters/planning/plan-gateways.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { StreamedBody } from '@muster/runtime/http/transport.ts'
+import type { Image } from './cloud.ts'
 
 /** Keys and values of a driver's section in the cloud agent's configuration file, as text. */
 export type DriverSettings = Readonly<Record<string, string>>
@@ -43,6 +45,12 @@ export const GATEWAY_CREDENTIALS_FOLDER = '/var/lib/muster-gateway/credentials'
 export interface Infrastructure {
   /** Determines what `create`, `expose` and `issueCredential` would do, without changing anything. */
   plan(spec: InfrastructureSpec, signal: AbortSignal): Promise<InfrastructurePlan>
+  /**
+   * Plans to import Debian 13 for x86, without changing anything, where the cloud lets users import images.
+   *
+   * @returns the cloud's reason if this account may not
+   */
+  planImageImport?(spec: InfrastructureSpec, signal: AbortSignal): Promise<ImageImport | { readonly refusal: string }>
   /** Tests launches against the account's rules, where the cloud has dry runs. */
   checkLaunches?(
     spec: InfrastructureSpec,
@@ -88,6 +96,27 @@ export interface InfrastructureSpec {
   readonly sshFrom: readonly string[]
   /** Whether the user has agreed to copying their own credential to the gateway, if the cloud can issue no other. */
   readonly mayCopyCredential: boolean
+}
+
+/** What an imported image is called in plans and lists. */
+export const IMAGE_KIND = 'image'
+
+/** A planned import of an image. */
+export interface ImageImport {
+  /** The image as the catalog will list it, with its final ID. */
+  readonly image: Image
+  readonly format: 'qcow2' | 'raw'
+  /** Returns once machines can boot from the image. */
+  run(source: ImageSource, report: (step: string) => void, signal: AbortSignal): Promise<void>
+}
+
+/** Where an image comes from. */
+export interface ImageSource {
+  /** For a cloud that can download it. Undefined if the address is not for others to see. */
+  readonly url: string | undefined
+  readonly sha512: string
+  /** Downloads it to this computer, and verifies it. */
+  download(): Promise<StreamedBody>
 }
 
 /** A kind of machine that a plan would launch, by the catalog's IDs. */

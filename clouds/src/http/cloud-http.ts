@@ -4,7 +4,7 @@ import { isTransientConnectionError, transientDelayMs } from '@muster/protocol/e
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type ProxyEnvironment, ProxyError, proxyFor } from '@muster/runtime/http/proxy.ts'
-import { createTransport, readBody, type TransportOptions } from '@muster/runtime/http/transport.ts'
+import { createTransport, readBody, type StreamedBody, type TransportOptions } from '@muster/runtime/http/transport.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
 
@@ -12,6 +12,8 @@ import { CloudError } from '../cloud/cloud-error.ts'
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 /** Timeout for one request, after which the response is considered lost. */
 const RESPONSE_TIMEOUT_MS = 60_000
+/** The same for an upload. The transport ends one that stalls much sooner. */
+const UPLOAD_TIMEOUT_MS = 12 * 3_600_000
 const MAX_CONNECTIONS = 8
 /** The longest pause that a cloud can request with `Retry-After`. */
 const MAX_RETRY_AFTER_MS = 60_000
@@ -43,6 +45,8 @@ export interface CloudRequest {
   readonly url: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
+  /** Replaces `body`, and may take hours. */
+  readonly upload?: StreamedBody
   /**
    * Whether the request is safe to retry, so that a lost response is `unavailable` rather than `ambiguous`. @default
    * true for GET and HEAD
@@ -89,7 +93,8 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
   // The server may close a kept-alive connection just as a request is sent, leaving the outcome of a write unknown.
   const writes = createTransport(common)
   const send: CloudHttp = async (request) => {
-    const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
+    const timeoutMs = request.upload === undefined ? RESPONSE_TIMEOUT_MS : UPLOAD_TIMEOUT_MS
+    const deadline = timeoutSignal(options.clock, timeoutMs, request.signal)
     let isSent = false
     const onSend = () => {
       isSent = true
@@ -97,6 +102,7 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
     try {
       const response = await (isReadOnly(request) ? reads : writes)(request.url, {
         ...request,
+        body: request.upload ?? request.body,
         signal: deadline.signal,
         onSend,
       })

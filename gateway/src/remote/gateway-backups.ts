@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { rename, stat } from 'node:fs/promises'
 import { GATEWAY_HOST_KEY, GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
+import { IMAGE_KIND } from '@muster/clouds/cloud/infrastructure.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -122,7 +123,8 @@ export async function checkLostState(deps: GatewayDeps, job: GatewayJob, { hasMa
 /** Whether nothing is left of a gateway that has no machines. In an existing network, only its coordinator can tell. */
 async function wasTakenDown(deps: GatewayDeps, { spec, infrastructure, coordinator, cloudName }: GatewayJob) {
   const resources = await withRetries(deps, (signal) => infrastructure.list(signal))
-  if (resources.some(({ gateway }) => gateway === spec.gateway)) return false
+  // This very run may have imported the image.
+  if (resources.some(({ gateway, kind }) => gateway === spec.gateway && kind !== IMAGE_KIND)) return false
   if (coordinator.type === 'own') return true
   const api = await deps.device.open(coordinator.server)
   const clouds = await allItems((page) => api.clouds.list(page), { signal: deps.signal })

@@ -1,7 +1,7 @@
 import { addAbortListener, once } from 'node:events'
 import type { Agent, ClientRequest, ClientRequestArgs, IncomingMessage } from 'node:http'
 import { isIP, type LookupFunction } from 'node:net'
-import type { Duplex } from 'node:stream'
+import type { Duplex, Readable } from 'node:stream'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { systemClock } from '../time/clock.ts'
@@ -31,12 +31,18 @@ export interface TransportOptions {
   readonly maxConnections?: number
 }
 
+/** A body that is too large for memory. It is opened once for each attempt. */
+export interface StreamedBody {
+  readonly bytes: number
+  open(): Readable
+}
+
 /** One request. */
 export interface HttpRequest {
   /** @default GET */
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>> | undefined
-  readonly body?: string | undefined
+  readonly body?: string | StreamedBody | undefined
   /** Also aborts reading the body. */
   readonly signal?: AbortSignal | undefined
   /** Called once the server is connected and verified. Before that, a failed request has had no effect. */
@@ -81,7 +87,8 @@ export function createTransport(options: TransportOptions = {}): Transport {
     const key = `${isTls} ${proxy?.href}`
     const agent = agents.get(key) ?? createAgent(client.Agent, isTls, proxy, options)
     agents.set(key, agent)
-    const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) }
+    const bytes = typeof body === 'string' ? Buffer.byteLength(body) : body?.bytes
+    const length = bytes === undefined ? {} : { 'content-length': String(bytes) }
     const args: DialArgs = {
       ...{
         method,
@@ -203,12 +210,20 @@ async function exchange(
         return
       }
       onSend?.()
-      pending.end(body)
+      if (typeof body === 'object') sendStream(body.open(), pending)
+      else pending.end(body)
     }
     if (socket.connecting) socket.once(pending.protocol === 'https:' ? 'secureConnect' : 'connect', send)
     else send()
   })
   return await promise
+}
+
+function sendStream(source: Readable, pending: ClientRequest): void {
+  // A server that refuses an upload responds without reading it.
+  pending.once('response', (response) => response.once('close', () => pending.destroy()))
+  pending.once('close', () => source.destroy())
+  source.on('error', (error) => pending.destroy(error)).pipe(pending)
 }
 
 function timeoutError(ms: number): Error {

@@ -2,6 +2,7 @@ import { PlayedMachines } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
 import { FakeVolumes } from './fake-volumes.ts'
 import { COMPUTE, IMAGE } from './openstack-compute.ts'
+import { imageService } from './openstack-image.ts'
 import { NETWORK } from './openstack-network.ts'
 import { VOLUME } from './openstack-volume.ts'
 import {
@@ -10,7 +11,6 @@ import {
   type OpenstackWorld,
   type PlayedAddress,
   type PlayedPort,
-  pageOf,
   Refusal,
   type ServerOrder,
   uuid,
@@ -36,7 +36,10 @@ export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): R
 /** Keystone, nova, neutron, glance and cinder with one project. */
 export type OpenstackServer = PlayedServer &
   PlayedMachines<ServerOrder> &
-  Pick<OpenstackWorld, 'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions' | 'moreFlavors' | 'quota'> & {
+  Pick<
+    OpenstackWorld,
+    'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions' | 'moreFlavors' | 'quota' | 'glance'
+  > & {
     /** Names of the existing ports and floating IPs. */
     readonly images: OpenstackWorld['images']
     /** The path and query of every request so far. */
@@ -59,15 +62,7 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   '/compute/v2.1': COMPUTE,
   '/network/v2.0': NETWORK,
   [`/volume/v3/${PROJECT_ID}`]: VOLUME,
-  '/image/v2': {
-    'GET /images'(world, { query }) {
-      const listed = world.images.filter(
-        ({ visibility }) => visibility !== 'community' || query.get('visibility') === 'all',
-      )
-      return pageOf(world, 'images', query.get('sort') === 'updated_at:desc' ? listed.toReversed() : listed, query)
-    },
-    'GET /images/ID': () => ({ status: 200, body: IMAGE }),
-  },
+  '/image/v2': imageService(PROJECT_ID),
 }
 
 export async function startOpenstackServer(): Promise<OpenstackServer> {
@@ -84,6 +79,7 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     ports,
     addresses,
     images: [IMAGE],
+    glance: { downloaded: undefined, usedIds: new Set() },
     moreFlavors: [],
     quota: { instances: 10 },
     hasRouters: true,
@@ -100,6 +96,7 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
   })
   return Object.assign(machines, server, {
     images: world.images,
+    glance: world.glance,
     moreFlavors: world.moreFlavors,
     quota: world.quota,
     targets,
@@ -153,7 +150,9 @@ function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
     const handler = service?.[`${request.method} ${parts.reduce((rest, part) => rest.replace(part, 'ID'), below)}`]
     if (handler === undefined) throw new Refusal(404, 'itemNotFound', `No ${request.method} ${path}`)
     const microversion = Number(/^compute 2\.(\d+)$/.exec(request.headers['openstack-api-version'] ?? '')?.[1] ?? 1)
-    return json(handler(world, { parts, query, body: parse(request.body), microversion }))
+    const isUpload = request.headers['content-type'] === 'application/octet-stream'
+    const body = isUpload ? { data: request.body } : parse(request.body)
+    return json(handler(world, { parts, query, body, microversion }))
   } catch (error) {
     if (!(error instanceof Refusal)) throw error
     const { status, kind, message, type } = error

@@ -35,7 +35,7 @@ export interface OpenstackWorld {
   readonly volumeZones: string[]
   /** The IDs of the volumes whose backend cannot grow them. */
   readonly fixedVolumes: Set<string>
-  /** The server actions that the site's policy forbids. */
+  /** The actions on servers and images that the site's policy forbids. */
   readonly forbiddenActions: Set<string>
   /** Cinder's user messages, newest first. */
   readonly messages: { readonly resource_uuid: string; readonly user_message: string }[]
@@ -43,6 +43,12 @@ export interface OpenstackWorld {
   readonly addresses: Map<string, PlayedAddress>
   /** The images that Glance lists for the project: its own, public ones, and shared ones that it has accepted. */
   readonly images: { readonly id: string; readonly [property: string]: unknown }[]
+  readonly glance: {
+    /** What Glance gets when it downloads an image. Undefined if it has no internet. */
+    downloaded: string | undefined
+    /** Includes those of deleted images. */
+    readonly usedIds: Set<string>
+  }
   /** The flavors that Nova lists besides the default one. */
   readonly moreFlavors: { readonly id: string; readonly [property: string]: unknown }[]
   /** The quota that Nova reports. */

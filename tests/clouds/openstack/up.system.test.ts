@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { outputOf, PROJECT_ROOT, startProgram } from '../../program.ts'
 import { until } from '../../until.ts'
+import { startDebianImages } from '../fakes/debian-images.ts'
 import { addImage } from './catalog.ts'
 import { folderWith, openSite, type Site } from './site.ts'
 
 /** Returns the `muster` command of a computer that has only a `clouds.yaml`. */
-function laptopOf({ variables }: Site) {
+function laptopOf({ variables }: Site, imageMirror = '') {
   const auth = Object.fromEntries(
     Object.entries(variables).map(([key, value]) => [key.slice('OS_'.length).toLowerCase(), value]),
   )
@@ -17,6 +18,7 @@ function laptopOf({ variables }: Site) {
   const env = {
     HOME: home,
     USER: 'ada',
+    MUSTER_IMAGE_MIRROR: imageMirror,
     MUSTER_PROGRAMS: home,
     XDG_CONFIG_HOME: join(home, '.config'),
     XDG_STATE_HOME: join(home, 'state'),
@@ -33,7 +35,10 @@ test('muster up and muster down carry on after kill -9, and leave nothing', asyn
   const image = await addImage(site.admin, 'Featured-Ubuntu24')
   onTestFinished(() => site.admin<undefined>('image', 'DELETE', `/v2/images/${image}`))
   const before = await site.inventory()
-  const muster = laptopOf(site)
+  const mirror = await startDebianImages()
+  onTestFinished(mirror.close)
+  const listImports = () => site.admin('image', 'GET', `/v2/images?owner=${site.project}`)
+  const muster = laptopOf(site, mirror.url)
   const killWhen = async (command: string, isReached: (output: string) => boolean | Promise<boolean>) => {
     const program = muster(command, '--yes')
     await until(`${command} to get there`, async () => {
@@ -54,12 +59,20 @@ test('muster up and muster down carry on after kill -9, and leave nothing', asyn
   const plan = refused.stdout + refused.stderr
   expect(plan).toContain('the remaining quota is 4 volumes. This plan needs 5 to run a job')
   await limitVolumes(10)
-  expect(plan).toMatch(/gateway and coordinator.*SCS-4V-8.*Featured-Ubuntu24/)
+  expect(plan).toMatch(/gateway and coordinator.*SCS-4V-8.*debian-13/)
+  expect(await listImports()).toMatchObject({ images: [] })
   expect(await site.inventory()).toEqual(before)
 
-  for (const step of ['Creating subnet', 'Allocating a floating IP', "Creating the gateway's state volume"]) {
+  for (const step of [
+    'this computer uploads it',
+    'Creating subnet',
+    'Allocating a floating IP',
+    "Creating the gateway's state volume",
+  ]) {
     await killWhen('up', (output) => output.includes(step))
   }
+  // By default, Glance downloads only from ports 80 and 443, so this was an upload.
+  expect(await listImports()).toMatchObject({ images: [{ status: 'active', disk_format: 'raw' }] })
   // A refusal by Nova leaves the same state as a kill between the port and the server, which is hard to time.
   const limitMetadata = (metadata_items: number) =>
     site.admin('compute', 'PUT', `/os-quota-sets/${site.project}`, { quota_set: { metadata_items } })
@@ -101,5 +114,6 @@ test('muster up and muster down carry on after kill -9, and leave nothing', asyn
   const other = laptopOf(site)
   const [gateway = ''] = /gw[0-9a-f]{10}/.exec((await other('down', '--yes').ended).stderr) ?? []
   await outputOf(other('down', '--yes', '--gateway', gateway))
+  expect(await listImports()).toMatchObject({ images: [] })
   expect(await site.inventory()).toEqual(before)
 })

@@ -1,13 +1,16 @@
+import { TESTED_DISTRIBUTION } from '@muster/contexts/distributions/distribution.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { CloudCatalog, Image, Quota } from '../../cloud/cloud.ts'
+import { gatewayInName, resourceName } from '../../cloud/gateway-names.ts'
 import { identifyImage } from '../../cloud/identify-image.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { type FlavorSettings, listFlavors, usableFlavors } from './flavors.ts'
 import type { OpenstackClient, Row } from './openstack-client.ts'
 
 const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
-const ImageRow = Type.Object({
+/** An image in Glance. */
+export const ImageRow = Type.Object({
   id: Type.String(),
   name: nullableText,
   tags: Type.Optional(Type.Array(Type.String())),
@@ -19,6 +22,12 @@ const ImageRow = Type.Object({
   owner: nullableText,
   created_at: nullableText,
   disk_format: nullableText,
+  status: nullableText,
+  os_hash_algo: nullableText,
+  os_hash_value: nullableText,
+  /** Glance sets the first while it imports the image, and the second to the stores in which that has failed. */
+  os_glance_import_task: nullableText,
+  os_glance_failed_import: nullableText,
   // Properties, which the image's owner can set to any text.
   os_distro: nullableText,
   os_version: nullableText,
@@ -27,7 +36,11 @@ const ImageRow = Type.Object({
   /** Nova sets these on the images that it makes from servers. */
   image_type: nullableText,
   instance_uuid: nullableText,
+  /** The format and the checksum of the file that `muster up` has imported. */
+  muster_format: nullableText,
+  muster_sha512: nullableText,
 })
+export type ImageRow = Static<typeof ImageRow>
 const Limits = Type.Object({ limits: Type.Object({ absolute: Type.Record(Type.String(), Type.Number()) }) })
 
 /** Disk formats of installers, kernels and ramdisks. */
@@ -98,12 +111,44 @@ export async function readMinDiskGiB(client: OpenstackClient, id: string, signal
   return response === undefined ? 0 : minDiskGiBOf(decodeResponse(ImageRow, response, 'image'))
 }
 
-function minDiskGiBOf({ min_disk = 0, virtual_size }: Static<typeof ImageRow>): number {
+function minDiskGiBOf({ min_disk = 0, virtual_size }: ImageRow): number {
   return Math.max(min_disk, Math.ceil((virtual_size ?? 0) / 2 ** 30))
 }
 
+/** Returns the gateway for which an image was imported. Snapshots inherit its properties, but have other names. */
+export function importerOf({ name, owner }: ImageRow, projectId: string): string | undefined {
+  const gateway = gatewayInName(name ?? '')
+  const isImport = gateway !== undefined && owner === projectId && name === resourceName(gateway, TESTED_DISTRIBUTION)
+  return isImport ? gateway : undefined
+}
+
+/** Whether an import differs from the published file. That cannot be told if the site converts it, or uses another hash. */
+export function isDamagedImport(row: ImageRow): boolean {
+  const isComparable =
+    row.os_hash_algo === 'sha512' && Boolean(row.os_hash_value) && row.disk_format === row.muster_format
+  return isComparable && row.os_hash_value !== row.muster_sha512
+}
+
+/** The catalog's entry for an import. It has none of the owner's data, so guests may use it. */
+export function importedImage(id: string, gateway: string, minDiskGiB: number): Image {
+  return {
+    id,
+    name: resourceName(gateway, TESTED_DISTRIBUTION),
+    tags: [],
+    os: TESTED_DISTRIBUTION,
+    architecture: 'x86_64',
+    stockRank: 0,
+    isPublic: true,
+    minDiskGiB: minDiskGiB || undefined,
+    minMemoryMiB: undefined,
+    importedFor: gateway,
+  }
+}
+
 /** By Glance's default policy only administrators make images public, but any project can share one. */
-function imageOf(row: Static<typeof ImageRow>, projectId: string): Image {
+export function imageOf(row: ImageRow, projectId: string): Image {
+  const gateway = importerOf(row, projectId)
+  if (gateway !== undefined && !isDamagedImport(row)) return importedImage(row.id, gateway, minDiskGiBOf(row))
   const { id, name, tags = [], min_ram, visibility, ...details } = row
   const source = visibility === 'public' ? 'provider' : details.owner === projectId ? 'uploaded' : 'third-party'
   const isSnapshot =

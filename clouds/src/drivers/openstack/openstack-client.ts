@@ -14,6 +14,7 @@ export interface OpenstackRequest {
   /** URL-encoded path below the versioned base URL, with a leading slash. */
   readonly path: string
   readonly body?: unknown
+  readonly upload?: CloudRequest['upload']
   readonly headers?: Readonly<Record<string, string>>
   /** Whether the request is safe to retry. @default true */
   readonly isRepeatable?: boolean
@@ -70,7 +71,7 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   let microversion: string | undefined
 
   const send = async (session: Session, request: OpenstackRequest, signal: AbortSignal): Promise<CloudResponse> => {
-    const { service, method = 'GET', path, body, isRepeatable = true } = request
+    const { service, method = 'GET', path, body, upload, isRepeatable = true } = request
     const root = service === 'identity' ? session.authUrl : session.services[service]
     if (root === undefined) throw new CloudError('invalid', `Region ${session.region} has no volume service (Cinder)`)
     return http({
@@ -87,6 +88,7 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
         ...(service === 'volume' ? { 'openstack-api-version': `volume ${VOLUME_MICROVERSION}` } : {}),
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      ...(upload && { upload }),
       isRepeatable,
       signal,
     })

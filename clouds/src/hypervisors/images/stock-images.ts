@@ -54,6 +54,29 @@ export async function ensureImage(host: Host, nameOrFile: string, options: Downl
   return resolve(nameOrFile)
 }
 
+/**
+ * Looks up the address and the checksum of an image's latest build.
+ *
+ * @param format - only Debian publishes raw images
+ * @throws {VmError} download-failed
+ */
+export async function findLatestBuild(
+  host: Host,
+  name: StockImageName,
+  format: 'qcow2' | 'raw',
+  signal: AbortSignal,
+): Promise<RemoteFile> {
+  const published = withMirror(host, sourcesFor(host)[name])
+  const source = { ...published, image: published.image.replace(/qcow2$/, format) }
+  return buildOf(source, await fetchChecksum(host, source, signal))
+}
+
+/** The address at which a distribution publishes its latest image. */
+export function stockImageUrl(name: StockImageName, architecture: Host['architecture']): string {
+  const { folder, image } = sourcesFor({ architecture })[name]
+  return `${folder}/${image}`
+}
+
 async function ensureStockImage(host: Host, name: StockImageName, options: DownloadOptions): Promise<string> {
   const source = withMirror(host, sourcesFor(host)[name])
   const record = join(host.imagesFolder, `${name}-${host.architecture}.json`)
@@ -72,7 +95,7 @@ async function ensureStockImage(host: Host, name: StockImageName, options: Downl
   }
 }
 
-function sourcesFor({ architecture }: Host): Readonly<Record<StockImageName, Source>> {
+function sourcesFor({ architecture }: Pick<Host, 'architecture'>): Readonly<Record<StockImageName, Source>> {
   const debianArch = architecture === 'x64' ? 'amd64' : 'arm64'
   const rpmArch = architecture === 'x64' ? 'x86_64' : 'aarch64'
   const debian = (version: number, codename: string): Source => ({

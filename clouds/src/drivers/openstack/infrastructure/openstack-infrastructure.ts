@@ -23,6 +23,7 @@ import { listRootVolumes } from '../root-volumes.ts'
 import { getServer } from '../servers.ts'
 import { issueCredential, listCredentials, planCredential } from './credential.ts'
 import { ensureGroups, type GroupIds, type GroupPart } from './firewall.ts'
+import { listImportedImages, planImageImport } from './image-import.ts'
 import { readInventory } from './inventory.ts'
 import { ALTERNATIVES, canDoWithoutOwnGroups, chooseFirewall, planNetworking } from './plan.ts'
 import { createdResources, deleteResource } from './removal.ts'
@@ -89,17 +90,19 @@ export async function openOpenstackInfrastructure(
         networkSize: networking.networkSize,
       }
     },
+    planImageImport: ({ gateway }, signal) => planImageImport(client, context.clock, gateway, signal),
     create: async (spec, report, signal) => create(await begin(spec, signal), spec, portable, report),
     expose: async (spec, instance, signal) => expose(await begin(spec, signal), instance),
     switchDns: async (spec, signal) => switchDns(await begin(spec, signal)),
     issueCredential: (spec, _instance, signal) => issueCredential(access, spec, signal),
     async list(signal) {
-      const [inventory, issued, rootVolumes] = await Promise.all([
+      const [inventory, issued, rootVolumes, images] = await Promise.all([
         readInventory(client, signal),
         listCredentials(client, signal),
         listRootVolumes(client, signal),
+        listImportedImages(client, signal),
       ])
-      return [...createdResources(inventory), ...issued, ...rootVolumes]
+      return [...createdResources(inventory), ...issued, ...rootVolumes, ...images]
     },
     delete: (resource, signal) => deleteResource(client, resource, signal),
   }

@@ -1,11 +1,12 @@
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { gatewayInName, gatewayOfTag, resourceName } from '../../../cloud/gateway-names.ts'
-import type { InfrastructureResource } from '../../../cloud/infrastructure.ts'
+import { IMAGE_KIND, type InfrastructureResource } from '../../../cloud/infrastructure.ts'
 import { type Neutron, type NeutronKind, neutronOf } from '../neutron.ts'
 import type { OpenstackClient } from '../openstack-client.ts'
 import { agentOfPort } from '../ports.ts'
 import { deleteRootVolume, ROOT_VOLUME_KIND } from '../root-volumes.ts'
 import { CREDENTIAL_KIND, deleteCredential } from './credential.ts'
+import { deleteImage } from './image-import.ts'
 import { type Inventory, isRouterInterface } from './inventory.ts'
 import { KIND_NAMES } from './plan.ts'
 
@@ -51,6 +52,7 @@ export async function deleteResource(
   const { id, gateway } = resource
   if (resource.kind === CREDENTIAL_KIND) return await deleteCredential(client, resource, signal)
   if (resource.kind === ROOT_VOLUME_KIND) return await deleteRootVolume(client, id, signal)
+  if (resource.kind === IMAGE_KIND) return await deleteImage(client, id, signal)
   if (resource.kind === CLAIM_KIND) {
     const path = `/floatingips/${id}/tags/${resourceName(gateway)}`
     await client.call({ service: 'network', method: 'DELETE', path, notFound: /NeutronError/ }, signal)
