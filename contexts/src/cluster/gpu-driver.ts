@@ -8,7 +8,12 @@ import type { Resource } from '../resources/resource.ts'
 
 const SCRIPT = '/usr/local/lib/muster-install-gpu-driver'
 /** NVIDIA's long-term branch, and the last one that supports the V100 and older. */
-const UBUNTU_BRANCH = '580-server'
+export const UBUNTU_BRANCH = '580-server'
+/** The package that adds AlmaLinux's repository for the driver, and the packages from there. */
+export const ALMALINUX_DRIVER = {
+  repository: 'almalinux-release-nvidia-driver',
+  packages: 'nvidia-open-kmod nvidia-driver nvidia-driver-cuda',
+}
 /** PCI device IDs from here on are Turing or newer. The open modules need that, and the newest GPUs need those. */
 const FIRST_TURING_ID = '0x1e00'
 
@@ -22,8 +27,8 @@ const INSTALL: Readonly<Record<PackageManager, string>> = {
   # Ubuntu rebuilds the modules only for its newest kernel, so an older image has to compile them.
   add "linux-modules-nvidia-$variant-$(uname -r)" "nvidia-headless-no-dkms-$variant" ||
     add "linux-headers-$(uname -r)" "nvidia-headless-$variant"`,
-  dnf: `dnf -qy install almalinux-release-nvidia-driver
-  dnf -y install nvidia-open-kmod nvidia-driver nvidia-driver-cuda`,
+  dnf: `dnf -qy install ${ALMALINUX_DRIVER.repository}
+  dnf -y install ${ALMALINUX_DRIVER.packages}`,
 }
 
 /** Plans the distribution's NVIDIA driver. A driver that the image or the context's packages bring is left alone. */

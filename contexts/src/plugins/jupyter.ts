@@ -18,7 +18,7 @@ const START_TIMEOUT_SECONDS = 90
 const ORIGIN = { plugin: 'jupyter' }
 
 /** The names of each interface in the distribution table and on PyPI. */
-const INTERFACES = {
+export const INTERFACES = {
   lab: { software: 'jupyterlab', requirement: 'jupyterlab==4.*' },
   notebook: { software: 'jupyter-notebook', requirement: 'notebook==7.*' },
 } as const

@@ -62,12 +62,15 @@ export function addRequirements(project: Project, recipe: Recipe, text: string, 
   addTorchIndex(recipe)
 }
 
+/** Has one package index for each of PyTorch's builds. */
+export const TORCH_INDEXES = 'https://download.pytorch.org/whl'
+
 /** `pip freeze` lists PyTorch's special builds, but not the index that they came from. */
 function addTorchIndex({ requirements, notes }: Recipe): void {
   const text = requirements.join('\n')
   const build = /^torch\w*==[\d.]+\+(cpu|cu\d+|rocm[\d.]+)/m.exec(text)?.[1]
   if (build === undefined || /^--(.*index|find-links)/m.test(text)) return
-  requirements.push(`--extra-index-url https://download.pytorch.org/whl/${build}`)
+  requirements.push(`--extra-index-url ${TORCH_INDEXES}/${build}`)
   notes.push(`Adding PyTorch's index, which has the +${build} builds.`)
 }
 

@@ -52,7 +52,7 @@ const AUTO_ALLOCATED = 'auto_allocated_network'
 /** Ranges that Docker, libvirt and home routers do not use by default. */
 const RANGES = [64, 80, 96, 128, 144, 160, 192, 208, 224].map((block) => `192.168.${block}.0/20`)
 /** Quad9 and Cloudflare. Neutron's own resolver knows outside names only if its operators have set that up. */
-const PUBLIC_DNS = ['9.9.9.9', '1.1.1.1']
+export const PUBLIC_DNS = ['9.9.9.9', '1.1.1.1']
 
 /** Chooses the network. A gateway stays in the one where it or its machines are. @throws {CloudError} invalid */
 export function chooseTopology(situation: Situation): Topology {
