@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
@@ -79,6 +80,8 @@ function buildBase(cache: string, release: Release, report: Report): Promise<str
     writeFiles(tree, recipe.files)
     await runTool('systemctl', ['--quiet', `--root=${tree}`, 'enable', ...recipe.enabled])
     copyFileSync((await createSigningKey(join(draft, 'key'))).publicFile, join(tree, MIRROR_KEY))
+    if (recipe.packages.includes('systemd-resolved'))
+      symlinkSync('../run/systemd/resolve/stub-resolv.conf', join(tree, 'etc/resolv.conf'))
     if (release === 'bookworm') removeInitrd(tree)
   })
 }

@@ -38,26 +38,36 @@ export interface ImageRecipe extends DebianContents {
 /** Debian's architecture name, as used in kernel package names. */
 export const DEBIAN_ARCH = arch() === 'arm64' ? 'arm64' : 'amd64'
 
+const PACKAGES: Readonly<Record<Release, readonly string[]>> = {
+  // Minimal, so that some tests show that Muster installs what it needs.
+  bookworm: [
+    ...['systemd-sysv', 'udev', 'dbus', 'cloud-init', 'openssh-server', `linux-image-cloud-${DEBIAN_ARCH}`],
+    ...['iproute2', 'netbase', 'curl', 'ca-certificates', 'procps'],
+  ],
+  // Those of Debian's "generic" image, by their classes in config_space/13/package_config of debian-cloud-images. The
+  // kernel, the boot loader and the initrd's hook are left to the tests that boot a disk.
+  trixie: [
+    // SYSTEM_BOOT
+    ...['apparmor', 'apt-utils', 'e2fsprogs', 'init', 'iptables', 'iputils-ping', 'less', 'libnss-myhostname'],
+    ...['libnss-resolve', 'libpam-systemd', 'linux-sysctl-defaults', 'nano', 'netbase', 'netplan.io', 'polkitd'],
+    ...['sudo', 'systemd-resolved', 'systemd-timesyncd', 'unattended-upgrades', 'vim-tiny', 'whiptail', 'zstd'],
+    // CLOUD and GENERIC
+    ...['cloud-guest-utils', 'cloud-init', 'openssh-server', 'ssh-import-id'],
+    // EXTRAS
+    ...['apt-listchanges', 'bash-completion', 'bind9-host', 'ca-certificates', 'curl', 'ethtool', 'man-db'],
+    ...['manpages', 'pciutils', 'psmisc', 'reportbug', 'screen', 'socat', 'tcpdump', 'traceroute', 'uuid-runtime'],
+    ...['vim', 'xz-utils'],
+  ],
+}
+
 /**
- * A minimal cloud image that boots in systemd-nspawn and, with a kernel, under QEMU. It uses systemd-networkd with DHCP on every
+ * A cloud image that boots in systemd-nspawn and, with a kernel, under QEMU. It uses systemd-networkd with DHCP on every
  * interface, unless a lower-numbered file or cloud-init's configuration overrides that.
  */
 export function imageRecipe(release: Release): ImageRecipe {
   return {
     release,
-    packages: [
-      'systemd-sysv',
-      'udev',
-      'dbus',
-      'cloud-init',
-      'openssh-server',
-      ...(release === 'bookworm' ? [`linux-image-cloud-${DEBIAN_ARCH}`] : []),
-      'iproute2',
-      'netbase',
-      'curl',
-      'ca-certificates',
-      'procps',
-    ],
+    packages: PACKAGES[release],
     leaveOut: DOCUMENTS,
     files: {
       '/etc/systemd/network/90-dhcp.network': '[Match]\nName=en* eth*\n\n[Network]\nDHCP=yes\n',

@@ -113,10 +113,10 @@ async function publishSoftware({ mirror, lxc }: Site, tree: string): Promise<voi
   cpSync(join(tree, 'srv/certificates'), join(security, 'certificates'), { recursive: true })
   for (const path of ['cvmfs/grid.cern.ch', 'cvmfs/unpacked.cern.ch'])
     await runTool('tar', ['-cf', join(mirror.folder, path, '.cvmfspublished'), '-C', join(tree, path), '.'])
-  for (const { name, subnet } of CLOUDS) {
+  for (const { name } of CLOUDS) {
     const records = [CVMFS_SERVER, EOS_HOST, 'cerndc.cern.ch'].map((host) => `host-record=${host},${MIRROR_ADDRESS}`)
     await lxc(['network', 'set', name, `raw.dnsmasq=${['no-resolv', 'local=/#/', ...records].join('\n')}`])
-    const setUp = `echo nameserver ${subnet}.1 >/etc/resolv.conf; echo conda=${MIRRORS.conda} >/etc/muster-mirrors
+    const setUp = `echo conda=${MIRRORS.conda} >/etc/muster-mirrors
       cd /run; curl -fsS --remote-name-all '${mirror.url}/cernvm/pool/{cvmfs,autofs}_99_all.deb'; dpkg -i *.deb`
     const config = JSON.stringify({ bootcmd: [['cloud-init-per', 'once', 'site', 'sh', '-ec', setUp]] })
     await lxc(['profile', 'set', '--project', name, 'default', `cloud-init.vendor-data=#cloud-config\n${config}`])

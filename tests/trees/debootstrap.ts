@@ -154,6 +154,8 @@ function output(program: string, args: readonly string[]): string {
 /** Removes host-specific data: apt sources, name servers, the hostname and build logs. */
 function leaveNoHostBehind(tree: string): void {
   const gone = ['etc/apt/sources.list', 'etc/apt/apt.conf.d/99mmdebstrap', 'etc/resolv.conf', 'etc/machine-id']
+  // systemd-resolved keeps a copy of the file that it replaces.
+  gone.push('etc/.resolv.conf.systemd-resolved.bak')
   for (const path of gone) rmSync(join(tree, path), { force: true })
   for (const folder of ['var/log', 'var/lib/apt/lists', 'var/cache/apt', 'etc/apt/sources.list.d']) {
     for (const entry of readdirSync(join(tree, folder))) rmSync(join(tree, folder, entry), { recursive: true })

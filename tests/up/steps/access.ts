@@ -28,6 +28,15 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
+  'image-updater': {
+    title: "the image's own updater does nothing on the head",
+    after: ['up'],
+    async run({ laptop }) {
+      await laptop.run('ssh lab sudo systemctl start apt-daily-upgrade.service')
+      await laptop.run('ssh lab sudo test ! -e /var/log/unattended-upgrades/unattended-upgrades.log')
+    },
+  },
+
   bastion: {
     title: "a user's key gets nothing else from the gateway, and her attempts are logged",
     after: ['run'],

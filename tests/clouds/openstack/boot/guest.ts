@@ -10,16 +10,7 @@ import { cachedPackages } from '../../../real-work/servers.ts'
 /** What the machines install from the site's mirror. */
 export const MIRRORED = [...BATCH_PACKAGES, 'nfs-kernel-server', 'quota', 'nftables', 'conntrack']
 
-/** As in Debian's genericcloud image. */
-const STOCK = [
-  `linux-image-cloud-${DEBIAN_ARCH}`,
-  'apparmor',
-  'netplan.io',
-  'systemd-resolved',
-  'libpam-systemd',
-  'socat',
-]
-/** Not in that image. Each machine would spend minutes of emulation on them, and `real-work` covers their installation. */
+/** Not in Debian's image. Each machine would spend minutes of emulation on them, and `real-work` covers their installation. */
 const BUILD_TOOLS = BUILD_PACKAGES.apt
 
 /** Confines `wg` as Ubuntu does from 25.04 on: it may configure the network, and use no files but its own. */
@@ -40,7 +31,7 @@ profile wg /usr/bin/wg flags=(attach_disconnected) {
 export function guestDisk(): Promise<string> {
   return bootableDisk({
     release: 'trixie',
-    installed: [...STOCK, ...BUILD_TOOLS],
+    installed: [`linux-image-cloud-${DEBIAN_ARCH}`, ...BUILD_TOOLS],
     files: {
       '/etc/apparmor.d/wg': WG_PROFILE,
       // The remaining files make up for emulation.
