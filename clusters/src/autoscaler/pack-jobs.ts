@@ -96,7 +96,7 @@ function packSingleJobs(jobs: AssignedJobs, candidates: readonly FreeResources[]
     ...(requestedSlots !== undefined && { requestedSlots: requestedSlots - elsewhere * request.slots }),
     unservedSlots: (slots * unserved) / request.jobs,
     workers,
-    hasIdleWorkers: workers.some(isEmpty),
+    hasIdleWorkers: workers.some(isUnused),
   }
 }
 
@@ -120,9 +120,10 @@ function packParallelJobs(jobs: AssignedJobs, candidates: readonly FreeResources
     }
   }
   const workers = [...used]
-  return { ...jobs, unservedSlots, workers, hasIdleWorkers: workers.filter(isEmpty).length >= machines }
+  return { ...jobs, unservedSlots, workers, hasIdleWorkers: workers.filter(isUnused).length >= machines }
 }
 
-function isEmpty({ usedSlots }: QueueWorker): boolean {
-  return usedSlots === 0
+/** A worker on which jobs have just ended may only look idle, between two short or failing ones. */
+function isUnused({ usedSlots, ended = 0 }: QueueWorker): boolean {
+  return usedSlots === 0 && ended === 0
 }

@@ -96,14 +96,14 @@ export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonl
           const expected = expectedResources(service.name, cloud, input)
           const observed = shapes.get(`${service.name} ${cloud}`)
           const seen = observed?.expected === JSON.stringify(expected) ? observed.seen : undefined
-          const { cpus, refusal, live = 0, provisioning = 0 } = reportedState(service.name, cloud, input) ?? {}
+          const { cpus } = reportedState(service.name, cloud, input) ?? {}
           const maxCount = Math.min(max, service.max)
           return {
             service,
             cloud,
             maxCount,
             ...(cpus !== undefined && { cpus }),
-            ...(refusal !== undefined && live + provisioning === 0 && { isUnobtainable: true }),
+            ...(isUnobtainable(service.name, cloud, input) && { isUnobtainable: true }),
             ...(seen ?? expected),
           }
         }),
@@ -210,6 +210,12 @@ function expectedResources(name: string, cloud: string, input: ShapeInput): Work
     gpus: gpusOfService(service?.flavor, reported?.gpus),
     features: [...new Set([cloud, ...featuresOf(service)])].sort(),
   }
+}
+
+function isUnobtainable(name: string, cloud: string, input: ShapeInput): boolean {
+  const { refusal, live = 0, provisioning = 0 } = reportedState(name, cloud, input) ?? {}
+  const { quota, isLeaving } = input.clouds.get(cloud)?.response ?? {}
+  return live + provisioning === 0 && (refusal !== undefined || quota === 0 || isLeaving === true)
 }
 
 function reportedState(name: string, cloud: string, { clouds }: ShapeInput) {

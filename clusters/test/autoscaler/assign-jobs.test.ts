@@ -94,16 +94,17 @@ describe('memory', () => {
   test('a job gets its machine in the cloud whose flavor has enough memory', () => {
     const states = { 'large b': { memoryMiB: 128_000 }, 'small b': { memoryMiB: 16_000 } }
     expect(decide([jobs(1, { memoryMiB: 60_000 })], { states }).counts).toEqual({ 'large b': 1 })
-    // Otherwise the job would wait whenever that one cloud is full.
-    expect(decide([jobs(1, { memoryMiB: 10_000 })], { states }).counts).toEqual({ 'large a': 1 })
+    expect(decide([jobs(1, { memoryMiB: 10_000 })], { states }).counts).toEqual({ 'small b': 1 })
+    const full = { 'small b': { memoryMiB: 16_000, refusal: 'no capacity' } }
+    expect(decide([jobs(1, { memoryMiB: 10_000 })], { states: full }).counts).toEqual({ 'large a': 1 })
   })
 
   test('a worker with less memory than expected is not relaunched for the job until the flavor changes', () => {
     const waiting = [jobs(1, { memoryMiB: 6000 })]
     const workers = [worker({ memoryMiB: 5000 })]
     const seen = decide(waiting, { workers })
-    expect(seen.counts).toEqual({ 'small a': 1, 'large a': 1 })
-    expect(decide(waiting, { state: seen.state }).counts).toEqual({ 'large a': 1 })
+    expect(seen.counts).toEqual({ 'small a': 1, 'small b': 1 })
+    expect(decide(waiting, { state: seen.state }).counts).toEqual({ 'small b': 1 })
     // The worker with the old flavor remains for a while, but does not predict the size of new ones.
     const states = { 'small a': { memoryMiB: 16_000 } }
     const changed = decide(waiting, { workers, states, state: seen.state })
@@ -116,7 +117,7 @@ test('the size reported by a faulty worker expires an hour after the worker is g
   const waiting = [jobs(1, { memoryMiB: 6000 })]
   const left = decide([], { state: decide([], { workers: [worker({ memoryMiB: 1 })] }).state })
   const countsAt = (now: number) => decide(waiting, { state: left.state, now }).counts
-  expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'large a': 1 }, { 'small a': 1 }])
+  expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'small b': 1 }, { 'small a': 1 }])
 })
 
 describe('multi-machine jobs', () => {

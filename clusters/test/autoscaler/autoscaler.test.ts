@@ -78,12 +78,11 @@ test('jobs launch the smallest machines that can run them, spread by weight', ()
 
 test('jobs that no worker can run launch nothing, and the reason is reported', () => {
   const queue = { ...waiting(17, 3), blocked: [{ cause: 'no-fit', jobs: 1 }] }
-  const { counts, targets } = decide({ queue, clouds: new Map([['a', snapshot()]]) })
+  const { counts, notices } = decide({ queue, clouds: new Map([['a', snapshot()]]) })
   expect(counts).toEqual({ a: { small: 0, large: 0 } })
-  expect(targets.get('a')?.[0]?.why).toEqual([
-    'no jobs are pending; no slot is free',
+  expect(notices.map(({ message }) => message)).toEqual([
     'too large for every worker: 3 jobs (up to 17 slots; a worker has 16). Give a service a larger flavor, or request fewer resources',
-    'no worker meets the requirements of 1 job. Compare what the jobs request with what the workers provide',
+    '1 job cannot start: no worker fits it',
   ])
 })
 

@@ -24,7 +24,11 @@ function decide(
   const decision = decideScaling({ now, startedAt: 0, definition, queue, clouds }, state)
   const targets = decision.targets.get('a') ?? []
   const counts = Object.fromEntries(targets.filter(({ count }) => count > 0).map((one) => [one.service, one.count]))
-  return { counts, why: targets[0]?.why.join('\n'), state: decision.state }
+  return {
+    counts,
+    why: [targets[0]?.why, decision.notices.map(({ message }) => message)].join('\n'),
+    state: decision.state,
+  }
 }
 
 const worker = (usedSlots: number, usedGpus: number): QueueWorker => {
