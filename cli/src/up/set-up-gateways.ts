@@ -31,9 +31,7 @@ export async function setUpGateways(
   const saved = Object.fromEntries(proposal.clouds.map(({ target }) => [target.cloud, target.choices]))
   await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...saved } }))
   // Before any gateway, so that a site's refusal leaves no machine behind in any cloud.
-  for (const { cloud, imageImport } of proposal.clouds.map(({ survey }) => survey)) {
-    if (imageImport !== undefined) await importImage(deps, imageImport, (text) => step(`${cloud}: ${text}`))
-  }
+  await importImages(deps, proposal, step)
   let server = proposal.coordinator.state === 'none' ? undefined : proposal.coordinator.server
   for (const { target, survey } of proposal.clouds) {
     const { account, cloud, choices } = target
@@ -79,4 +77,10 @@ export async function setUpGateways(
     server = (await ensureGateway(gatewayDeps(deps, report), job)).server
   }
   return server
+}
+
+async function importImages(deps: CliDeps, { clouds }: Proposal, step: (text: string) => void): Promise<void> {
+  for (const { cloud, imageImport } of clouds.map(({ survey }) => survey)) {
+    if (imageImport !== undefined) await importImage(deps, imageImport, (text) => step(`${cloud}: ${text}`))
+  }
 }
