@@ -43,16 +43,16 @@ export interface ConfigParts {
   /** The lines that only this role needs. */
   readonly roleLines: readonly string[]
   readonly ownLines: readonly string[]
-  /** The time limit of jobs that set none, in Slurm's notation. @default unlimited */
-  readonly defaultTime?: string | undefined
+  /** A file with the defaults of partitions. */
+  readonly defaultsFile?: string | undefined
 }
 
 /** Returns the lines of `slurm.conf` for Slurm 22.05 and newer. */
-export function slurmConfig({ name, address, roleLines, ownLines, defaultTime }: ConfigParts): readonly string[] {
+export function slurmConfig({ name, address, roleLines, ownLines, defaultsFile }: ConfigParts): readonly string[] {
   // These apply only to the partitions that follow them.
   const isPartitionDefault = (line: string) => setsAny([line], 'PartitionName=DEFAULT')
   const partitionDefaults = [
-    ...(defaultTime === undefined ? [] : [`PartitionName=DEFAULT DefaultTime=${defaultTime}`]),
+    ...(defaultsFile === undefined ? [] : [`Include ${defaultsFile}`]),
     ...ownLines.filter(isPartitionDefault),
   ]
   const lines = [

@@ -5,6 +5,7 @@ import { planLoginLimits } from '../login-limits.ts'
 import { withSoftware } from '../software.ts'
 import { accountingLines, hasOwnDatabase, planAccounting } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
+import { GROUP_DEFAULTS, groupDefaultsFile, planDefaultTime } from './default-time.ts'
 import { FAIR_SHARE_LINES, planFairShare, REGISTER_BEFORE_START } from './fair-share.ts'
 import { planSecretCleanup } from './job-secrets.ts'
 import { JOB_SUBMIT_SCRIPT, jobSubmitScript } from './job-submit.ts'
@@ -30,8 +31,6 @@ import type { SlurmSettings } from './settings.ts'
 
 /** Default memory per CPU until the agent has seen a worker or its flavor, and on a head outside a cluster. */
 const FALLBACK_MEMORY_PER_CPU_MIB = 500
-/** The time limit of jobs that set none, once there is a user who is no admin: one day. */
-const GROUP_DEFAULT_TIME = '1-0'
 /** Makes slurmctld start with the partitions as `scontrol` has left them. */
 const KEEP_PARTITIONS = 'ReconfigFlags=KeepPartInfo'
 const LIST_PARTITIONS = `grep -iE '^(PartitionName|NodeSet)=' ${SLURM_CONFIG}`
@@ -56,7 +55,8 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     'JobSubmitPlugins=lua',
     'ScronParameters=enable',
   ]
-  const defaultTime = facts.cluster?.users?.some(({ admin }) => !admin) ? GROUP_DEFAULT_TIME : undefined
+  const users = facts.cluster?.users
+  const defaultsFile = users && GROUP_DEFAULTS
   // The script does not know the workers or the defaults of the owner's partitions.
   const setsMemory = !ownLines.some((line) => /DefMemPer|^PartitionName=(main\s|.*Default=YES)/i.test(line))
   const dropIn = [
@@ -69,7 +69,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...KEEP_RUNNING,
   ]
   const files = [
-    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines: inConfig(ownLines), defaultTime })),
+    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines: inConfig(ownLines), defaultsFile })),
     scriptFile(
       PREPARE_SCRIPT,
       prepareScript(state, ownLines),
@@ -84,6 +84,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
   const local: Resource = { kind: 'directory', path: state, mode: 0o700, owner: ownedBy('slurm'), origin: ORIGIN }
   return [
     ...(onVolume === undefined ? [local] : []),
+    ...(users === undefined ? [] : [groupDefaultsFile(users)]),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
     ...planSecretCleanup('slurm', facts.cluster?.cluster),
@@ -101,6 +102,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
       facts.cluster,
     ),
     ...(sharers === undefined ? [] : planFairShare(sharers, `${folder}/database`)),
+    ...planDefaultTime(users ?? []),
     ...planLoginLimits(facts),
   ]
 }
