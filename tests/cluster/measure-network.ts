@@ -104,7 +104,7 @@ clouds: ${JSON.stringify(clouds)}
 async function prepare({ name, workers }: { readonly name: string; readonly workers: number }) {
   const head = (await machinesOf(world, name)).find(({ service }) => service === 'head')
   if (head === undefined) throw new Error(`${name} has no head`)
-  const idle = 'sinfo --noheader --Node --states=idle --format=%N | sort -u | wc -l'
+  const idle = 'sinfo --noheader --Node --states=idle --format=%N | grep -v ^on-demand- | sort -u | wc -l'
   await until(`the workers of ${name}`, async () => Number(await runIn(bed, head, idle)) === workers || undefined, LONG)
   const machines = await machinesOf(world, name)
   for (const worker of machines.filter(({ service, cloud }) => service === 'worker' && cloud === 'cloud-a')) {

@@ -47,7 +47,7 @@ process.stdout.write(`${JSON.stringify(machines)}\n`)
 await batch.muster('down', 'batch', '--yes', '--delete-data')
 
 async function hasAllWorkers(): Promise<true | undefined> {
-  const idle = await batch.onHead('sinfo --noheader --Node --states=idle --format=%N | wc -l')
+  const idle = await batch.onHead('sinfo --noheader --Node --states=idle --format=%N | grep -v ^on-demand- | wc -l')
   return Number(idle) === Object.values(WORKERS).reduce((sum, count) => sum + count) || undefined
 }
 

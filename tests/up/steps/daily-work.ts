@@ -123,7 +123,7 @@ export const STEPS: Steps<ClusterRig> = {
       expect(await laptop.run(append)).toBe('ada\nemmy')
       expect(await laptop.run('muster status emmy')).toContain('emmy is up')
       expect(await ssh(rig, 'emmy', 'sshare --all --noheader --parsable2 --format=User,RawShares')).toMatch(
-        /ada\|1\nemmy\|1/,
+        /^ada\|1$.*^emmy\|1$/ms,
       )
       expect(await ssh(rig, 'emmy', 'scontrol show config')).toMatch(/PriorityWeightFairShare *= 100000/i)
       const limits = await ssh(
