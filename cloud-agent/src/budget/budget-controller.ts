@@ -28,6 +28,8 @@ export interface BudgetController {
   readonly service: Service
   /** Why the budget blocks further workers at this price, or undefined if it does not. */
   whyOverBudget(deployment: Deployment, price: Price | undefined): string | undefined
+  /** Whether the cluster has used up its budget. */
+  isSpent(deployment: Deployment): boolean
   /** A line for those who log in, once most of the budget is used. */
   noticesOf(deployment: Deployment): readonly string[]
 }
@@ -128,6 +130,11 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
       const used = budgetUsed(budget, daysOf(deployment, now), now)
       if (budgetLevel(budget, used) === 'spent') return formatBudgetStatus(budget, used, now)
       return budgetMismatch(budget, price)
+    },
+    isSpent(deployment) {
+      const { budget } = deployment.definition
+      const now = clock.now()
+      return budget !== undefined && budgetLevel(budget, budgetUsed(budget, daysOf(deployment, now), now)) === 'spent'
     },
     noticesOf(deployment) {
       const { budget } = deployment.definition

@@ -96,7 +96,7 @@ export interface DesiredInstances {
   readonly neededElsewhere?: ReadonlySet<string>
   /** Whether the cluster is being removed from this cloud. */
   readonly isTerminating?: boolean
-  /** Whether the worker counts are zero because of the cloud owner's spending limit. */
+  /** Whether the cluster's budget or the cloud owner's spending limit is used up, which forces the workers' drains. */
   readonly isOverSpendingLimit?: boolean
   /** Whether the counts are zero because the cluster is past its `endsAt`. */
   readonly isExpired?: boolean

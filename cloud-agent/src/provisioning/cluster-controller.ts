@@ -6,6 +6,7 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Assignments } from '../assignments/assignments.ts'
+import type { BudgetController } from '../budget/budget-controller.ts'
 import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import type { Deployments } from '../deployments/deployments.ts'
 import { desiredStateOf, machinesHere } from '../deployments/desired-state.ts'
@@ -42,6 +43,7 @@ export interface ClusterControllerDeps {
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
   readonly occupancy: Pick<OccupancyWatch, 'of'>
+  readonly budgets: Pick<BudgetController, 'isSpent'>
   readonly versions: Pick<MachineVersions, 'of'>
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
@@ -137,6 +139,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         // They are added after scaling, because only the owner's cordons may raise a count.
         cordoned: scaledState.cordoned.union(findRebootingWorkers(cluster)),
         neededElsewhere,
+        isOverSpendingLimit: deps.budgets.isSpent(deployment),
         autoscaling: followsQueue ? { hasTargets: targets !== undefined } : undefined,
       },
       readiness,

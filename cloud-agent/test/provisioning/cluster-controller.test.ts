@@ -71,7 +71,13 @@ function openReconciler(clock: Clock, occupancyOf: OccupancyLookup) {
 /** An agent whose machines join immediately and never finish their work. Only the first can become unhealthy. */
 function startAgent(service = WORKER) {
   const clock = createVirtualClock()
-  const evidence = { report: {} as Partial<MachineStatus>, busy: [] as number[], acceptsSsh: false, isRebootDue: false }
+  const evidence = {
+    report: {} as Partial<MachineStatus>,
+    busy: [] as number[],
+    acceptsSsh: false,
+    isRebootDue: false,
+    isBudgetSpent: false,
+  }
   const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
   const occupancy: OccupancyWatch = createOccupancyWatch({
     ...{ clock, statusOf, state: () => parts.reconciler.state(), acceptsSsh: async () => evidence.acceptsSsh },
@@ -99,6 +105,7 @@ function startAgent(service = WORKER) {
     clusterNodes: { nodeOf: () => node },
     assignments: { statusOf },
     occupancy,
+    budgets: { isSpent: () => evidence.isBudgetSpent },
     versions: { of: () => ({ version: '1.0.0', warnings: [], isRebootDue: evidence.isRebootDue }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
@@ -274,6 +281,17 @@ test.each([
   Object.assign(changes, change)
   evidence.report = report
   expect(await countAfterDrain()).toBe(remaining)
+})
+
+test('a login does not keep a draining worker past the budget', async () => {
+  const { clock, desiredCount, evidence, instances, reportDrained } = startAgent(UNLIMITED)
+  await clock.advance(MINUTE)
+  Object.assign(evidence, { report: { occupancy: 'login' }, isBudgetSpent: true })
+  desiredCount.workers = 1
+  await clock.advance(MINUTE)
+  reportDrained()
+  await clock.advance(MINUTE)
+  expect(instances.size).toBe(1)
 })
 
 test.each([{ isRebootDue: false }, { report: { at: 0 } }])(
