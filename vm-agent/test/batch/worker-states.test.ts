@@ -63,7 +63,7 @@ test.each(['maint', 'maint*', 'boot^', 'drain$', 'idle#', 'novel', 'novel*', 'id
   },
 )
 
-test.each(['down', 'down*', 'drain', 'drng', 'idle*', 'inval', 'fail', 'unk'])(
+test.each(['down', 'down*', 'drain', 'drng', 'idle*', 'inval', 'fail', 'unk', 'idle%', 'drain~'])(
   'a Slurm node in the state %s is removed once its jobs have ended',
   (state) => {
     expect(isRemoved(slurm(state, slurmJob('COMPLETING')))).toBe(true)

@@ -135,7 +135,7 @@ const REQUEUE: RequeueCommands = {
 state=$(timeout 10 sinfo --noheader --Node --nodes="$node" --format=%T) || return
 case $state in
   '') return ;;
-  drain* | down* | fail*) ;;
+  drain* | down* | fail* | reboot*) ;;
   *) timeout 10 scontrol update "NodeName=$node" State=DRAIN 'Reason=${DRAIN_REASON}' || return ;;
 esac
 list() { timeout 10 squeue --noheader --all --nodelist="$node" --states=CF,R,S,ST --Format=JobArrayID:30,BatchFlag,Requeue; }

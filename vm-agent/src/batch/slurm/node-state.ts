@@ -58,8 +58,8 @@ const SUFFIXES: ReadonlyMap<string, NodeAvailability | 'unchanged'> = new Map([
   ['$', 'paused'], // It is reserved for maintenance.
   ['^', 'paused'], // It is rebooting.
   ['#', 'paused'], // It is powering up.
-  ['%', 'paused'], // It is powering down.
-  ['~', 'paused'], // It is powered down.
+  ['%', 'unusable'], // It is powering down.
+  ['~', 'unusable'], // It is powered down.
   ['*', 'unusable'], // It is not responding.
 ])
 
@@ -112,10 +112,16 @@ const AUTOMATIC_REASONS = [
   'its cluster was deleted',
 ]
 
+/** Whether an administrator has had Slurm power a node down. In a cloud, that means deleting its machine. */
+export function isPoweredDown(state: string): boolean {
+  return /[%~]$/.test(state)
+}
+
 /** Whether an administrator has taken a node out of service, or its state is not recognized. Muster leaves it alone. */
 export function isCordoned({ state, reason }: { readonly state: string; readonly reason: string }): boolean {
   const { name = '', availability } = parseNodeState(state)
   if (availability !== 'unusable') return availability !== 'accepting'
+  if (isPoweredDown(state)) return false
   const hasOwnReason = !['', 'none'].includes(reason) && !AUTOMATIC_REASONS.some((start) => reason.startsWith(start))
   return hasOwnReason && ['draining', 'drained', 'failing', 'fail', 'down'].includes(name)
 }

@@ -1,5 +1,5 @@
 import type { DrainDeps } from '../batch-system.ts'
-import { parseNodeState } from './node-state.ts'
+import { isPoweredDown, parseNodeState } from './node-state.ts'
 
 /** A worker as listed by `sinfo`. */
 export interface SlurmNode {
@@ -27,6 +27,7 @@ export async function readNode(
 function describeState(state: string): string {
   const { name, availability, isResponding } = parseNodeState(state)
   if (availability === 'unrecognized') return `in the unrecognized state "${state}"`
+  if (isPoweredDown(state)) return 'powered down, so its machine will be deleted'
   if (name === 'draining' || name === 'drained') return 'drained'
   if (name === 'down') return 'down'
   if (name === 'inval') return 'invalid'

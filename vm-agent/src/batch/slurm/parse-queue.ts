@@ -46,7 +46,8 @@ export function decodeSlurmQueue(
   if (byName.size === 0 && jobs.some(({ phase }) => phase === 'running')) malformed.push('')
   const listed = new Map(nodes.flatMap(machineOf))
   const { machines, unexplained } = withUseOfJobs(listed, runningOf(jobs, listed), before)
-  const retained = retainedOf(jobs, nodes, policy.reservedNodes)
+  const kept = policy.keptNodes.flatMap(({ names, count }) => names.filter((name) => listed.has(name)).slice(0, count))
+  const retained = retainedOf(jobs, nodes, new Set([...policy.reservedNodes, ...kept]))
   const notices = noticesOf(jobs, malformed)
   const report = {
     ...decodePendingJobs(jobs, { policy, shapes, unserved }),

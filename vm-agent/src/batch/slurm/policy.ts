@@ -11,6 +11,8 @@ export interface SchedulingPolicy {
   readonly reservedNodes: ReadonlySet<string>
   /** The reservations for the whole cluster, which also cover new workers: the milliseconds until they start, by name. */
   readonly clusterReservations: ReadonlyMap<string, number>
+  /** Groups of nodes, and how many of each are exempt from the idle timeout: `SuspendExcNodes` and `SuspendExcParts`. */
+  readonly keptNodes: readonly { readonly names: readonly string[]; readonly count: number }[]
   readonly limits: UserLimits
   /** False if `SelectTypeParameters` lacks memory, so that jobs do not compete for it. */
   readonly countsMemory: boolean
@@ -22,6 +24,7 @@ export const DEFAULT_POLICY: SchedulingPolicy = {
   partitions: new Map(),
   reservedNodes: new Set(),
   clusterReservations: new Map(),
+  keptNodes: [],
   limits: NO_USER_LIMITS,
   countsMemory: true,
   digest: '',
@@ -32,8 +35,8 @@ export type PolicyTexts = Readonly<Record<'config' | 'partitions' | 'reservation
 
 /** Maximum age of the policy while jobs are pending. */
 const MAX_AGE_MS = 15_000
-/** The same without pending jobs, when only the reservations matter. */
-const MAX_QUIET_AGE_MS = 60_000
+/** The same without pending jobs, when it only decides which idle workers are kept. */
+const MAX_QUIET_AGE_MS = 25_000
 /** The fields that an administrator sets. The others follow the workers and the jobs. */
 const SETTINGS =
   /(?:^|[ {])(?:Allow|Deny|Max|Min|Grp|Over|Exclusive|State|NodeSets|QoS|Flags|Users|Accounts|StartTime|EndTime)\w*=\S*/gm
@@ -95,6 +98,7 @@ export function parsePolicy({ config, partitions, reservations, limits }: Policy
     clusterReservations: new Map(
       cluster.map((field) => [field('ReservationName'), Number(field('StartTime')) * 1000 - now]),
     ),
+    keptNodes: parseKeptNodes(config, partitions),
     limits: parseUserLimits(limits),
     countsMemory: !/^SelectTypeParameters *=(?!.*MEMORY)/m.test(config),
     digest: digestText(
@@ -104,6 +108,17 @@ export function parsePolicy({ config, partitions, reservations, limits }: Policy
         .join('\n'),
     ),
   }
+}
+
+/** A list of nodes may be followed by a count, as in `a[1-9]:2,b1`. */
+function parseKeptNodes(config: string, partitions: string): SchedulingPolicy['keptNodes'] {
+  const setting = (name: string) => new RegExp(`^${name} *= *([^(\\s]\\S*)`, 'm').exec(config)?.[1] ?? ''
+  const ofPartitions = recordsOf(partitions, 'PartitionName')
+    .filter((field) => setting('SuspendExcParts').split(',').includes(field('PartitionName')))
+    .map((field) => field('Nodes'))
+  return [setting('SuspendExcNodes'), ...ofPartitions]
+    .flatMap((text) => [...text.matchAll(/([^:]+)(?::(\d+),?)?/g)])
+    .map(([, list = '', count = 'Infinity']) => ({ names: decodeHostlist(list), count: Number(count) }))
 }
 
 /** Returns a getter of fields for each line that starts with this field. */

@@ -120,6 +120,16 @@ test('only the jobs that end before a maintenance period launch workers', () => 
   })
 })
 
+test.each([
+  ['SuspendExcNodes = (null)', undefined],
+  ['SuspendExcNodes = w[0-2]:1,w3', ['w1', 'w3']],
+  ['SuspendExcParts = main', ['w2']],
+])('with %s, the idle workers %j are kept', (config, names) => {
+  const policy = policyOf({ config, partitions: 'PartitionName=main Nodes=w2' })
+  const nodes = ['w1', 'w2', 'w3'].map((name) => node(name, 0, 'idle')).join('')
+  expect(decodeSlurmQueue('', nodes, undefined, { policy }).report.retained?.map(({ name }) => name)).toEqual(names)
+})
+
 const limitsOf = ({ account = '', user = '', qos = '' }) => ({
   limits: `ClusterName=muster Account=root UserName= Partition= ID=1 ParentAccount= ${account}
 ClusterName=muster Account=users UserName= Partition= ID=3 ParentAccount=root(1) GrpJobs=N(0)
