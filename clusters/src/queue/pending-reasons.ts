@@ -27,6 +27,7 @@ const CAUSES = {
   'partition-closed': ['person', 'its partition is closed'],
   'not-allowed': ['person', 'its user, account or QOS is not allowed there'],
   'no-reservation': ['person', 'its reservation is no longer valid'],
+  'empty-reservation': ['person', 'its reservation has no real workers; reserve some that are running'],
   failure: ['person', 'the batch system has failed to start it'],
 } as const satisfies Record<string, readonly [PendingNeed, string]>
 

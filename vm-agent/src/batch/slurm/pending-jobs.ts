@@ -14,7 +14,7 @@ import { decodeJobGpus } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
 import { decodeJobRequest } from './job-request.ts'
 import { mainIdOf, minDurationOf, type SlurmJob, totalMebibytesOf } from './parse-jobs.ts'
-import { isPlaceholderOf } from './placeholders.ts'
+import { isPlaceholder, isPlaceholderOf } from './placeholders.ts'
 import type { SchedulingPolicy } from './policy.ts'
 import { type Amounts, createLimitTracker, type Submitter } from './user-limits.ts'
 
@@ -76,7 +76,7 @@ export function decodePendingJobs(
 function causeOf(
   job: SlurmJob,
   isAnyStarted: boolean,
-  { clusterReservations }: SchedulingPolicy,
+  { clusterReservations, reservedNodes }: SchedulingPolicy,
 ): PendingCause | undefined {
   const cause = parsePendingReason(job.reason)
   // With nothing running, waiting does not help.
@@ -89,9 +89,9 @@ function causeOf(
   // Slurm shows this only beside a worker, and also for a reservation that a new worker would not be part of.
   if (job.reservation === '' && clusterReservations.values().some((untilMs) => untilMs < minDurationOf(job)))
     return 'maintenance'
-  const isBound =
-    (job.reservation !== '' && !clusterReservations.has(job.reservation)) ||
-    (job.requiredNodes !== '' && decodeHostlist(job.requiredNodes).length >= Number(job.nodes))
+  if (job.reservation !== '' && !clusterReservations.has(job.reservation))
+    return reservedNodes.values().every(isPlaceholder) ? 'empty-reservation' : 'named-workers'
+  const isBound = job.requiredNodes !== '' && decodeHostlist(job.requiredNodes).length >= Number(job.nodes)
   return isBound ? 'named-workers' : 'worker'
 }
 

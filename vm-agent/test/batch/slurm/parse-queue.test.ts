@@ -130,6 +130,11 @@ test.each([
   expect(decodeSlurmQueue('', nodes, undefined, { policy }).report.retained?.map(({ name }) => name)).toEqual(names)
 })
 
+test('a job whose reservation has only placeholders is reported', () => {
+  const reservations = 'ReservationName=r EndTime=9 Nodes=on-demand-small-a-0123abcd-1'
+  expect(read([{ reservation: 'r' }], { reservations }).blocked).toMatchObject([{ cause: 'empty-reservation' }])
+})
+
 const limitsOf = ({ account = '', user = '', qos = '' }) => ({
   limits: `ClusterName=muster Account=root UserName= Partition= ID=1 ParentAccount= ${account}
 ClusterName=muster Account=users UserName= Partition= ID=3 ParentAccount=root(1) GrpJobs=N(0)
