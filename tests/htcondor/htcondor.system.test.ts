@@ -340,7 +340,9 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     )
     await head.submit(`${pending}queue 1`)
     expect((await head.output(CONDOR_JOBS))?.length).toBeLessThan(20_000)
-    expect((await read())?.waiting).toMatchObject([{ slots: 64, jobs: 91, memoryMiB: 10 }])
+    // They form two groups once HTCondor has assigned their autoclusters.
+    const groups = (await read())?.waiting.filter(({ slots, memoryMiB }) => slots === 64 && memoryMiB === 10)
+    expect(groups?.reduce((sum, { jobs }) => sum + jobs, 0)).toBe(91)
     expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
     expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
     await removeJobs()
