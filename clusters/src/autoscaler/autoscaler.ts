@@ -224,7 +224,8 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
           now,
         }),
   )
-  const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleWorkersToRemove])]
+  const failingWorkers = queue?.isIncomplete === true ? [] : blackHolesAmong(workers, blackHoles)
+  const toRemove = [...new Set([...failingWorkers, ...idleWorkersToRemove])]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
   const removals = { toRemove, unregistered, drainingMigrations, waiting, warm }
   const byService = services.map((service) => {

@@ -11,7 +11,7 @@ import type { BlockedJobs, WaitingJobs } from './queue-report.ts'
  */
 
 /** It spans several passes of Slurm's backfill scheduler, and two of HTCondor's negotiator. */
-export const STALL_TIMEOUT_MS = 150_000
+const STALL_TIMEOUT_MS = 150_000
 /** The timeout for a job that the batch system has rejected. It only has to outlast an outdated reason. */
 const REJECTED_TIMEOUT_MS = 20_000
 

@@ -120,3 +120,8 @@ test('a draining worker whose agent has died is reported as busy while it respon
   }
   expect([busyOf(true), busyOf(false)]).toEqual([[0], []])
 })
+
+test('even a worker that fails every job is kept while the queue is not understood', () => {
+  const report = { waiting: [], machines: [{ name: 'worker-a-0', slots: 2, usedSlots: 1, ended: 3, failed: 3 }] }
+  expect([isRemoved(report), isRemoved({ ...report, isIncomplete: true })]).toEqual([true, false])
+})
