@@ -57,7 +57,15 @@ export default defineConfig({
       { extends: true, test: { name: 'unit-web', include: web, exclude, experimental: { viteModuleRunner: true } } },
       { extends: true, test: { name: 'integration', include: named('{integration,store}'), exclude } },
       { extends: true, test: { name: 'integration-postgres', include: named('{store,postgres}'), ...withPostgres } },
-      { extends: true, test: { name: 'system', include: named('system'), exclude: [...exclude, ...OWN_RUNNER_FILES] } },
+      {
+        extends: true,
+        test: {
+          name: 'system',
+          include: named('system'),
+          exclude: [...exclude, ...OWN_RUNNER_FILES],
+          setupFiles: ['tests/run/share-processors.ts'],
+        },
+      },
       // The route tests reach every query of the coordinator, so they run again on PostgreSQL.
       {
         extends: true,
