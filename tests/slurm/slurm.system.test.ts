@@ -291,7 +291,11 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
       expect(await submit(`--mem=1 ${options}`), options).toContain('does not fit the cluster')
     for (const options of ['-N3 -c8', '-n24', '-n99 --overcommit'])
       expect(await submit(`--mem=1 ${options}`), options).toMatch(/^Submitted/)
-    await head.run('scancel --user=root')
+    await head.run(`sh ${DEFAULTS_SCRIPT} limits 8 3 8000`)
+    for (const options of ['-n7', '-N1 -n3', '--ntasks-per-node=3'])
+      expect(await submit(`--mem-per-cpu=3G ${options}`), options).toContain('memory on each: 8000 MiB')
+    expect(await submit('--mem-per-cpu=3G -n6')).toMatch(/^Submitted/)
+    await head.run(`sh ${DEFAULTS_SCRIPT} limits 8 3; scancel --user=root`)
   })
 
   test('counts an array of 100,000 tasks, and notices a run that was too short to be seen running', async () => {

@@ -42,9 +42,11 @@ ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
   drop_foreign_names(job)
-  if not (check_memory() and check_size(job) and check_time(job, partitions) and check_options(job)) then
-    return slurm.ERROR
-  end
+  if not check_memory() then return slurm.ERROR end
+  -- Clients print the code's text after the message. Older releases have only some of these codes.
+  if not check_size(job) then return slurm.ESLURM_REQUESTED_NODE_CONFIG_UNAVAILABLE or slurm.ERROR end
+  if not check_time(job, partitions) then return slurm.ESLURM_INVALID_TIME_LIMIT or slurm.ERROR end
+  if not check_options(job) then return slurm.ESLURM_NOT_SUPPORTED or slurm.ERROR end
   await_first_worker(job)
   keep_in_one_cloud(job)
   set_memory(job)
@@ -90,8 +92,15 @@ const CHECK_SIZE = `local function check_size(job)
   local most = math.min(nodes, (job.max_nodes or 0) > 0 and job.max_nodes or nodes)
   local per_node = is_several(job.pn_min_cpus, slurm.NO_VAL16) and job.pn_min_cpus or 1
   -- With --overcommit, a job needs fewer CPUs than it has tasks.
-  if least > nodes or per_node > cpus or math.min(tasks * per_task, job.min_cpus or math.huge) > most * cpus then
+  local total = math.min(tasks * per_task, job.min_cpus or math.huge)
+  if least > nodes or per_node > cpus or total > most * cpus then
     slurm.log_user("This job does not fit the cluster (workers: at most %d, CPUs on each: %d). Request less, or raise the workers' max or flavor.", nodes, cpus)
+    return false
+  end
+  local per_cpu = job.min_mem_per_cpu or 0
+  local usable = most_memory and per_cpu > 0 and math.floor(most_memory / per_cpu) or cpus
+  if per_node > usable or total > most * usable then
+    slurm.log_user("This job does not fit the cluster (workers: at most %d, memory on each: %d MiB). Request less, or raise the workers' max or flavor.", nodes, most_memory)
     return false
   end
   return true
