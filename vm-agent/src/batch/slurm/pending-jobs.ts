@@ -9,6 +9,7 @@ import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { parseArray } from '@muster/clusters/queue/job-arrays.ts'
 import { needOf, type PendingCause, parsePendingReason } from '@muster/clusters/queue/pending-reasons.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { sumWaiting } from '../waiting-jobs.ts'
 import { decodeJobGpus } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
@@ -16,7 +17,7 @@ import { decodeJobRequest } from './job-request.ts'
 import { mainIdOf, minDurationOf, type SlurmJob, totalMebibytesOf } from './parse-jobs.ts'
 import { isPlaceholder, isPlaceholderOf } from './placeholders.ts'
 import type { SchedulingPolicy } from './policy.ts'
-import { type Amounts, createLimitTracker, type Submitter } from './user-limits.ts'
+import { type Amounts, createLimitTracker, parseAmounts, type Submitter, toRunMinutes } from './user-limits.ts'
 
 /** What the meaning of a job depends on. */
 export interface QueueContext {
@@ -175,12 +176,11 @@ function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserve
   })
   // Jobs that share a node count it once. So each takes the smallest possible share, and is never held back wrongly.
   const sizeOf = (job: SlurmJob, nodes: number): Amounts => ({
+    'gres/gpu': decodeJobGpus(job.gpus.split(';'), nodes)?.count ?? 0,
+    ...parseAmounts(job.tres),
     jobs: 1,
     cpu: Number(job.cpus),
     mem: totalMebibytesOf(job),
-    'gres/gpu': Number(
-      /\bgres\/gpu=(\d+)/.exec(job.tres)?.[1] ?? decodeJobGpus(job.gpus.split(';'), nodes)?.count ?? 0,
-    ),
     node: job.sharing === 'NO' ? nodes : Math.min(nodes, Number(job.cpus) / mostSlots),
   })
   const running = started.filter(({ phase }) => phase === 'running')
@@ -189,7 +189,9 @@ function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserve
   return (job: SlurmJob, { machines = 1 }: WaitingJobs, { digest }: Origin): number => {
     const { tasks, limit } = parseArray(job.id)
     if (unserved.has(digest)) return tasks
-    const [submitter, size] = [submitterOf(job), sizeOf(job, machines)]
+    const [submitter, amounts, minutes] = [submitterOf(job), sizeOf(job, machines), minDurationOf(job) / MINUTE_MS]
+    // A job without a time limit gets a worker, beside which Slurm gives its own verdict.
+    const size = Number.isFinite(minutes) ? { ...amounts, ...toRunMinutes(amounts, minutes) } : amounts
     const inArray = Math.max(0, limit - (runningTasks.get(mainIdOf(job))?.length ?? 0))
     const count = Math.min(tasks, inArray, tracker.remaining(submitter, size))
     tracker.add(submitter, size, count)

@@ -3,12 +3,22 @@
  * as its reason only once other jobs have reached it. By then, workers would have been launched for all of them.
  */
 
-/** The limited resources, by their names in Slurm. Memory is in MiB. */
-const RESOURCES = ['jobs', 'cpu', 'mem', 'gres/gpu', 'node'] as const
+/**
+ * Amounts by resource: `jobs`, any of Slurm's trackable resources (TRES) such as `cpu`, `billing` or `gres/gpu:a100`, and
+ * the keys of `toRunMinutes`. Memory is in MiB.
+ */
+export type Amounts = Readonly<Record<string, number>>
+type Limit = Amounts
 
-/** An amount of each resource. */
-export type Amounts = Readonly<Record<(typeof RESOURCES)[number], number>>
-type Limit = Partial<Amounts>
+/** Parses a list such as `cpu=2,billing=4`. It skips values that are not numbers, and ignores units. */
+export function parseAmounts(text: string): Amounts {
+  return Object.fromEntries(Array.from(text.matchAll(/([^,=]+)=(\d+)/g), ([, name, amount]) => [name, Number(amount)]))
+}
+
+/** Multiplies amounts by a duration, for the limits whose names contain `RunMins`. */
+export function toRunMinutes(amounts: Amounts, minutes: number): Amounts {
+  return Object.fromEntries(Object.entries(amounts).map(([name, amount]) => [`${name} minutes`, amount * minutes]))
+}
 
 interface Association {
   readonly account: string
@@ -53,9 +63,12 @@ export function parseUserLimits(text: string): UserLimits {
 
 /** Reads a pair such as `GrpJobs=9(0)` and `GrpTRES=cpu=5(0),mem=N(0)`, where N stands for no limit. */
 function parseLimit(line: string, prefix: string, suffix = ''): Limit {
-  const field = (name: string) => new RegExp(`\\b${prefix}${name}${suffix}=(\\S*)`).exec(line)?.[1]
-  const pairs = `jobs=${field('Jobs')},${field('TRES')}`.matchAll(/([^,=]+)=(\d+)/g)
-  return Object.fromEntries(Array.from(pairs, ([, name, amount]) => [name, Number(amount)]))
+  const field = (name: string) => new RegExp(`\\b${prefix}${name}${suffix}=(\\S*)`).exec(line)?.[1] ?? ''
+  // What running jobs take of these shrinks with time, so Slurm's own figure counts. With a suffix, it is only one user's.
+  const minutesLeft = field('TRESRunMins').replaceAll(/(\d+)\((\d+)\)/g, (_, limit: string, used: string) =>
+    suffix === '' ? `${Math.max(0, Number(limit) - Number(used))}` : limit,
+  )
+  return { ...parseAmounts(`jobs=${field('Jobs')},${field('TRES')}`), ...toRunMinutes(parseAmounts(minutesLeft), 1) }
 }
 
 /** Whose limits a job counts against. */
@@ -85,22 +98,23 @@ export function createLimitTracker(limits: UserLimits): LimitTracker {
   }
   return {
     remaining(submitter, size) {
-      const counts = countersOf(submitter)
-        .filter(({ resource, isOverridden }) => size[resource] > 0 && !isOverridden)
-        .map(({ name, resource, limit }) => (limit - (used.get(name) ?? 0)) / size[resource])
+      const counts = countersOf(submitter).flatMap(({ name, resource, limit, isOverridden }) => {
+        const amount = size[resource] ?? 0
+        return amount === 0 || isOverridden ? [] : (limit - (used.get(name) ?? 0)) / amount
+      })
       // Shares of a node are fractions, whose sum may be slightly off.
       return Math.max(0, Math.floor(Math.min(...counts) + 1e-6))
     },
     add(submitter, size, count) {
       for (const { name, resource } of countersOf(submitter))
-        used.set(name, (used.get(name) ?? 0) + count * size[resource])
+        used.set(name, (used.get(name) ?? 0) + count * (size[resource] ?? 0))
     },
   }
 }
 
 interface Counter {
   readonly name: string
-  readonly resource: keyof Amounts
+  readonly resource: string
   readonly limit: number
   /** A QOS takes precedence over a later QOS and over the associations, for the same kind of limit. */
   readonly isOverridden: boolean
@@ -110,9 +124,8 @@ function listCounters(limits: UserLimits, { user, association, qos }: Submitter)
   const counters: Counter[] = []
   const setByQos = new Set<string>()
   const add = (source: 'qos' | 'association', kind: keyof Qos, owner: string, amounts: Limit = {}) => {
-    for (const resource of RESOURCES) {
-      const [limit, type] = [amounts[resource], `${kind} ${resource}`]
-      if (limit === undefined) continue
+    for (const [resource, limit] of Object.entries(amounts)) {
+      const type = `${kind} ${resource}`
       counters.push({ name: `${source} ${owner} ${type}`, resource, limit, isOverridden: setByQos.has(type) })
       if (source === 'qos') setByQos.add(type)
     }

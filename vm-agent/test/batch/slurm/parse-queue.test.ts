@@ -150,8 +150,12 @@ test.each([
   [{ account: 'GrpJobs=2(1)', user: 'GrpJobs=9(1)' }, 1],
   [{ user: 'MaxJobs=3(1)', qos: 'MaxJobsPU=8(1)' }, 7],
   [{ qos: 'MaxTRESPU=cpu=N(0),mem=5120(0)' }, 4],
+  [{ user: 'GrpTRES=cpu=N(2),billing=20(5)' }, 3],
+  [{ user: 'GrpTRES=gres/gpu:a100=3(1),gres/gpu:t4=0(0)' }, 2],
+  [{ account: 'GrpTRESRunMins=cpu=700(110),mem=N(9)' }, 4],
+  [{ qos: 'MaxTRESRunMinsPU=cpu=700(110)' }, 5],
 ])('with the limits %j and one running job, %i of 40 tasks need workers', (limits, jobs) => {
-  const size = { cpus: 2, cpusPerTask: 2, tres: 'mem=1G,node=1' }
+  const size = { cpus: 2, cpusPerTask: 2, timeLimit: '1:00:00', tres: 'mem=1G,node=1,billing=5,gres/gpu:a100=1' }
   expect(read([{ id: '2_[1-40]', ...size }, running(size)], limitsOf(limits)).waiting).toMatchObject([{ jobs }])
 })
 
