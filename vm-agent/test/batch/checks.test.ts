@@ -117,6 +117,20 @@ test('a busy slurmd registers again, once, some time after the head is back', as
   expect(await reloadsIn(10)).toBe(1)
 })
 
+test.each([
+  ['hangs', undefined, ['HUP', 'KILL']],
+  ['responds on its own machine', 'Active Steps = NONE', ['HUP', 'HUP']],
+])('a slurmd that the head has lost, and that %s, is reloaded first', async (_, status, signals) => {
+  const deps = depsOf({ ...SLURM, node: 'idle* 0/2/0/2 none' })
+  const run = async (argv: readonly string[]) => (argv.join(' ') === 'scontrol show slurmd' ? status : deps.run(argv))
+  const check = createSlurmCheck({ ...deps, run })
+  for (let left = 10; left > 0; left -= 1) {
+    await check(signal)
+    await deps.clock.advance(20_000)
+  }
+  expect(deps.commands.join().match(/(?<=kill -)\w+/g)).toEqual(signals)
+})
+
 test('a slurmd that is a new process after each reload, as on Debian 13, is reloaded only once', async () => {
   const deps = depsOf({ programs: [...SLURM.programs, 'slurmstepd'], node: 'allocated 2/0/0/2 none' })
   const countReloads = () => deps.commands.filter((command) => command.includes('kill -HUP')).length

@@ -99,15 +99,26 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
   }
 
   let reloadedAt = Number.NEGATIVE_INFINITY
+  /** The slurmd process that was reloaded, for as long as the node has not responded since. */
+  let reloadedPid: number | undefined
 
   /**
    * A head that has rebooted pings its nodes before the overlay network is up, and then not for a third of
-   * `SlurmdTimeout`. A registration counts as a response.
+   * `SlurmdTimeout`. A registration counts as a response. A slurmd that ignores the reload and local requests hangs.
    */
   const reconcileResponse = async (pid: number, { state, reason }: SlurmNode, signal: AbortSignal) => {
-    if (parseNodeState(state).isResponding || reason.startsWith(UNREACHABLE_FROM_HEAD)) return
+    if (parseNodeState(state).isResponding || reason.startsWith(UNREACHABLE_FROM_HEAD)) {
+      reloadedPid = undefined
+      return
+    }
     if (clock.monotonic() - reloadedAt < RELOAD_INTERVAL_MS) return
     reloadedAt = clock.monotonic()
+    if (reloadedPid === pid && (await run(['scontrol', 'show', 'slurmd'], signal)) === undefined) {
+      log.warn({}, 'killing slurmd, which hangs; systemd starts it again, and its jobs keep running')
+      await run(['sh', '-c', `kill -KILL ${pid}`], signal)
+      return
+    }
+    reloadedPid = pid
     log.info({}, 'reloading slurmd, because the head lists this node as not responding')
     await run(['sh', '-c', `kill -HUP ${pid}`], signal)
   }
