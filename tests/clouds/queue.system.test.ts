@@ -66,7 +66,7 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   const found = order.map((pattern) => south.search(pattern))
   expect(found, events).toEqual(found.filter((position) => position >= 0).toSorted((one, other) => one - other))
   const shown = await muster('status', 'farm')
-  expect(shown).toContain('worker: 0 machines desired, 0 ready\n  No jobs are pending')
+  expect(shown).toContain('worker: 0 machines desired, 0 ready\n  No job needs a worker')
   expect(shown).toContain('south: the cluster is not using this cloud: it had no workers')
 
   const move = async (...text: readonly string[]) =>

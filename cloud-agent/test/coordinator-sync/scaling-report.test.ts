@@ -7,7 +7,7 @@ test("reports what blocks workers, based on their flavor's price, before the hea
   const deployment = sampleDeployment({
     machines: [{ service: 'worker', cloud: 'here', count: 0, flavor: 'small', image: 'debian' }],
   })
-  const target = { service: 'worker', count: 3, why: ['no jobs are pending'] }
+  const target = { service: 'worker', count: 3, why: ['no job needs a worker'] }
   const flavors = [{ id: 'large' }, { id: 'small', price: { amount: 1, currency: 'EUR' } }]
   const reportWith = (currency: string) =>
     scalingTargetReport(deployment, target, flavors, {

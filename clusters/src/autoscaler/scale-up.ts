@@ -187,7 +187,7 @@ function computeDemand(
 
 function formatDemand({ waiting, waitingGpus, free }: QueueView, provisioning: number, isRefused: boolean): string {
   const gpus = waitingGpus === undefined ? '' : ` and ${formatCount(waitingGpus, 'GPU')}`
-  const demand = waiting === 0 ? 'no jobs are pending' : `pending jobs need ${formatCount(waiting, 'slot')}${gpus}`
+  const demand = waiting === 0 ? 'no job needs a worker' : `pending jobs need ${formatCount(waiting, 'slot')}${gpus}`
   const slots = free === 0 ? 'no slot is free' : `${formatCount(free, 'slot')} ${free === 1 ? 'is' : 'are'} free`
   if (provisioning === 0) return `${demand}; ${slots}`
   return `${demand}; ${slots}; ${formatCount(provisioning, 'machine')} ${provisioning === 1 ? 'is' : 'are'} ${isRefused ? 'already requested' : 'starting'}`

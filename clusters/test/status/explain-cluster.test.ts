@@ -47,10 +47,10 @@ function workersOf(clouds: DeployedCloud[], change: Partial<Deployment> = {}, de
 }
 
 test('explains a queue that has all the workers it needs', () => {
-  const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs are pending') })
+  const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no job needs a worker') })
   expect(workersOf([here])).toEqual({
     ...{ service: 'worker', desired: 2, counts: { ready: 2 } },
-    why: ['No jobs are pending.'],
+    why: ['No job needs a worker.'],
     obstacles: [],
     ways: ['The service scales up when more jobs are pending.'],
   })
@@ -89,7 +89,7 @@ test('suggests checking an offline agent instead of adding a cloud', () => {
 
 test('does not suggest a higher max for a cloud whose last worker is leaving', () => {
   const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
-  expect(workersOf([cloud('here', needs(2, 'no jobs are pending')), there])?.ways).toEqual([
+  expect(workersOf([cloud('here', needs(2, 'no job needs a worker')), there])?.ways).toEqual([
     'The service scales up when more jobs are pending.',
   ])
 })
@@ -146,8 +146,8 @@ test('lists a few draining machines for each reason', () => {
     draining(0, 'it moves on request'),
     ...[1, 2, 3, 4, 5].map((slot) => draining(slot, 'no longer needed')),
   ]
-  expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs are pending') })])?.why).toEqual([
-    'No jobs are pending.',
+  expect(workersOf([cloud('here', { machines, ...needs(0, 'no job needs a worker') })])?.why).toEqual([
+    'No job needs a worker.',
     'Draining: worker-here-0 (finishing its work: it moves on request).',
     'Draining: worker-here-1, worker-here-2, worker-here-3 and 2 more (finishing its work: no longer needed).',
   ])
@@ -176,9 +176,9 @@ test('an unhealthy machine is listed and does not count as ready', () => {
     machine(0),
     machine(1, { conditions: [{ type: 'unreachable', message: 'it does not answer', since: '2026-01-31T12:00:00Z' }] }),
   ]
-  expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs are pending') })])).toMatchObject({
+  expect(workersOf([cloud('here', { machines, ...needs(2, 'no job needs a worker') })])).toMatchObject({
     counts: { ready: 1, unreachable: 1 },
-    why: ['No jobs are pending.', 'Not working: worker-here-1 (it does not answer).'],
+    why: ['No job needs a worker.', 'Not working: worker-here-1 (it does not answer).'],
   })
 })
 
