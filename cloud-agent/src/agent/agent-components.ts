@@ -489,6 +489,10 @@ function openAssignments(
         records: () => recordsOf(reconciler.state(), record.cluster),
         now: clock.now(),
       }),
+    onDrainProblem(record, text) {
+      const { cluster } = record
+      events.add({ cluster, at: isoTime(clock.now()), machine: machineNameOf(record), text, isProblem: true })
+    },
     onDrained: ({ name }) =>
       reconciler.dispatch({ type: 'record', update: { record: name, event: { type: 'drained' } } }),
   })

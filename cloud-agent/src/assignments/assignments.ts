@@ -72,6 +72,8 @@ export interface AssignmentsDeps {
   moveResponseFor(record: InstanceRecord, deployment: Deployment): MoveStatus | undefined
   /** Called, possibly repeatedly, when a draining machine reports that it has no work left. */
   onDrained(record: InstanceRecord): void
+  /** Called once, before `onDrained`, when a machine reports what it has had to leave undone. */
+  onDrainProblem(record: InstanceRecord, message: string): void
 }
 
 interface AssignmentCache {
@@ -166,6 +168,14 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return received !== draining.digest && (received !== working.digest || !isComplete)
   }
 
+  /** Only a machine's first report counts, so that it cannot flood the events. */
+  const recordDrainProblem = (record: InstanceRecord, { drainProblem }: AssignmentRequest) => {
+    if (isWorking(record)) return undefined
+    const known = statuses.of(record.name)?.drainProblem
+    if (known === undefined && drainProblem !== undefined) deps.onDrainProblem(record, printable(drainProblem))
+    return known ?? drainProblem
+  }
+
   const recordStatus = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
@@ -176,6 +186,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const health = printableHealth(request)
     const [at, before] = [clock.now(), statuses.of(record.name)?.progress]
     const { received, summary, progress: count, occupancy, isDrained } = request
+    const drainProblem = recordDrainProblem(record, request)
     const unitProblem = request.unitProblem && { unit: request.unitProblem.unit, state: request.unitProblem.state }
     const progress = count === undefined || count === before?.count ? before : { count, at }
     const status = {
@@ -187,6 +198,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       occupancy,
       unitProblem,
       isDrained,
+      drainProblem,
       ...(progress === undefined ? {} : { progress }),
     }
     const wasOutdated = isOutdated(record)

@@ -20,6 +20,7 @@ export interface MachineStatus {
   readonly occupancy?: AssignmentRequest['occupancy'] | undefined
   readonly unitProblem?: AssignmentRequest['unitProblem'] | undefined
   readonly isDrained?: boolean
+  readonly drainProblem?: string | undefined
 }
 
 /** The latest status of each machine, by record name. Its context state and health are persisted across restarts. */

@@ -43,6 +43,7 @@ const create = (deployed = deployment) =>
     onMove: () => undefined,
     moveResponseFor: () => moveStatus,
     onDrained: ({ slot }) => drained.push(slot.service),
+    onDrainProblem: (_, message) => drained.push(message),
   })
 let assignments: ReturnType<typeof create>
 beforeEach(() => {
@@ -220,4 +221,11 @@ test('a worker receives each new status of its move request once, and an older w
   expect((await waiting).moveStatus).toEqual({ state: 'replacing' })
   await clock.advance(50_000)
   expect(await older).toHaveLength(0)
+})
+
+test('what a draining machine has left undone is reported once', async () => {
+  await send('peer-1', { drainProblem: 'too early' })
+  setRecords({ ...recordOf('head', 'peer-1'), phase: 'draining' })
+  for (const drainProblem of ['no backup', 'something else']) await send('peer-1', { drainProblem })
+  expect(drained).toEqual(['no backup'])
 })

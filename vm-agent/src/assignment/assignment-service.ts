@@ -167,6 +167,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     // The drain knows better than a list of processes: a broken batch system leaves those of ended jobs behind.
     const isLeftover = isDrained && occupancy === 'job'
     const health = deps.health.health()
+    const problem = deps.work.flatMap((one) => one.problem?.() ?? []).join('; ')
     const formatted = [...(deps.formatted?.() ?? [])]
     const released = [...(deps.release?.released() ?? [])]
     return {
@@ -180,6 +181,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       ...moveOf(store.state().record),
       ...publicEndpoint,
       isDrained,
+      ...(isDrained && problem !== '' && { drainProblem: shorten(problem, MAX_REASON_LENGTH) }),
       ...(eviction === undefined ? {} : { eviction }),
     }
   }

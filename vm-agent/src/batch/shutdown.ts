@@ -1,4 +1,4 @@
-import { BACKUP_PROGRAM } from '@muster/contexts/resources/cluster-setup.ts'
+import { BACKUP_PROGRAM, BACKUP_RESULTS } from '@muster/contexts/resources/cluster-setup.ts'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { RemainingWork } from '../assignment/remaining-work.ts'
@@ -36,12 +36,25 @@ export function createShutdown(deps: ShutdownDeps): BatchJobs {
   const isCanceling = () => deps.hasBatchSystem && assignment()?.ending?.cancelsJobs === true
   let isStopped = false
   let backupDeadline: number | undefined
+  /** When the last backups began, in epoch milliseconds. */
+  let backupsStartedAt = 0
+  let problem: string | undefined
+
+  /** Only a recorded success counts, because a backup that hangs or never starts leaves no error behind. */
+  async function checkBackup(volume: string, signal: AbortSignal): Promise<string | undefined> {
+    const read = async (name: string) => (await run(['cat', `${BACKUP_RESULTS}/${volume}/${name}`], signal))?.trim()
+    // The record has whole seconds.
+    if (Date.parse((await read('success')) ?? '') > backupsStartedAt - 1000) return undefined
+    const cause = (await read('problem')) || 'it did not finish'
+    return `The last backup of ${volume} failed, so recent changes are only on the volume: ${cause}`
+  }
 
   /** @returns whether the backups are over */
   async function backUp(signal: AbortSignal): Promise<boolean> {
     if (assignment()?.ending === undefined || deps.backups().length === 0) return true
     if (backupDeadline === undefined) {
       backupDeadline = clock.monotonic() + BACKUP_TIMEOUT_MS
+      backupsStartedAt = clock.now()
       for (const volume of deps.backups())
         await run(
           ['systemd-run', '--collect', `--unit=${BACKUP_UNIT}-${volume}`, BACKUP_PROGRAM, volume, 'now'],
@@ -50,12 +63,16 @@ export function createShutdown(deps: ShutdownDeps): BatchJobs {
     }
     const units = deps.backups().map((volume) => `${BACKUP_UNIT}-${volume}`)
     const isRunning = (await run(['systemctl', 'is-active', ...units], signal)) !== undefined
-    return !isRunning || clock.monotonic() >= backupDeadline
+    if (isRunning && clock.monotonic() < backupDeadline) return false
+    const problems = await Promise.all(deps.backups().map((volume) => checkBackup(volume, signal)))
+    problem = problems.filter((one) => one !== undefined).join('; ') || undefined
+    return true
   }
 
   async function resume(signal: AbortSignal): Promise<boolean> {
     isStopped = false
     backupDeadline = undefined
+    problem = undefined
     return mountPoints().length === 0 || (await run(['sh', '-c', START_UNITS], signal)) !== undefined
   }
 
@@ -72,11 +89,12 @@ export function createShutdown(deps: ShutdownDeps): BatchJobs {
     return await backUp(signal)
   }
 
-  return createBatchJobs({
+  const work = createBatchJobs({
     name: 'shutdown',
     clock,
     changed,
     isDraining: () => isLeaving() || isCanceling(),
     step: (isEnding, signal) => (isEnding ? shutDown(signal) : resume(signal)),
   })
+  return { ...work, problem: () => problem }
 }

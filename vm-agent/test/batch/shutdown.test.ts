@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
@@ -8,6 +9,7 @@ import { createShutdown, type ShutdownDeps } from '../../src/batch/shutdown.ts'
 function startHead() {
   const [clock, changed, stop] = [createVirtualClock(), createNotifier(), new AbortController()]
   const head = { jobs: 2, isApplying: false, isQueueUp: true, isFlushed: false, isBackingUp: false }
+  const results = new Map([['success', '1969-01-01T00:00:00Z']])
   let assignment: ReturnType<ShutdownDeps['assignment']>
   const shutdown = createShutdown({
     ...{ clock, changed, root: '/', hasBatchSystem: true },
@@ -18,6 +20,7 @@ function startHead() {
     backups: () => ['home'],
     after: [{ isPending: () => head.isApplying }],
     async run([program, ...args]) {
+      if (program === 'cat') return results.get(basename(args.join()))
       if (program === 'condor_rm' && head.isQueueUp) head.jobs = 0
       if (program === 'sh') head.isQueueUp = !args.includes('queue')
       if (program === 'sync') head.isFlushed = !head.isQueueUp
@@ -31,9 +34,9 @@ function startHead() {
     assignment = next
     changed.notify()
     await clock.advance(ms)
-    return { ...head, isPending: shutdown.isPending() }
+    return { ...head, isPending: shutdown.isPending(), problem: shutdown.problem?.() }
   }
-  return { head, assign }
+  return { head, assign, results, clock }
 }
 
 test('a head that is replaced saves its queue after all other work, and starts it again if it stays', async () => {
@@ -46,16 +49,32 @@ test('a head that is replaced saves its queue after all other work, and starts i
 })
 
 test('an ending head cancels jobs until its own turn, and then waits for its backup', async () => {
-  const { head, assign } = startHead()
+  const { head, assign, results, clock } = startHead()
   const ending = { cancelsJobs: true }
   expect(await assign({ ending })).toMatchObject({ jobs: 0, isQueueUp: true, isBackingUp: false })
   head.jobs = 1
   expect(await assign({ ending, requeueAt: 1 })).toMatchObject({ jobs: 0, isBackingUp: true, isPending: true })
   head.isBackingUp = false
-  expect(await assign({ ending, requeueAt: 1 })).toMatchObject({ isFlushed: true, isPending: false })
+  results.set('success', new Date(clock.now()).toISOString())
+  expect(await assign({ ending, requeueAt: 1 })).toMatchObject({
+    isFlushed: true,
+    isPending: false,
+    problem: undefined,
+  })
+})
+
+test('a last backup that fails is reported with its cause', async () => {
+  const { head, assign, results } = startHead()
+  const leaving = { ending: { cancelsJobs: false }, requeueAt: 1 }
+  await assign(leaving)
+  head.isBackingUp = false
+  results.set('problem', 'Access Denied\n')
+  expect((await assign(leaving)).problem).toMatch(/^The last backup of home failed.*: Access Denied$/)
+  expect((await assign({})).problem).toBeUndefined()
 })
 
 test('jobs stay unless the owner cancels them, and a backup that hangs is given up', async () => {
   const ended = await startHead().assign({ ending: { cancelsJobs: false }, requeueAt: 1 }, 1.1 * HOUR_MS)
   expect(ended).toMatchObject({ jobs: 2, isBackingUp: true, isPending: false })
+  expect(ended.problem).toContain('it did not finish')
 })

@@ -107,6 +107,8 @@ export const AssignmentRequest = Type.Object({
   released: Type.Optional(Type.Array(VolumeId, { maxItems: MAX_MACHINE_VOLUMES })),
   /** True once a draining machine has finished its work and can be deleted. */
   isDrained: Type.Boolean(),
+  /** What a drained machine has had to leave undone, such as its last backup. */
+  drainProblem: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
   /** Null if there is no eviction notice. Absent on machines that cannot be evicted, and while unknown. */
   eviction: Type.Optional(Type.Union([Type.Null(), Eviction])),
   /** Repeated in every request until it is withdrawn. */
