@@ -287,7 +287,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
   test('refuses jobs that can never fit, also without memory or features to go by', async () => {
     await head.run(`sh ${DEFAULTS_SCRIPT} limits 8 3`)
     expect(await submit('-c64 --mem=1')).toMatch(/the largest worker has 8.*submission failed/s)
-    for (const options of ['-N5', '-n25', '-N1 -n9'])
+    for (const options of ['-N5', '-n25', '-N1 -n9', '--ntasks-per-node=9'])
       expect(await submit(`--mem=1 ${options}`), options).toContain('does not fit the cluster')
     for (const options of ['-N3 -c8', '-n24', '-n99 --overcommit'])
       expect(await submit(`--mem=1 ${options}`), options).toMatch(/^Submitted/)

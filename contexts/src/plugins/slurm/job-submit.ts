@@ -93,6 +93,9 @@ const CHECK_SIZE = `local function check_size(job)
   local per_node = is_several(job.pn_min_cpus, slurm.NO_VAL16) and job.pn_min_cpus or 1
   -- With --overcommit, a job needs fewer CPUs than it has tasks.
   local total = math.min(tasks * per_task, job.min_cpus or math.huge)
+  if is_several(job.ntasks_per_node, slurm.NO_VAL16) then
+    per_node = math.max(per_node, math.min(job.ntasks_per_node * per_task, math.ceil(total / least)))
+  end
   if least > nodes or per_node > cpus or total > most * cpus then
     slurm.log_user("This job does not fit the cluster (workers: at most %d, CPUs on each: %d). Request less, or raise the workers' max or flavor.", nodes, cpus)
     return false
