@@ -192,7 +192,10 @@ async function drainWorker(lab: Lab): Promise<void> {
 
 async function limitUser(lab: Lab): Promise<void> {
   const launches = await emptyCluster(lab)
-  await ssh(lab.ada, 'sudo sacctmgr --immediate modify user ada set MaxJobs=1; sbatch --test-only --wrap true')
+  await ssh(lab.ada, 'sudo sacctmgr --immediate modify user ada set MaxJobs=1')
+  // The head adds these nodes at its first poll after the last worker has gone.
+  await eventually(async () => expect(await ssh(lab.ada, 'sinfo')).toContain('on-demand-'))
+  await ssh(lab.ada, 'sbatch --test-only --wrap true')
   await ssh(lab.ada, 'sbatch --array=1-4 --exclusive --output=/dev/null --wrap "sleep 3"')
   await finishJobs(lab)
   expect(launches()).toBe(1)
