@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { setTimeout } from 'node:timers/promises'
+import { findPhases, formatPhases } from './critical-path.ts'
 
 /* It imports nothing of Muster's, so that it can also run beside the installed CLI, with only a copy of examples/. */
 
@@ -34,6 +35,7 @@ const own = { XDG_CONFIG_HOME: join(folder, 'config'), XDG_STATE_HOME: join(fold
 const inherited = Object.entries(process.env).filter(([key]) => !/^MUSTER_(SERVER|TOKEN|CLIENT_KEY|CLUSTER)/.test(key))
 const env = { ...Object.fromEntries(inherited), ...own, PATH: `${join(ROOT, 'bin')}:${process.env['PATH']}` }
 const results: string[] = []
+let phases: string | undefined
 let interrupted = new AbortController()
 
 function print(text: string): void {
@@ -98,6 +100,22 @@ function runExample(example: string, args: string): Promise<string> {
   return run(['muster', 'run', '--cluster', name, ...args.split(' ')], { cwd: join(folder, 'examples', example) })
 }
 
+/** Prints the same phases as `npm run bench -- up`, so that a real cloud can correct that benchmark's model. */
+async function timeFirstJob(started: number): Promise<void> {
+  const up = Date.now()
+  const cwd = join(folder, 'first-job')
+  mkdirSync(cwd)
+  writeFileSync(join(cwd, 'input'), 'b\na\n')
+  await run(['muster', 'run', '--cluster', name, '--', 'sort', '--output=result', 'input'], { cwd })
+  const times = { started, up, result: Date.now() }
+  assert.equal(readFileSync(join(cwd, 'result'), 'utf8'), 'a\nb\n')
+  await until("the worker's events", async () => {
+    const { events } = JSON.parse(await run(['muster', 'cluster', 'events', name, '--json'], { isQuiet: true }))
+    phases = formatPhases(findPhases(events, times))
+    return true
+  })
+}
+
 async function analyze(): Promise<void> {
   await runExample('analysis', '-- python analyze.py')
   assert(readFileSync(join(folder, 'examples/analysis/pendulum.png')).includes('PNG'), 'The plot has not come back')
@@ -155,8 +173,10 @@ async function confirm(): Promise<boolean> {
 }
 
 async function runSteps(up: readonly string[]): Promise<boolean> {
+  const startedAt = Date.now()
   const hasPassed =
     (await step('muster up', () => run([...up, '--yes']))) &&
+    (await step('A first job', () => timeFirstJob(startedAt))) &&
     (await step('A job with its software', analyze)) &&
     (await step('A reboot of the head and the gateway', reboot)) &&
     (await step('A sweep', sweep)) &&
@@ -177,6 +197,7 @@ async function main(): Promise<number> {
   const hasPassed = isConfirmed && (await runSteps(up))
   interrupted = new AbortController()
   const isClean = !isConfirmed || (await step('Removing everything', cleanUp))
+  if (phases !== undefined) print(`\n${phases}`)
   print(`\n${results.join('\n')}`)
   if (!isConfirmed) print('Nothing was created.')
   else if (!hasPassed) print('Please attach muster-report-*.txt to a bug report, after you have read it.')

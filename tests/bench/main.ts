@@ -33,8 +33,7 @@ import { scaleMembers } from './scale/members.ts'
 import { scaleWake } from './scale/wake.ts'
 import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
-import { stockWorker } from './stock-worker.ts'
-import { up } from './up.ts'
+import { up } from './up/up.ts'
 import { vmRun } from './vm-run.ts'
 import { waitingComputer } from './waiting-computer.ts'
 
@@ -68,7 +67,6 @@ const BENCHMARKS: readonly Benchmark[] = [
   clouds,
   greedyGuest,
   realCluster,
-  stockWorker,
   up,
   run,
   vmRun,
@@ -77,7 +75,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   ...SCALE,
 ]
 
-const HELP = `npm run bench [-- NAME… --quick --minutes N --members N --seeds A-B --resume]
+const HELP = `npm run bench [-- NAME… --quick --minutes N --members N --boot N --seeds A-B --resume]
 
 Prints a table for each benchmark, comparing each result with another tool or a target,
 and writes the results as JSON to bench-results/. Exits with 1 if a target is missed or a
@@ -87,6 +85,7 @@ benchmark fails. Run it on an otherwise idle machine.
   --minutes N   soak: duration, from 1 to 10080 (a week); default 30
                 idle-workers: the same; default 10
   --members N   scale-members, scale-launches: number of workers; default 1000
+  --boot N      up: seconds that each boot is delayed; default 35
   --seeds A-B   kills: seeds to run, for example 41-50; default 1-100
                 scenarios, day-apart, mesh-scenarios: default 1-20
                 lifecycle: default 1-10000
@@ -108,6 +107,7 @@ function decodeArguments(args: readonly string[]) {
       quick: { type: 'boolean' },
       minutes: { type: 'string' },
       members: { type: 'string' },
+      boot: { type: 'string' },
       seeds: { type: 'string' },
       resume: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -122,8 +122,10 @@ function decodeArguments(args: readonly string[]) {
   const members = values.members === undefined ? undefined : Number(values.members)
   if (members !== undefined && !(Number.isInteger(members) && members > 0))
     throw new TypeError('--members takes a count')
+  const bootSeconds = values.boot === undefined ? undefined : Number(values.boot)
+  if (bootSeconds !== undefined && !(bootSeconds >= 0)) throw new TypeError('--boot takes a number of seconds')
   const selected = positionals.flatMap((name) => (name === 'scale' ? SCALE.map((part) => part.name) : name))
-  return { isHelp, isQuick, isResumed, minutes, members, seeds, selected }
+  return { isHelp, isQuick, isResumed, minutes, members, bootSeconds, seeds, selected }
 }
 
 function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
@@ -133,12 +135,13 @@ function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
 }
 
 function optionsOf(requested: ReturnType<typeof decodeArguments>): Omit<BenchOptions, 'signal'> {
-  const { isQuick, isResumed, minutes, members, seeds } = requested
+  const { isQuick, isResumed, minutes, members, bootSeconds, seeds } = requested
   return {
     runs: isQuick ? 3 : 12,
     loadSeconds: isQuick ? 1 : 4,
     isResumed,
     members,
+    bootSeconds,
     ...(minutes === undefined ? {} : { minutes }),
     ...(seeds === undefined ? {} : { seeds }),
     report: (line) => console.error(line),

@@ -44,6 +44,8 @@ export interface BenchOptions {
   readonly minutes?: number
   /** Size of the cluster in `scale`. @default the size that the documentation states */
   readonly members?: number | undefined
+  /** Delay of each boot in `up`. @default that of its model */
+  readonly bootSeconds?: number | undefined
   /** Inclusive range of seeds to run. @default all */
   readonly seeds?: { readonly first: number; readonly last: number }
   /** Whether to skip seeds that passed in an earlier run of the same range. */

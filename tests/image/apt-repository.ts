@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { DEBIAN_ARCH } from './recipe.ts'
 import { runTool } from './run-tool.ts'
@@ -37,13 +37,23 @@ export async function createSigningKey(folder: string): Promise<RepositoryKey> {
  * Indexes the packages in `root/pool` as the component `main` of a suite.
  *
  * @param key - signs the suite; without it, the suite is unsigned
+ * @param listed - an index of further packages, which cannot be downloaded
  */
-export async function publishRepository(root: string, suite: string, key?: RepositoryKey): Promise<void> {
+export async function publishRepository(
+  root: string,
+  suite: string,
+  key?: RepositoryKey,
+  listed?: string,
+): Promise<void> {
   const folder = join(root, 'dists', suite)
   const index = `main/binary-${DEBIAN_ARCH}/Packages`
   mkdirSync(dirname(join(folder, index)), { recursive: true })
   await runTool('sh', ['-ec', 'cd "$1"; dpkg-scanpackages --multiversion pool > "$2"', 'sh', root, join(folder, index)])
-  const packages = readFileSync(join(folder, index))
+  if (listed !== undefined) await extendIndex(join(folder, index), listed)
+  const checksums = [index, ...(listed === undefined ? [] : [`${index}.xz`])].map((name) => {
+    const content = readFileSync(join(folder, name))
+    return ` ${createHash('sha256').update(content).digest('hex')} ${content.length} ${name}`
+  })
   const release = [
     `Suite: ${suite}`,
     `Codename: ${suite}`,
@@ -51,7 +61,7 @@ export async function publishRepository(root: string, suite: string, key?: Repos
     `Architectures: ${DEBIAN_ARCH}`,
     'Components: main',
     'SHA256:',
-    ` ${createHash('sha256').update(packages).digest('hex')} ${packages.length} ${index}`,
+    ...checksums,
   ]
   writeFileSync(join(folder, 'Release'), `${release.join('\n')}\n`)
   if (key === undefined) return
@@ -59,4 +69,12 @@ export async function publishRepository(root: string, suite: string, key?: Repos
     gpg --batch --import "$1"
     gpg --batch --yes --digest-algo SHA256 --clearsign --output "$2/InRelease" "$2/Release"`
   await runTool('sh', ['-ec', script, 'sh', key.secretFile, folder])
+}
+
+/** Adds the entries that an index lacks, and compresses it with xz, as Debian does. */
+async function extendIndex(file: string, entries: string): Promise<void> {
+  const known = new Set(readFileSync(file, 'utf8').match(/^Package: .*/gm))
+  const others = entries.split('\n\n').filter((entry) => !known.has(entry.slice(0, entry.indexOf('\n'))))
+  appendFileSync(file, others.join('\n\n'))
+  await runTool('xz', ['--keep', '--force', '-2', file])
 }

@@ -55,6 +55,28 @@ export async function downloadPackages(
   folder: string,
   sources = hostSources(() => undefined, release),
 ): Promise<void> {
+  const options = await updateLists(tree, folder, sources)
+  await runTool('apt-get', [...options, 'install', '--yes', '--no-install-recommends', '--download-only', ...packages])
+  for (const name of readdirSync(folder)) {
+    // apt escapes the colon after an epoch, and would escape it again in a URL.
+    if (name.endsWith('.deb')) renameSync(join(folder, name), join(folder, name.replace(/_\d+%3a/, '_')))
+    else rmSync(join(folder, name), { recursive: true })
+  }
+}
+
+/** Writes the whole package index of a release to `folder/Packages`, from the host's Debian archive. */
+export async function downloadIndex(release: string, tree: string, folder: string): Promise<void> {
+  await updateLists(
+    tree,
+    folder,
+    hostSources(() => undefined, release),
+  )
+  const script = 'cd "$1"; /usr/lib/apt/apt-helper cat-file lists/*_Packages* >Packages; rm -r lists sources.list'
+  await runTool('sh', ['-ec', script, 'sh', folder])
+}
+
+/** @returns the options with which apt uses the lists in `folder`, and the installed packages of `tree` */
+async function updateLists(tree: string, folder: string, sources: string): Promise<readonly string[]> {
   const lists = join(folder, 'lists')
   mkdirSync(join(lists, 'partial'), { recursive: true })
   writeFileSync(join(folder, 'sources.list'), sources)
@@ -72,12 +94,7 @@ export async function downloadPackages(
   }
   const options = ['--quiet=2', ...Object.entries(settings).map(([name, value]) => `-o${name}=${value}`)]
   await runTool('apt-get', [...options, 'update'])
-  await runTool('apt-get', [...options, 'install', '--yes', '--no-install-recommends', '--download-only', ...packages])
-  for (const name of readdirSync(folder)) {
-    // apt escapes the colon after an epoch, and would escape it again in a URL.
-    if (name.endsWith('.deb')) renameSync(join(folder, name), join(folder, name.replace(/_\d+%3a/, '_')))
-    else rmSync(join(folder, name), { recursive: true })
-  }
+  return options
 }
 
 async function debootstrap(contents: DebianContents, tree: string, report: Report): Promise<number> {

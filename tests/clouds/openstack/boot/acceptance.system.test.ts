@@ -1,5 +1,5 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PROJECT_ROOT } from '../../../program.ts'
 import { openMember } from './member.ts'
@@ -12,7 +12,7 @@ test(
   async () => {
     await using stack = new AsyncDisposableStack()
     const { site, laptop } = await openMember(stack)
-    cpSync(join(PROJECT_ROOT, SCRIPT), join(laptop.home, SCRIPT))
+    cpSync(join(PROJECT_ROOT, dirname(SCRIPT)), join(laptop.home, dirname(SCRIPT)), { recursive: true })
     const before = await site.inventory()
 
     const acceptance = laptop.start(`MUSTER_TIMEOUT_FACTOR=10 exec node ${SCRIPT} --yes 2>&1`)
