@@ -5,7 +5,6 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import {
   createBootstrapServer,
   MAX_DOWNLOADS_PER_MACHINE,
@@ -29,18 +28,18 @@ import { until } from '../until.ts'
 import { createShellWorld, STAND_IN } from './shell-world.ts'
 
 const JOIN = "[muster]\ncluster = clu_1\ntoken = it's-secret\n"
-const COMPRESSED = gzipSync(STAND_IN)
+const AGENT = Buffer.from(STAND_IN)
 const ARCH = process.arch === 'arm64' ? 'arm64' : 'x64'
 /** More than the kernel buffers, so that a client that does not read keeps its download open. */
 const LARGE_BYTES = 16 * 1024 * 1024
 
 /** Opens a cloud agent's port, and an empty machine. Machines are booting unless their name is in `joined`. */
-async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = COMPRESSED, clock = systemClock) {
+async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = AGENT, clock = systemClock) {
   const machine = await createShellWorld(fetchers)
   onTestFinished(() => machine[Symbol.dispose]())
   machine.stub('sleep', '#!/bin/sh\nexit 0\n')
   const sha256 = createHash('sha256').update(content).digest('hex')
-  const file = { path: join(machine.dist, 'agent.gz'), sha256, sourceSha256: '', bytes: content.length }
+  const file = { path: join(machine.dist, 'agent'), sha256, bytes: content.length }
   writeFileSync(file.path, content)
   const errors: string[] = []
   const joined = new Set<string>()
@@ -95,7 +94,7 @@ describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'pytho
   })
 
   test("passes the cloud agent's timeout factor on to the VM agent and to systemd", async () => {
-    const { userData, boot, inMachine } = await setUp(['curl'], COMPRESSED, { ...systemClock, timeoutFactor: 10 })
+    const { userData, boot, inMachine } = await setUp(['curl'], AGENT, { ...systemClock, timeoutFactor: 10 })
     expect((await boot(await userData())).code).toBe(0)
     const read = (folder: string) => readFileSync(inMachine(`etc/systemd/${folder}/muster-timeouts.conf`), 'utf8')
     expect(read('system/muster-agent.service.d')).toContain('\nEnvironment=MUSTER_TIMEOUT_FACTOR=10\n')
@@ -157,9 +156,9 @@ describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'pytho
   })
 
   test.each([
-    ['another agent', gzipSync(STAND_IN.replace('padding', 'Padding'))],
+    ['another agent', Buffer.from(STAND_IN.replace('padding', 'Padding'))],
     ['a short page', Buffer.from('<title>Sign in</title>')],
-    ['the agent with more after it', Buffer.concat([COMPRESSED, gzipSync('exit 1\n')])],
+    ['the agent with more after it', Buffer.concat([AGENT, Buffer.from('exit 1\n')])],
   ])('never runs %s, and reports that', async (_name, content) => {
     const { machine, userData, boot, inMachine } = await setUp()
     const impostor = createServer((_request, response) => void response.end(content)).listen(0, '127.0.0.1')
@@ -182,7 +181,7 @@ describe("a cloud agent's user-data", { tags: ['busybox', 'curl', 'wget', 'pytho
     writeFileSync(file.path, Buffer.alloc(file.bytes))
     await boot(text)
     expect(errors[0]).toContain('does not match SHA-256')
-    writeFileSync(file.path, COMPRESSED)
+    writeFileSync(file.path, AGENT)
     machine.failOnce()
     await boot(text)
     expect(errors.at(-1)).toContain('the install failed with exit code 70')
@@ -223,7 +222,7 @@ describe("a cloud agent's port", { tags: ['curl'] }, () => {
   test('resumes a download, and limits how many one machine may start', async () => {
     const { origin, pathOf, request } = await setUp()
     const rest = await fetch(origin + pathOf('own-0'), { headers: { range: 'bytes=100-' } })
-    expect([rest.status, Buffer.from(await rest.arrayBuffer())]).toEqual([206, COMPRESSED.subarray(100)])
+    expect([rest.status, Buffer.from(await rest.arrayBuffer())]).toEqual([206, AGENT.subarray(100)])
     const statuses = []
     for (let count = 0; count < MAX_DOWNLOADS_PER_MACHINE; count++)
       statuses.push((await request(pathOf('own-0'))).status)

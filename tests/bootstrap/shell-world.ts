@@ -48,7 +48,6 @@ const BASICS = [
   'sha256sum',
   'tail',
   'tr',
-  'gzip',
   'mv',
   'sync',
   'uname',

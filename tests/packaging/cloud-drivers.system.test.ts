@@ -1,7 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { gunzipSync } from 'node:zlib'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { EC2_KEY, EC2_TYPE, startEc2Server } from '../clouds/fakes/ec2-server.ts'
@@ -68,6 +67,6 @@ test('the shipped agent carries the VM agent', async () => {
   writeFileSync(config, `driver = openstack\nstate = ${folder}\n[openstack]\ncredentials = /nonexistent\n`)
   expect((await startProgram(program, ['doctor', '--config', config]).ended).stdout).toMatch(/^ok +vm-agent /m)
   const [name = ''] = readdirSync(join(folder, 'vm-agent'))
-  const served = gunzipSync(readFileSync(join(folder, 'vm-agent', name)))
+  const served = readFileSync(join(folder, 'vm-agent', name))
   expect(served.equals(readFileSync((await cachedBuild()).file))).toBe(true)
 }, 300_000)

@@ -1,5 +1,4 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { createReadStream } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
@@ -8,6 +7,7 @@ import { MAX_ERROR_BYTES, type PinnedFile } from '@muster/contexts/bootstrap/pro
 import type { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { readExecutable } from '@muster/runtime/files/executable-delta.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { StoredFile, VmAgentFiles } from './vm-agent-files.ts'
@@ -176,9 +176,13 @@ async function send({ path, bytes }: StoredFile, request: IncomingMessage, respo
   )
   if (socket.destroyed) closed.abort()
   const range = start === 0 ? {} : { 'content-range': `bytes ${start}-${bytes - 1}/${bytes}` }
-  const headers = { 'content-type': 'application/gzip', 'content-length': bytes - start, 'accept-ranges': 'bytes' }
+  const headers = {
+    'content-type': 'application/octet-stream',
+    'content-length': bytes - start,
+    'accept-ranges': 'bytes',
+  }
   response.writeHead(start === 0 ? 200 : 206, { ...headers, ...range })
-  await pipeline(createReadStream(path, { start }), response, { signal: closed.signal })
+  await pipeline(readExecutable(path, { start }), response, { signal: closed.signal })
 }
 
 /** Converts multiaddrs to HTTP origins. It leaves out relayed addresses, and loopback ones if there are others. */

@@ -11,7 +11,7 @@ export interface Bootstrap extends Pick<BootstrapServer, 'serveHttp' | 'userData
   downloadsFor(name: string, release: VmAgentRelease): Promise<NonNullable<UpkeepResponse['downloads']>['files']>
   /** Records that a machine of the cluster works with the current files. */
   confirm(cluster: string): Promise<void>
-  /** Ready at once. Launches wait until the VM agent is prepared, which takes seconds after an upgrade. */
+  /** Ready at once. Launches wait until the VM agent is prepared. */
   readonly service: Service
 }
 
@@ -66,12 +66,11 @@ export function createBootstrap(deps: BootstrapDeps): Bootstrap {
     serveHttp: server.serveHttp,
     userDataFor: server.userDataFor,
     async downloadsFor(name, release) {
-      return [...(await files()).stored.values()]
-        .filter(({ sourceSha256 }) => release.files.some(({ sha256 }) => sha256 === sourceSha256))
-        .flatMap(({ sourceSha256, sha256 }) =>
-          deps
-            .origins()
-            .map((origin) => ({ sha256: sourceSha256, url: `${origin}${server.pathOf(name)}/sha256/${sha256}` })),
+      const { stored } = await files()
+      return release.files
+        .filter(({ sha256 }) => stored.has(sha256))
+        .flatMap(({ sha256 }) =>
+          deps.origins().map((origin) => ({ sha256, url: `${origin}${server.pathOf(name)}/sha256/${sha256}` })),
         )
     },
     async confirm(cluster) {

@@ -1,21 +1,29 @@
 import { execFile } from 'node:child_process'
 import { createHash, type Hash } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
+import { createWriteStream } from 'node:fs'
 import { mkdir, mkdtemp, open, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
-import { constants, createGzip } from 'node:zlib'
 import { CloudError, sanitizeCloudMessage } from '@muster/clouds/cloud/cloud-error.ts'
 import type { PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { readAttachedFile } from '@muster/runtime/files/attached-files.ts'
-import { applyDelta, DELTA_SUFFIX, decodeDelta } from '@muster/runtime/files/executable-delta.ts'
+import {
+  applyDelta,
+  DELTA_SUFFIX,
+  decodeDelta,
+  executableDigest,
+  readExecutable,
+} from '@muster/runtime/files/executable-delta.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 
-/** The gzipped VM agents that this cloud agent serves. */
+/**
+ * The VM agents that this cloud agent serves. They are not compressed: inside a cloud, a machine downloads one faster
+ * than it could unpack it.
+ */
 export interface VmAgentFiles {
   /** What new machines get, one for each architecture. */
   readonly current: readonly PinnedFile[]
@@ -23,24 +31,23 @@ export interface VmAgentFiles {
   readonly stored: ReadonlyMap<string, StoredFile>
 }
 
-/** A gzipped executable in the state folder. */
+/** An executable in the state folder. */
 export interface StoredFile {
   readonly path: string
   readonly bytes: number
   readonly sha256: string
-  /** SHA-256 of the file that it was made from. */
-  readonly sourceSha256: string
 }
 
 /** Where a VM agent comes from. */
 interface Source {
   readonly arch: PinnedFile['arch']
+  readonly sha256: string
   read(): Readable
 }
 
 const FOLDER = 'vm-agent'
-/** `SOURCE_SHA256-SHA256.gz` */
-const FILE_NAME = /^([0-9a-f]{64})-([0-9a-f]{64})\.gz$/
+/** Each file is named after its SHA-256. */
+const FILE_NAME = /^[0-9a-f]{64}$/
 const HOST_ARCH = process.arch === 'arm64' ? 'arm64' : 'x64'
 /** Offset and values of the ELF `e_machine` field. */
 const ELF_MACHINE_OFFSET = 18
@@ -69,9 +76,7 @@ export async function prepareVmAgents(
     const stored = await readStored(folder)
     const current: PinnedFile[] = []
     for (const source of sources) {
-      const sourceSha256 = await sha256Of(source.read())
-      const known = [...stored.values()].find((file) => file.sourceSha256 === sourceSha256)
-      const file = known ?? (await store(folder, source, sourceSha256, signal))
+      const file = stored.get(source.sha256) ?? (await store(folder, source, signal))
       stored.set(file.sha256, file)
       current.push({ arch: source.arch, sha256: file.sha256, bytes: file.bytes })
     }
@@ -118,7 +123,8 @@ async function ownSource(signal: AbortSignal): Promise<Source> {
   if (!isSea()) return executableSource(await buildFromCheckout(signal))
   const attached = readAttachedFile(process.execPath, `muster-agent${DELTA_SUFFIX}`)
   if (attached === undefined) throw new Error('this executable does not contain it')
-  return { arch: HOST_ARCH, read: () => Readable.from(applyDelta(decodeDelta(attached), process.execPath)) }
+  const delta = decodeDelta(attached)
+  return { arch: HOST_ARCH, sha256: delta.sha256, read: () => Readable.from(applyDelta(delta, process.execPath)) }
 }
 
 async function buildFromCheckout(signal: AbortSignal): Promise<string> {
@@ -137,34 +143,30 @@ async function executableSource(path: string): Promise<Source> {
   const isElf = head.toString('latin1', 0, 4) === '\x7fELF'
   const arch = isElf ? ELF_MACHINES[head.readUInt16LE(ELF_MACHINE_OFFSET)] : undefined
   if (arch === undefined) throw new Error(`${path} is not a Linux executable for x64 or arm64`)
-  return { arch, read: () => createReadStream(path) }
+  return { arch, sha256: await executableDigest(path), read: () => readExecutable(path) }
 }
 
 /** Skips damaged files, for example after a power cut, so that they are made again. */
 async function readStored(folder: string): Promise<Map<string, StoredFile>> {
   const stored = new Map<string, StoredFile>()
-  for (const name of await namesIn(folder)) {
-    const [, sourceSha256, sha256] = FILE_NAME.exec(name) ?? []
-    const path = join(folder, name)
-    if (sourceSha256 === undefined || sha256 !== (await sha256Of(createReadStream(path)))) continue
-    stored.set(sha256, { path, sha256, sourceSha256, bytes: (await stat(path)).size })
+  for (const sha256 of await namesIn(folder)) {
+    const path = join(folder, sha256)
+    if (!FILE_NAME.test(sha256) || sha256 !== (await executableDigest(path))) continue
+    stored.set(sha256, { path, sha256, bytes: (await stat(path)).size })
   }
   return stored
 }
 
-async function store(folder: string, source: Source, sourceSha256: string, signal: AbortSignal): Promise<StoredFile> {
+async function store(folder: string, { sha256, read }: Source, signal: AbortSignal): Promise<StoredFile> {
   const drafts = await mkdtemp(join(folder, 'draft-'))
   try {
     const draft = join(drafts, 'file')
     const copied = createHash('sha256')
-    // The first launch waits for this. The default level takes three times as long, and saves only a tenth.
-    const gzip = createGzip({ level: constants.Z_BEST_SPEED })
-    await pipeline([observe(source.read(), copied), gzip, createWriteStream(draft)], { signal })
-    if (copied.digest('hex') !== sourceSha256) throw new Error('its executable changed while it was being read')
-    const sha256 = await sha256Of(createReadStream(draft))
-    const path = join(folder, `${sourceSha256}-${sha256}.gz`)
+    await pipeline(observe(read(), copied), createWriteStream(draft), { signal })
+    if (copied.digest('hex') !== sha256) throw new Error('its executable changed while it was being read')
+    const path = join(folder, sha256)
     await rename(draft, path)
-    return { path, sha256, sourceSha256, bytes: (await stat(path)).size }
+    return { path, sha256, bytes: (await stat(path)).size }
   } finally {
     await rm(drafts, { recursive: true, force: true })
   }

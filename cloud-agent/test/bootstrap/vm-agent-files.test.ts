@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { prepareVmAgents, pruneVmAgents, type VmAgentFiles } from '../../src/bootstrap/vm-agent-files.ts'
 
@@ -28,7 +27,7 @@ function setUp() {
 
 const pathOf = ({ current, stored }: VmAgentFiles) => stored.get(current[0]?.sha256 ?? '')?.path ?? ''
 
-test('pins a compressed copy for each architecture, and replaces a damaged one', async () => {
+test('pins a copy for each architecture, and replaces a damaged one', async () => {
   const { folder, both } = setUp()
   const files = await both('1')
   const content = readFileSync(pathOf(files))
@@ -36,7 +35,7 @@ test('pins a compressed copy for each architecture, and replaces a damaged one',
     { arch: 'x64', bytes: content.length, sha256: createHash('sha256').update(content).digest('hex') },
     { arch: 'arm64' },
   ])
-  expect(gunzipSync(content)).toEqual(readFileSync(join(folder, 'x64')))
+  expect(content).toEqual(readFileSync(join(folder, 'x64')))
   writeFileSync(pathOf(files), 'damaged')
   expect(readFileSync(pathOf(await both('1')))).toEqual(content)
 })

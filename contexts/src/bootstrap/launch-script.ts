@@ -16,7 +16,7 @@ export interface LaunchScriptInput extends Stretchable {
   readonly sources: readonly string[]
   /** See `CloudAgentServer`. */
   readonly path: string
-  /** The gzipped agent for each architecture. */
+  /** The agent for each architecture. */
   readonly files: readonly PinnedFile[]
   /** Whether ssh clients expect a host key that the machine gets only with its setup. @default false */
   readonly delaysSsh?: boolean

@@ -23,7 +23,7 @@ export interface ReleaseServer {
 }
 
 /**
- * A cloud agent. It serves gzipped executables at `SOURCE` + `path` + `/sha256/HEX`, and accepts an error message in hex
+ * A cloud agent. It serves executables at `SOURCE` + `path` + `/sha256/HEX`, and accepts an error message in hex
  * at `SOURCE` + `path` + `/error/HEX`.
  */
 export interface CloudAgentServer {
@@ -82,7 +82,6 @@ path='' max_pause=300
 add_agent="publish one in release $version"
 check="check that this machine can reach $coordinator (DNS, routes, proxy, clock)"
 report() { :; }
-unpack() { program=$part; }
 configured() { grep -q '^[[:space:]]*coordinator[[:space:]]*=' "$root/etc/muster/agent.conf" 2>/dev/null; }
 run_install() {
   set -- "$@" --coordinator "$coordinator"
@@ -108,23 +107,6 @@ report() {
     rm -f "$work/response"
   done
   rm -f "$work/response"
-}
-# zlib takes a third less time than gzip.
-inflate() {
-  has python3 || exec gzip -dc
-  python3 -ISc '
-import sys, zlib
-z = zlib.decompressobj(31)
-for b in iter(lambda: sys.stdin.buffer.read(65536), b""): sys.stdout.buffer.write(z.decompress(b))
-sys.stdout.flush()
-'
-}
-unpack() {
-  program=$work/muster-agent
-  why=$(inflate <"$part" 2>&1 >"$program") && return
-  rm -f "$program"
-  fail "could not unpack the agent: $(last_line "$why"). Next: use an image with gzip or python3, and 300 MB of free disk space."
-  return 1
 }
 configured() { :; }
 run_install() { "$@"; }`
@@ -233,7 +215,7 @@ attempt() {
   if present; then
     install_with "$root/usr/lib/muster/muster-agent"
   else
-    download && unpack && chmod 700 "$program" && install_with "$program"
+    download && chmod 700 "$part" && install_with "$part"
   fi
 }
 

@@ -1,5 +1,5 @@
 import { createHash, hash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { createReadStream, type ReadStream } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { gunzipSync, gzipSync } from 'node:zlib'
 
@@ -71,11 +71,19 @@ export function decodeDelta(file: Buffer): Delta {
   return { ...JSON.parse(file.toString('utf8', 0, end)), content: file.subarray(end + 1) }
 }
 
+/** Reads in large chunks, because the default size makes a file of 100 MB take several times as long. `end` is inclusive. */
+export function readExecutable(
+  path: string,
+  range: { readonly start?: number; readonly end?: number } = {},
+): ReadStream {
+  return createReadStream(path, { ...range, highWaterMark: 1024 * 1024 })
+}
+
 /** The SHA-256 of an executable, given its path or that of its delta file. */
 export async function executableDigest(path: string): Promise<string> {
   if (path.endsWith(DELTA_SUFFIX)) return decodeDelta(await readFile(path)).sha256
   const digest = createHash('sha256')
-  for await (const chunk of createReadStream(path)) digest.update(chunk)
+  for await (const chunk of readExecutable(path)) digest.update(chunk)
   return digest.digest('hex')
 }
 
@@ -92,9 +100,9 @@ export function executableSize({ nodeBytes, content }: Delta): number {
 export async function* applyDelta({ content, fuseOffset, nodeBytes }: Delta, base: string): AsyncGenerator<Buffer> {
   const own = gunzipSync(content)
   yield own.subarray(0, HEADER_BYTES)
-  yield* createReadStream(base, { start: HEADER_BYTES, end: fuseOffset - 1 })
+  yield* readExecutable(base, { start: HEADER_BYTES, end: fuseOffset - 1 })
   yield Buffer.from('1')
-  yield* createReadStream(base, { start: fuseOffset + 1, end: nodeBytes - 1 })
+  yield* readExecutable(base, { start: fuseOffset + 1, end: nodeBytes - 1 })
   yield own.subarray(HEADER_BYTES)
 }
 

@@ -1,4 +1,3 @@
-import { pipeline } from 'node:stream'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { UpkeepResponse } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { createTransport, type HttpResponse } from '@muster/runtime/http/transport.ts'
@@ -9,7 +8,7 @@ import { UpdateError } from './update-error.ts'
 /** Timeout until a response begins. The transport ends one that stalls. */
 const CONNECT_TIMEOUT_MS = 30_000
 
-/** Downloads from a cloud agent as the bootstrap does: gzipped, and never through a proxy. The caller verifies the result. */
+/** Downloads from a cloud agent as the bootstrap does, never through a proxy. The caller verifies the result. */
 export function createCloudAgentSource(
   clock: Clock,
   { files }: NonNullable<UpkeepResponse['downloads']>,
@@ -19,7 +18,7 @@ export function createCloudAgentSource(
       let failure = new UpdateError('no-source', 'its cloud agent does not have this build of Muster')
       for (const { url } of files.filter((file) => file.sha256 === sha256)) {
         try {
-          return { from: 0, pieces: unpack(await open(clock, url, signal)) }
+          return { from: 0, pieces: readBody(await open(clock, url, signal)) }
         } catch (cause) {
           signal.throwIfAborted()
           failure = unreachable(cause)
@@ -39,11 +38,9 @@ async function open(clock: Clock, url: string, signal: AbortSignal): Promise<Htt
   throw new Error(`HTTP ${response.statusCode}`)
 }
 
-async function* unpack(response: HttpResponse): AsyncGenerator<Uint8Array> {
-  const { createGunzip } = await import('node:zlib')
+async function* readBody(response: HttpResponse): AsyncGenerator<Uint8Array> {
   try {
-    // A failure of either stream ends the iteration.
-    yield* pipeline(response, createGunzip({ chunkSize: 256 * 1024 }), () => undefined)
+    yield* response
   } catch (cause) {
     throw unreachable(cause)
   }

@@ -4,7 +4,6 @@ import { readFileSync, renameSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import { UPKEEP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { signAsOwner } from '@muster/mesh/simulator/owner.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
@@ -24,7 +23,7 @@ const PATIENTLY = { timeout: 30_000 }
 async function setUp(content: string | undefined) {
   const cloud = await createCloud(1)
   onTestFinished(() => cloud.close())
-  const server = createServer((_, response) => response.end(gzipSync(content ?? ''))).listen(0, '127.0.0.1')
+  const server = createServer((_, response) => response.end(content ?? '')).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`

@@ -99,5 +99,5 @@ async function checkDownload(
 }
 
 function formatFile({ arch, bytes, sha256 }: PinnedFile): string {
-  return `${arch}: ${Math.round(bytes / 1e6)} MB compressed, SHA-256 ${sha256}`
+  return `${arch}: ${Math.round(bytes / 1e6)} MB, SHA-256 ${sha256}`
 }

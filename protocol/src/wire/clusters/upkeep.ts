@@ -55,7 +55,7 @@ export type UpkeepRequest = Static<typeof UpkeepRequest>
 
 /** A cloud agent's response to an `UpkeepRequest`, over `/muster/upkeep/1`. */
 export const UpkeepResponse = Type.Object({
-  /** The signed release as the cloud agent knows it, and where to get each gzipped executable that it has. */
+  /** The signed release as the cloud agent knows it, and where to get each executable that it has. */
   downloads: Type.Optional(
     Type.Object({
       requestedAt: Timestamp,
