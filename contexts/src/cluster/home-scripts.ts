@@ -68,7 +68,7 @@ last=
 until problem=$(attempt 2>&1); do
   if [ "$problem" != "$last" ]; then echo "cannot use ${HOME}: $problem"; echo "$problem" >${HOME_PROBLEM_FILE}; fi
   last=$problem
-  sleep 3
+  sleep 1
 done
 rm -f ${HOME_PROBLEM_FILE}
 `

@@ -6,6 +6,7 @@ const STAGES = [
   'early',
   'repository',
   'package',
+  'unit',
   'main',
   'late',
   'script-after',
@@ -32,5 +33,14 @@ function stageOf(resource: Resource): (typeof STAGES)[number] {
   const { kind, stage } = resource
   if (stage !== undefined) return stage === 'last' && kind === 'check' ? 'last-check' : stage
   if (resource.kind === 'script') return `script-${resource.phase}`
+  if (isUnitFile(resource)) return 'unit'
   return kind === 'repository' || kind === 'package' || kind === 'check' ? kind : 'main'
+}
+
+/** Unit files are written together, so that one reload of systemd serves all services. */
+function isUnitFile(resource: Resource): boolean {
+  if (resource.kind !== 'file' || !resource.path.startsWith('/etc/systemd/system/')) return false
+  // Its owner, or anything else but a package, may not exist yet.
+  const { needs = [], owner } = resource
+  return Object.keys(owner).length === 0 && needs.every((address) => address.startsWith('package:'))
 }

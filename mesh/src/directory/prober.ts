@@ -1,4 +1,5 @@
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { ProbeOptions } from './probes.ts'
 import {
   DEFAULT_PROBE_OPTIONS,
   initialProbes,
@@ -15,8 +16,8 @@ export interface ProberDeps {
   readonly clock: Clock
   /** Interval while the target passes. */
   readonly intervalMs: number
-  /** Interval after a failure. @default `DEFAULT_PROBE_OPTIONS` */
-  readonly failedIntervalMs?: number
+  /** @default `DEFAULT_PROBE_OPTIONS` */
+  readonly options?: Partial<ProbeOptions>
   readonly perform: (spec: ProbeSpec, signal: AbortSignal) => Promise<boolean>
   readonly onResult: (target: ProbeTarget, isOk: boolean) => void
 }
@@ -32,9 +33,8 @@ export interface Prober {
 }
 
 /** Creates a prober without targets. */
-export function createProber({ clock, intervalMs, failedIntervalMs, perform, onResult }: ProberDeps): Prober {
-  const { failedIntervalMs: usual } = DEFAULT_PROBE_OPTIONS
-  let state = initialProbes({ ...DEFAULT_PROBE_OPTIONS, intervalMs, failedIntervalMs: failedIntervalMs ?? usual })
+export function createProber({ clock, intervalMs, options, perform, onResult }: ProberDeps): Prober {
+  let state = initialProbes({ ...DEFAULT_PROBE_OPTIONS, ...options, intervalMs })
   const stopped = new AbortController()
   const dispatch = (event: ProbeEvent) => {
     if (stopped.signal.aborted) return

@@ -8,9 +8,10 @@ import { ownMembership } from './phase.ts'
 
 const PROBE_INTERVAL_MS = 10_000
 /**
- * Probe interval after a failure. It is short because local probes are cheap, so a starting service is found quickly.
+ * Other machines wait for a starting service, and local probes are cheap. So a failed one is repeated at every tick, and
+ * one pass suffices. The thresholds are the defaults of Kubernetes.
  */
-const FAILED_PROBE_INTERVAL_MS = 2_000
+const PROBE_OPTIONS = { failedIntervalMs: 500, passes: 1, failures: 3 }
 const LOOPBACK = '127.0.0.1'
 
 /** This node's service by the definition, if it has ports for others and the role may publish it. */
@@ -32,7 +33,7 @@ export function createOwnProber(node: NodeState, onHealth: () => void): Prober {
   const prober: Prober = createProber({
     clock,
     intervalMs: PROBE_INTERVAL_MS,
-    failedIntervalMs: FAILED_PROBE_INTERVAL_MS,
+    options: PROBE_OPTIONS,
     async perform(spec, signal) {
       if (await performProbe(spec, signal).catch(() => false)) return true
       const [network, own] = [node.roster?.definition().network, ownMembership(node)]

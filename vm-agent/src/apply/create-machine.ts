@@ -113,6 +113,7 @@ function createRecorder(before: PriorState) {
     pastRuns: [...before.pastRuns],
     prompts: [],
     changedPaths,
+    systemd: { isReloaded: false },
     runs,
     report: () => undefined,
     noteChangedPath: (path: string) => void changedPaths.add(path),

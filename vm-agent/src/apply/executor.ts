@@ -247,7 +247,14 @@ async function executeResource(resource: Resource, machine: RecordingMachine, pl
   if (performed?.isUnchanged === true) execution.changes.splice(-1, 1, changeOf(title, { action: 'none' }))
   if (hasFailed(finding) || hasFailed(performed)) failed.add(title.address)
   if (finding.notDone?.some(({ isSkipped }) => isSkipped === true) === true) planRun.skipped.add(title.address)
-  if (finding.action !== 'none' && 'path' in resource) machine.noteChangedPath(resource.path)
+  if (finding.action !== 'none') noteChange(resource, machine)
+}
+
+/** Records what later steps must react to. */
+function noteChange(resource: Resource, machine: RecordingMachine): void {
+  if ('path' in resource) machine.noteChangedPath(resource.path)
+  const isUnitFile = 'path' in resource && resource.path.includes('/systemd/')
+  if (isUnitFile || ['package', 'script', 'cloud-init'].includes(resource.kind)) machine.systemd.isReloaded = false
 }
 
 /** Whether a step may use the daemons of new packages. The files that configure those come before it. */

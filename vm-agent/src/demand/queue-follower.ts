@@ -63,9 +63,7 @@ export interface NextPoll {
 export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Promise<NextPoll>
 
 /** Minimum pause between two polls of the queue. */
-const POLL_INTERVAL_MS = 5_000
-/** The pause while the queue is empty just after an apply. Whoever has waited for that is about to submit a job. */
-const AFTER_APPLY = { pauseMs: 1_000, durationMs: 60_000 } as const
+const POLL_INTERVAL_MS = 1_000
 /** Maximum pause between two polls of the queue. */
 const MAX_PAUSE_MS = 15_000
 /**
@@ -76,7 +74,7 @@ const POLL_PAUSE_FACTOR = 5
 /** Time after the start, and after an apply, in which a queue that has never responded is not reported. */
 const STARTUP_GRACE_MS = 180_000
 /** Retry delay while the definition or a cloud's first response is missing. */
-const RETRY_MS = 5_000
+const RETRY_MS = 1_000
 /** How long a new head waits for all clouds to respond before deciding. They may already have the machines it needs. */
 const FIRST_RESPONSES_TIMEOUT_MS = 60_000
 
@@ -95,7 +93,6 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
   let graceEndsMs = startedMs + stretched(clock, STARTUP_GRACE_MS)
-  let appliedMs = Number.NEGATIVE_INFINITY
   /** Inputs of the last decision. */
   let basis: { readonly definition: ClusterDefinition; readonly queue: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
@@ -243,14 +240,12 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   return async (session, signal) => {
     const definition = await readDefinition(session, signal)
     if (definition === undefined) return { pollMs: RETRY_MS, decideMs: 0 }
+    const wasReadable = hasResponded
     const pollStartedAt = clock.monotonic()
     const reading = await poll(session, definition, signal)
     const now = clock.monotonic()
-    if (deps.isApplying?.() === true) appliedMs = now
-    const tookMs = now - pollStartedAt
-    const expectsJob = now - appliedMs < AFTER_APPLY.durationMs && reading?.waiting.length === 0
-    const isCheap = tookMs * POLL_PAUSE_FACTOR <= AFTER_APPLY.pauseMs
-    const restMs = expectsJob && isCheap ? AFTER_APPLY.pauseMs : pauseAfterPoll(tookMs)
+    // A poll hangs while the batch system starts, which says nothing about the length of its queue.
+    const restMs = wasReadable ? pauseAfterPoll(now - pollStartedAt) : POLL_INTERVAL_MS
     const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.queue, reading)
     if (isDecided) return nextPoll(restMs, decideAt - now)
     basis = { definition, queue: reading }

@@ -9,8 +9,8 @@ const READING: QueueSnapshot = {
   unlisted: [],
 }
 
-test('a fast queue is polled every 5 seconds and a slow one less often, up to a maximum interval', () => {
-  expect([1_000, 2_000, 60_000].map(pauseAfterPoll)).toEqual([5_000, 10_000, 15_000])
+test('a fast queue is polled every second and a slow one less often, up to a maximum interval', () => {
+  expect([50, 2_000, 60_000].map(pauseAfterPoll)).toEqual([1_000, 10_000, 15_000])
 })
 
 test('snapshots differ by their jobs and machines, not by their time', () => {

@@ -26,7 +26,7 @@ const MINUTE = 60_000
 /** A head without workers, whose queue and agent are controlled by the test. */
 function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
-  const queue = { jobs: 0, fault: undefined as QueueError | undefined }
+  const queue = { pollMs: 0, jobs: 0, fault: undefined as QueueError | undefined }
   const agent = { isAway: false, isReady: true, requests: [] as ScaleRequest[], provisioning: 0 }
   const placeholders: string[] = []
   const document = JSON.stringify(definition)
@@ -74,6 +74,7 @@ function startHead(definition = DEFINITION) {
       )
     },
     readQueue: async () => {
+      await clock.advance(queue.pollMs)
       if (queue.fault !== undefined) throw queue.fault
       return { waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }
     },
@@ -117,19 +118,15 @@ test('the first job launches a machine at the next poll, although the cloud was 
   expect(agent.provisioning).toBe(1)
 })
 
-test('an empty queue is polled every second, but only just after an apply', async () => {
-  const { clock, context, run } = startHead()
+test('a poll that hangs while the batch system starts does not delay the next one', async () => {
+  const { clock, queue, run } = startHead()
+  queue.pollMs = 2_000
   const nextPause = async () => {
     const before = clock.monotonic()
     await run(1)
-    return clock.monotonic() - before
+    return clock.monotonic() - before - queue.pollMs
   }
-  context.isApplying = true
-  await run(1)
-  context.isApplying = false
-  expect(await nextPause()).toBe(1_000)
-  await run(2 * MINUTE)
-  expect(await nextPause()).toBe(5_000)
+  expect([await nextPause(), await nextPause()]).toEqual([1_000, 10_000])
 })
 
 test('a spike causes one limited scale-up, and booting machines are neither duplicated nor terminated', async () => {

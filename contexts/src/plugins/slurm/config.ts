@@ -16,9 +16,9 @@ const START_AT_ONCE = 'batch_sched_delay=0'
 const WORKER_TIMEOUT_SECONDS = 1200
 /**
  * Interval of Slurm's full scheduling pass, which gives a new worker its first job. The default is 60 s, or 30 s for
- * backfill. Each pass takes at most 2 s, however long the queue is.
+ * backfill. A busy queue gets a pass after every submission and completion anyway.
  */
-const SCHEDULER_INTERVAL_SECONDS = 5
+const SCHEDULER_INTERVAL_SECONDS = 1
 /**
  * Requeues a job whose launch a worker could not confirm because the head just went down. By default, Slurm would hold
  * the job until someone releases it.

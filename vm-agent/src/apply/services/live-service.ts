@@ -93,7 +93,8 @@ interface ServiceChange {
 async function change(machine: TargetMachine, { unit, desired, state, verb }: ServiceChange): Promise<Performed> {
   // systemd caches its search path, so NeedDaemonReload misses the first drop-in of a unit that is already loaded.
   const isStale = state.needsReload || verb === 'start' || verb === 'restart'
-  if (isStale) await machine.runTool({ argv: DAEMON_RELOAD })
+  if (isStale && !machine.systemd.isReloaded)
+    machine.systemd.isReloaded = (await machine.runTool({ argv: DAEMON_RELOAD })).exitCode === 0
   // Otherwise systemd would refuse a unit that has failed too often.
   if (state.active === 'failed') await machine.runTool({ argv: ['systemctl', 'reset-failed', unit] })
   const warnings: (HandlerWarning | undefined)[] = []

@@ -1,4 +1,6 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
+import { CLUSTER_ORIGIN } from '@muster/contexts/resources/cluster-setup.ts'
+import type { ServiceResource } from '@muster/contexts/resources/resource.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { throwIfStopped } from '../apply-error.ts'
@@ -15,6 +17,12 @@ const TIMEOUT_MS = 30_000
 /** Number of automatic restarts during the check after which a service is not waited for. */
 const MAX_RESTARTS = 3
 const POLL_MS = 500
+
+/**
+ * Plugins whose services need only be running on a member of a cluster. Its probes and health checks decide when it is
+ * ready, and keep watching afterward.
+ */
+const WATCHED_IN_CLUSTERS: ReadonlySet<string> = new Set([CLUSTER_ORIGIN.plugin, 'slurm', 'condor'])
 
 const ADDRESS = 'services'
 
@@ -41,7 +49,7 @@ export function serviceCheck(
     // One at a time: the others age meanwhile, so the waits do not add up.
     for (const service of rest) {
       const unit = unitName(service.unit)
-      const problem = await watchUnit(machine, unit)
+      const problem = await watchUnit(machine, unit, stableMsOf(service, machine))
       if (problem === undefined) continue
       const message = `${unit} ${problem}`
       reported.warnings.push({ address: addressOf(service), code: 'service-failed', message, hint: journalHint(unit) })
@@ -50,8 +58,16 @@ export function serviceCheck(
   return { address: ADDRESS, summary: 'check that the services keep running', run }
 }
 
+function stableMsOf({ origin }: ServiceResource, { setting }: TargetMachine): number {
+  return setting.isMember === true && WATCHED_IN_CLUSTERS.has(origin.plugin) ? 0 : STABLE_MS
+}
+
 /** Waits until a unit is stable. @returns what is wrong with it otherwise */
-export async function watchUnit(machine: TargetMachine, unit: string): Promise<string | undefined> {
+export async function watchUnit(
+  machine: TargetMachine,
+  unit: string,
+  stableMs = STABLE_MS,
+): Promise<string | undefined> {
   const { clock, signal } = machine.setting
   const startedAt = clock.monotonic()
   const first = await readUnitState(machine, unit)
@@ -61,7 +77,7 @@ export async function watchUnit(machine: TargetMachine, unit: string): Promise<s
     if (state.active === 'failed' || state.active === 'inactive') return whyStopped(state)
     const waitedMs = clock.monotonic() - startedAt
     const seenForMs = state.activeSinceMs === first.activeSinceMs ? waitedMs : 0
-    const leftMs = msUntilStable(unit, state, seenForMs)
+    const leftMs = msUntilStable(unit, state, seenForMs, stableMs)
     if (leftMs <= 0) return undefined
     const restarts = state.restarts - first.restarts
     if (waitedMs >= stretched(clock, TIMEOUT_MS) || restarts >= MAX_RESTARTS) {
@@ -73,11 +89,11 @@ export async function watchUnit(machine: TargetMachine, unit: string): Promise<s
   }
 }
 
-function msUntilStable(unit: string, state: UnitState, seenForMs: number): number {
+function msUntilStable(unit: string, state: UnitState, seenForMs: number, stableMs: number): number {
   if (!isRunning(state)) return Number.POSITIVE_INFINITY
-  // A timer has no program that could exit.
-  if (unit.endsWith('.timer')) return 0
-  return Math.ceil(STABLE_MS - Math.max(seenForMs, uptimeMs() - state.activeSinceMs))
+  // A timer or a socket has no program that could exit.
+  if (/\.(timer|socket)$/.test(unit)) return 0
+  return Math.ceil(stableMs - Math.max(seenForMs, uptimeMs() - state.activeSinceMs))
 }
 
 function whyStopped({ active, failure, isOnDemand }: UnitState): string | undefined {
