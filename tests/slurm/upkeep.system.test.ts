@@ -61,7 +61,7 @@ describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
 
   test('after a power cut during their installation, callers wait for them, while other packages are added', async () => {
     await head.mirror.start()
-    await head.must('systemctl start --no-block muster-build-tools')
+    await head.must('! test -e /usr/bin/as && systemd-run --uid=ada cc --version')
     await untilTrue(head, 'test -e /usr/bin/as')
     await head.machine.cutPower()
     await head.machine.start()
@@ -72,14 +72,12 @@ describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
       apply('on', ['make', 'bc']),
     ])
     for (const ended of [compiled, python])
-      expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('Waiting for') })
-    expect(await head.must('dpkg --audit; find /usr/local/lib -name "*.pth"; readlink /usr/local/bin/cc')).toBe(
-      '/usr/bin/cc',
-    )
+      expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('This happens only once') })
+    expect(await head.must('dpkg --audit; find /usr/local/lib -name "*.pth"')).toBe('')
   })
 
   test("a tool that is removed with the owner's packages comes back", async () => {
     await apply('on', [])
-    await head.must('systemctl start muster-build-tools; make --version')
+    expect(await asAda('make --version')).toMatchObject({ code: 0, stdout: expect.stringContaining('GNU Make') })
   })
 })

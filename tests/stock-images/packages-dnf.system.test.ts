@@ -152,8 +152,8 @@ describe('dnf', { tags: ['nspawn-machines', 'createrepo_c'], timeout: 600_000 },
     await stock.must('test -e /root/configured && rpm --verify --all')
   })
 
-  test("Slurm's build tools are installed in the background, also after an interruption", async () => {
-    const afterInstall = `${BLOCK}; for one in cc gcc c++ g++ make git; do ln -sf echo /usr/bin/$one; done`
+  test("Slurm's build tools are installed on first use, also after an interruption", async () => {
+    const afterInstall = `${BLOCK}; for one in cc gcc c++ g++ cpp as ld ar make git; do ln -sf echo /usr/bin/$one; done`
     const names = [...BUILD_PACKAGES.dnf, 'shell']
     const packages = names.map((name) => ({ name, ...(name === 'gcc' && { afterInstall }) }))
     const tools = await publishPackages(stock, { name: 'tools', format: 'rpm' }, packages)
@@ -162,10 +162,11 @@ describe('dnf', { tags: ['nspawn-machines', 'createrepo_c'], timeout: 600_000 },
     )
     const slurm = 'role=worker\nhead=head\nmunge_key=0123456789abcdef\nbuild_tools=on\n'
     await apply(`[amiconfig]\nplugins=slurm\n[slurm]\n${slurm}[repositories]\n${repositoryLines('tools', tools)}`)
+    await stock.must('systemd-run --unit=caller --uid=nobody cc')
     await untilTrue(stock, 'test -e /run/blocked')
     await stock.must(
-      'systemctl kill --signal=KILL muster-build-tools; systemctl stop muster-build-tools; rm /root/block',
+      'systemctl stop caller; systemctl kill --signal=KILL muster-build-tools; systemctl stop muster-build-tools; rm /root/block',
     )
-    expect(await stock.must('systemctl start --no-block muster-build-tools; runuser -u nobody cc works')).toBe('works')
+    expect(await stock.must('runuser -u nobody cc works')).toBe('works')
   })
 })

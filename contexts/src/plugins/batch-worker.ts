@@ -9,7 +9,7 @@ export const JOB_KEYS: readonly KeySchema[] = [
     key: 'build_tools',
     type: 'boolean',
     description:
-      'Whether to install `cc`, `c++`, `make`, `git` and `python3 -m venv` in the background. It is on by default in a cluster with users.',
+      'Whether to install `cc`, `c++`, `make`, `git` and `python3 -m venv` on first use. It is on by default in a cluster with users.',
     example: 'off',
   },
   {

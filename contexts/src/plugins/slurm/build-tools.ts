@@ -3,12 +3,12 @@ import { findLayout } from '../../distributions/distributions.ts'
 import type { InstanceFacts } from '../../resources/facts.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { EXPORT_PROXY } from '../proxy-script.ts'
-import { ORIGIN, planTimer, scriptFile } from './layout.ts'
+import { ORIGIN, scriptFile, textFile } from './layout.ts'
 
 /*
  * Compilers take longer to install than everything else on a worker, and most jobs need none. So they are no part of
- * the apply: a timer installs them afterward, and until then each program is a stand-in that waits. The timer also
- * retries after a failure or a reboot, and restores what the removal of an owner's packages took along.
+ * the apply. Each program is a stand-in, which requests the installation through a FIFO if the real one is missing, and
+ * waits for it. The next call also recovers from a failure, a reboot, or the removal of an owner's packages.
  */
 
 /** The packages of the build tools. Enterprise Linux has venv in python3 itself. */
@@ -17,10 +17,19 @@ export const BUILD_PACKAGES: Readonly<Record<PackageManager, readonly string[]>>
   dnf: ['gcc', 'gcc-c++', 'make', 'git-core', 'python3'],
 }
 
+const COMMON_PROGRAMS = ['cc', 'gcc', 'c++', 'g++', 'cpp', 'as', 'ld', 'ar', 'make', 'git']
+/** The programs that trigger the installation, as shell words. Debian's Python calls the compilers by their long names. */
+const PROGRAMS: Readonly<Record<PackageManager, readonly string[]>> = {
+  apt: [...COMMON_PROGRAMS, '$(uname -m)-linux-gnu-gcc', '$(uname -m)-linux-gnu-g++'],
+  dnf: COMMON_PROGRAMS,
+}
+
 const UNIT = 'muster-build-tools'
 const SCRIPT = `/usr/local/lib/${UNIT}`
 const STATE = `/var/lib/${UNIT}`
-const RETRY_SECONDS = 120
+const UNIT_PATH = `/etc/systemd/system/${UNIT}`
+/** Any user may write to it. What is written is never read. */
+const REQUESTS = `/run/${UNIT}.request`
 /** Timeout of the installation, and of a program that waits for it. */
 const TIMEOUT_SECONDS = 1800
 
@@ -67,19 +76,32 @@ export function planBuildTools({ os }: InstanceFacts): readonly Resource[] {
       onFailure: 'continue',
       origin: ORIGIN,
     },
-    ...planTimer(UNIT, RETRY_SECONDS, [
-      `ExecStart=/usr/bin/env sh ${SCRIPT} background`,
+    textFile(`${UNIT_PATH}.service`, [
+      '[Unit]',
+      'StartLimitIntervalSec=0',
+      '[Service]',
+      'Type=oneshot',
+      `ExecStart=/usr/bin/env sh ${SCRIPT} install`,
       `TimeoutStartSec=${TIMEOUT_SECONDS}`,
-      'Nice=10',
-      'CPUWeight=20',
     ]),
+    textFile(`${UNIT_PATH}.socket`, [
+      '[Socket]',
+      `ListenFIFO=${REQUESTS}`,
+      'SocketMode=0622',
+      'FlushPending=yes',
+      'RemoveOnStop=yes',
+      'TriggerLimitIntervalSec=0',
+      '[Install]',
+      'WantedBy=sockets.target',
+    ]),
+    { kind: 'service', unit: `${UNIT}.socket`, restartOn: [], origin: ORIGIN },
   ]
 }
 
 function renderScript(manager: PackageManager): string {
   return `state=${STATE}
 problem=/run/${UNIT}.problem
-programs='cc gcc c++ g++ make git'
+programs="${PROGRAMS[manager].join(' ')}"
 umask 022
 cd / || exit
 
@@ -98,14 +120,16 @@ is_complete() {
 # The stand-ins outlast this script if the context changes.
 prepare() {
   mkdir -p $state /usr/local/bin
-  is_complete || touch $state/pending
   cat >$state/stand-in <<'END'
 #!/bin/sh
-[ ! -e ${SCRIPT} ] || /bin/sh ${SCRIPT} wait "\${0##*/}" </dev/null >&2 || exit
+if [ ! -x "/usr/bin/\${0##*/}" ] || [ -e ${STATE}/unfinished ]; then
+  [ ! -e ${SCRIPT} ] || /bin/sh ${SCRIPT} wait "\${0##*/}" </dev/null >&2 || exit
+fi
 exec "/usr/bin/\${0##*/}" "$@"
 END
   chmod 755 $state/stand-in
-  for program in $programs; do has "$program" || ln -sf $state/stand-in "/usr/local/bin/$program"; done
+  # A program that is installed now may be removed later, with the owner's packages.
+  for program in $programs; do [ -e "/usr/local/bin/$program" ] || ln -sf $state/stand-in "/usr/local/bin/$program"; done
   # Python runs this line when it starts. A stand-in for python3 would slow down and confuse every other use.
   if ! has venv && site=$(/usr/bin/python3 -Ic 'import site; print(site.getsitepackages()[0])'); then
     mkdir -p "$site"
@@ -126,44 +150,42 @@ install_tools() {
   exec 9>$state/lock
   flock 9
   if ! is_complete; then
-    rm -f $problem
     ${EXPORT_PROXY.replaceAll('\n', '\n    ')}
     if ! output=$(install_packages ${BUILD_PACKAGES[manager].join(' ')} 2>&1 9>&-); then
-      echo "$output" | tail -n 8 | sed -E 's|://[^/ ]*@|://|g' >$problem
+      echo "$output" | tail -n 8 | sed -E 's|://[^/ ]*@|://|g' >$problem.new
+      mv $problem.new $problem
       return
     fi
     sync -f /usr
   fi
-  # Shells and build systems remember where they found a program.
-  for program in $programs; do
-    if is_stand_in "$program"; then ln -sf "/usr/bin/$program" "/usr/local/bin/$program"; fi
-  done
-  rm -rf /usr/local/lib*/python3*/*-packages/${UNIT}.pth $state/apt $state/unfinished $state/pending $problem
+  rm -rf /usr/local/lib*/python3*/*-packages/${UNIT}.pth $state/apt $state/unfinished $problem
 }
 
-is_waiting() { [ -e $state/pending ] && [ ! -s $problem ]; }
+is_usable() { has "$1" && [ ! -e $state/unfinished ]; }
+last_failure() { stat --format=%y $problem 2>/dev/null; }
 
 wait_for() {
-  if [ -n "$DPKG_RUNNING_VERSION" ] || { has "$1" && [ ! -e $state/unfinished ]; }; then return; fi
-  ! is_waiting || echo "Waiting for $1, which is still being installed on $(uname -n)."
-  # This may be a script of the apply for which the timer waits.
-  [ "$(id -u)" != 0 ] || [ ! -w $state ] || install_tools
+  if [ -n "$DPKG_RUNNING_VERSION" ] || is_usable "$1"; then return; fi
+  echo "Installing $1 and the other build tools on $(uname -n). This happens only once."
+  earlier=$(last_failure)
+  # A script of an apply may run before the FIFO exists.
+  [ -p ${REQUESTS} ] || [ ! -w $state ] || install_tools
   left=${TIMEOUT_SECONDS}
-  while is_waiting && [ $((left -= 1)) -gt 0 ]; do sleep 1; done
+  while ! is_usable "$1" && [ "$(last_failure)" = "$earlier" ] && [ $((left -= 1)) -gt 0 ] && [ -p ${REQUESTS} ]; do
+    echo | dd of=${REQUESTS} oflag=nonblock conv=nocreat 2>/dev/null
+    sleep 1
+  done
   ! has "$1" || return 0
   echo "$1: command not found, because its installation failed on $(uname -n):"
-  cat $problem 2>/dev/null || echo 'It timed out.'
-  echo "  next: Check the machine's package mirror and free disk space. The installation is retried every ${RETRY_SECONDS / 60} minutes."
+  cat $problem 2>/dev/null || echo 'It did not finish. See "systemctl status ${UNIT}.*".'
+  echo "  next: Check the machine's package mirror and free disk space, and try again."
   exit 127
 }
 
 case $1 in
   prepare) set -e; prepare ;;
   wait) wait_for "$2" ;;
-  background)
-    [ -e $state/pending ] || ! is_complete || exit 0
-    # An apply's scripts would have to wait for the package manager. But one of them may be waiting for a tool.
-    flock --wait 120 /var/lib/muster/apply.lock true
+  install)
     install_tools
     [ ! -e $problem ] || cat $problem ;;
 esac`
