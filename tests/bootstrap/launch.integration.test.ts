@@ -29,6 +29,7 @@ import { createShellWorld, STAND_IN } from './shell-world.ts'
 
 const JOIN = "[muster]\ncluster = clu_1\ntoken = it's-secret\n"
 const AGENT = Buffer.from(STAND_IN)
+const HEAD = { context: 'muster/slurm-head', hasOverlay: true, hasUsers: true, home: 'server' } as const
 const ARCH = process.arch === 'arm64' ? 'arm64' : 'x64'
 /** More than the kernel buffers, so that a client that does not read keeps its download open. */
 const LARGE_BYTES = 16 * 1024 * 1024
@@ -61,7 +62,7 @@ async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = A
   onTestFinished(() => host.stop())
   const [origin = ''] = originsOf(host.addresses())
   const userData = async (addresses = host.addresses(), name = 'own-0') =>
-    (await server.userDataFor(name, new Secret(JOIN), addresses, true)).reveal()
+    (await server.userDataFor(name, new Secret(JOIN), addresses, { delaysSsh: true, role: HEAD })).reveal()
   const pathOf = (name: string) => `${server.pathOf(name)}/sha256/${sha256}`
   const open = () => connect(Number(new URL(origin).port), '127.0.0.1').on('error', () => undefined)
   return {

@@ -8,7 +8,7 @@ import { type InstanceRecord, machineNameOf, type Phase } from '../lifecycle/ins
 import { buildLaunchSpec } from '../provisioning/launch-spec.ts'
 import type { ReconcilerHooks } from '../reconciler/reconciler.ts'
 import { trackEvictions } from '../scaling/evicted-workers.ts'
-import { launchVolumes } from '../volumes/machine-volumes.ts'
+import { launchVolumes, machineStorage } from '../volumes/machine-volumes.ts'
 import type { AgentComponents, AgentDeps } from './agent-components.ts'
 
 /** Phases that a record enters when its machine has just consumed or freed quota. */
@@ -77,8 +77,9 @@ export function createReconcilerHooks(
         maxUserDataBytes: instanceCache.cloud.traits.maxUserDataBytes,
       }
       const deployment = deployments.all().get(record.cluster)
+      const home = deployment && machineStorage(volumes.records(), deployment, record).home
       return {
-        ...(await buildLaunchSpec(record, deployment, endpoint)),
+        ...(await buildLaunchSpec(record, deployment, endpoint, home)),
         ...(deployment && launchVolumes(volumes.records(), deployment, record)),
         ...(!settings.hasPublicMachines && { isPublic: false }),
         image: decision.image.id,

@@ -2,6 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
+import type { ServiceLaunch } from '@muster/contexts/bootstrap/launch-script.ts'
 import { renderLaunchScript } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_ERROR_BYTES, type PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
@@ -28,7 +29,7 @@ export interface BootstrapServer {
    * @param addresses - this agent's multiaddrs
    * @throws {CloudError} invalid - the VM agent is not available
    */
-  userDataFor(name: string, join: Secret, addresses: readonly string[], delaysSsh?: boolean): Promise<Secret>
+  userDataFor(name: string, join: Secret, addresses: readonly string[], service: ServiceLaunch): Promise<Secret>
   /** The response to a machine's latest download request. Undefined if it has sent none since this agent started. */
   downloadOf(name: string): Download['state'] | undefined
   /** Forgets the machines that are no longer booting or upgrading, and ends their downloads. */
@@ -137,7 +138,7 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
       admissions.set(socket, admit)
       server.emit('connection', socket)
     },
-    async userDataFor(name, join, addresses, delaysSsh = false) {
+    async userDataFor(name, join, addresses, service) {
       const { current, stored } = await deps.files()
       const pinned = (deps.pinnedFor?.(name) ?? []).filter(({ sha256 }) => stored.has(sha256))
       const files = current.map((file) => pinned.find(({ arch }) => arch === file.arch) ?? file)
@@ -147,7 +148,7 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
         sources: originsOf(addresses),
         path: pathOf(name),
         files,
-        delaysSsh,
+        ...service,
         timeoutFactor: deps.clock.timeoutFactor,
       })
     },

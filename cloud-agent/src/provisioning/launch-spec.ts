@@ -3,6 +3,7 @@ import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { openDefinition, ownerPinOf } from '@muster/mesh/trust/definition.ts'
+import type { MachineHome } from '@muster/protocol/wire/clusters/home.ts'
 import { PUBLIC_MESH_PORT } from '@muster/protocol/wire/clusters/network.ts'
 import type { BootstrapServer } from '../bootstrap/bootstrap-server.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
@@ -28,8 +29,10 @@ export type LaunchDeployment = Pick<
 
 /**
  * Builds the launch spec for a record and issues its join token. The user-data contains only the `[muster]` section
- * and the bootstrap that installs the VM agent. The machine fetches everything else after joining.
+ * and the bootstrap that installs the VM agent and the packages of a built-in role.
+ * The machine fetches everything else after joining.
  *
+ * @param home - how the machine will get the cluster's home
  * @throws {CloudError} not-admitted - the cluster cannot admit machines right now; unavailable, invalid - the machine
  * would be unable to join
  */
@@ -37,6 +40,7 @@ export async function buildLaunchSpec(
   record: InstanceRecord,
   deployment: LaunchDeployment | undefined,
   endpoint: JoinEndpoint | undefined,
+  home?: MachineHome,
 ): Promise<LaunchSpec> {
   const machines = deployment === undefined ? undefined : machinesHere(deployment, record.slot.service)
   const issuer = endpoint?.node.issuer()
@@ -62,7 +66,13 @@ export async function buildLaunchSpec(
   const join = renderAdmission({ cluster: record.cluster, owner, issuer: node.mesh.self, addresses, token, port })
   // Clients reconnect to a replaced head at once, often at the same address.
   const delaysSsh = deployment.roster !== undefined && (service?.access === 'public' || service?.demand !== undefined)
-  const userData = (await bootstrap?.userDataFor(record.name, join, addresses, delaysSsh)) ?? join
+  const role = {
+    context: service?.context,
+    hasOverlay: deployment.network !== undefined,
+    hasUsers: deployment.roster !== undefined,
+    home: home?.type,
+  }
+  const userData = (await bootstrap?.userDataFor(record.name, join, addresses, { delaysSsh, role })) ?? join
   const bytes = Buffer.byteLength(userData.reveal())
   if (bytes > maxUserDataBytes) {
     throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {

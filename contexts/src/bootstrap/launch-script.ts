@@ -2,12 +2,21 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { type Stretchable, stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { JOIN_FILE } from '../join/join-section.ts'
 import { folderOf, LAUNCH_FILE, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
+import type { MachineRole } from './preinstall.ts'
+import { renderPreinstall } from './preinstall.ts'
 import { IS_PRESENT, type PinnedFile, renderProgram } from './program.ts'
 import { RUN_DIRECTLY, writeLines, writeProgram } from './script.ts'
 import { quoteShell } from './shell-quote.ts'
 
+/** What differs between the launch scripts of a cluster's services. */
+export interface ServiceLaunch {
+  /** Whether ssh clients expect a host key that the machine gets only with its setup. */
+  readonly delaysSsh: boolean
+  readonly role: MachineRole
+}
+
 /** Input for `renderLaunchScript`. */
-export interface LaunchScriptInput extends Stretchable {
+export interface LaunchScriptInput extends Stretchable, ServiceLaunch {
   /** The instance's name, which is unique to this launch. */
   readonly name: string
   /** The `[muster]` section. */
@@ -18,8 +27,6 @@ export interface LaunchScriptInput extends Stretchable {
   readonly path: string
   /** The agent for each architecture. */
   readonly files: readonly PinnedFile[]
-  /** Whether ssh clients expect a host key that the machine gets only with its setup. @default false */
-  readonly delaysSsh?: boolean
 }
 
 /**
@@ -61,7 +68,7 @@ function stretchTimeouts(input: Stretchable): string {
  * settings and, unless the image has the agent, starts the bootstrap. It is safe to run at every boot.
  */
 export function renderLaunchScript(input: LaunchScriptInput): Secret {
-  const { name, join, sources, path, files, delaysSsh } = input
+  const { name, join, sources, path, files, delaysSsh, role } = input
   const program = renderProgram({ sources, files, server: { kind: 'cloud-agent', path } })
   // No line may start with the section's header, or the agent would also read this text as a context.
   return new Secret(`${BOOTHOOK}#!/bin/sh
@@ -77,12 +84,12 @@ if ! grep -qsxF ${quoteShell(name)} "$root${LAUNCH_FILE}"; then
   sync "$root${JOIN_FILE}.new"
   mv -f "$root${JOIN_FILE}.new" "$root${JOIN_FILE}"
   echo ${quoteShell(name)} >"$root${LAUNCH_FILE}"
-${stretchTimeouts(input)}${delaysSsh === true ? delaySsh(input) : ''}fi
+${stretchTimeouts(input)}${delaysSsh ? delaySsh(input) : ''}fi
 ${IS_PRESENT}
 if present; then exit 0; fi
 ${writeProgram(program)}
 if [ -z "$root" ] && [ -d /run/systemd/system ]; then
-  umask 022
+${renderPreinstall(role)}  umask 022
   ${writeLines(UNIT_TEXT, `/run/systemd/system/${UNIT_NAME}`)}
   systemctl start --no-block ${UNIT_NAME}
 else

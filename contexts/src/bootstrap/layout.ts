@@ -41,3 +41,6 @@ export const SSH_DELAY_UNIT = 'muster-ssh-delay'
 
 /** Names the launch whose join settings were written, so that a reboot does not undo later changes to them. */
 export const LAUNCH_FILE = '/etc/muster/launch'
+
+/** The script that installs a role's packages before the first apply. It is locked while it runs. */
+export const PREINSTALL_FILE = '/run/muster-preinstall.sh'

@@ -29,7 +29,7 @@ import {
 } from './package-manager.ts'
 import { findRoots, NEVER_REMOVED, removePackages } from './remove.ts'
 import { inspectRepository } from './repository.ts'
-import { waitForCloudInit, waitForLocks } from './wait.ts'
+import { waitForCloudInit, waitForLocks, waitForPreinstall } from './wait.ts'
 
 /** The packages and repositories of one apply. Unlike other resources, they depend on the rest of the plan. */
 export interface Software {
@@ -80,7 +80,10 @@ export function createSoftware(
 
   async function waitUntilIdle(machine: TargetMachine): Promise<PackageFailure | undefined> {
     if (!canChange(machine)) return undefined
-    if (!hasWaited) await waitForCloudInit(machine)
+    if (!hasWaited) {
+      await waitForCloudInit(machine)
+      await waitForPreinstall(machine)
+    }
     hasWaited = true
     return waitForLocks(machine)
   }

@@ -1,4 +1,5 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
+import { PREINSTALL_FILE } from '@muster/contexts/bootstrap/layout.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { throwIfStopped } from '../apply-error.ts'
@@ -62,6 +63,23 @@ async function isCalledByCloudInit(): Promise<boolean> {
     if (argv.slice(0, 2).some((argument) => /(^|\/)muster-agent$/.test(argument))) return true
   }
   return false
+}
+
+/**
+ * Waits for the packages that the launch script installs, whatever the result. If that installation has not started,
+ * it never will.
+ */
+export async function waitForPreinstall({ tree, setting, report }: PackageHost): Promise<void> {
+  if ((await tree.entry(PREINSTALL_FILE)) === undefined) return
+  report("installing the packages of this machine's role")
+  await runProgram({
+    argv: ['flock', PREINSTALL_FILE, 'rm', '-f', PREINSTALL_FILE],
+    env: { PATH: setting.path },
+    clock: setting.clock,
+    timeoutMs: MAX_WAIT_MS,
+    signal: setting.signal,
+  })
+  throwIfStopped(setting.signal)
 }
 
 /** Waits until no other program has locked the package database. @returns a failure if one still has at the timeout */
