@@ -460,6 +460,7 @@ function openAssignments(
     changeNotifier,
     state: reconciler.state,
     deploymentOf: (cluster) => deployments.all().get(cluster),
+    isWaiting: scaling.earlyWorkers.isWaiting,
     instanceOf: instanceCache.instance,
     volumes,
     forwarding,

@@ -56,6 +56,8 @@ export interface AssignmentsDeps {
   readonly volumes: Pick<VolumeController, 'records' | 'confirmFormatted' | 'confirmReleased'>
   state(): Pick<AgentState, 'records'>
   deploymentOf(cluster: string): Deployment | undefined
+  /** Whether a machine has to wait for its first assignment. */
+  isWaiting(record: InstanceRecord): boolean
   /** An instance as the cloud last reported it. */
   instanceOf(id: string): Pick<Instance, 'addresses'> | undefined
   /** Present if machines with public access are reached through this host. */
@@ -136,14 +138,18 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return withRequeueTime(draining, record.since, drainTimeoutMs(record, service))
   }
 
+  const isWithheld = ({ isDraining, ending }: Assignment, deployment: Deployment, record: InstanceRecord) => {
+    if (deps.isWaiting(record)) return true
+    // Without its volumes, a machine would start its services on its own disk.
+    return !isDraining && ending?.cancelsJobs !== true && !cachedAssignmentOf(deployment, record).isComplete
+  }
+
   /** Returns the update to send to a machine, or undefined while the machine is up to date. */
   const updatesOf = (cluster: string, peer: PeerId, request: AssignmentRequest): AssignmentResponse | undefined => {
     const assignment = assignmentOf(cluster, peer)
     const [record, deployment] = [recordOf(cluster, peer), deps.deploymentOf(cluster)]
     if (assignment === undefined || record === undefined || deployment === undefined) return undefined
-    // Without its volumes, a machine would start its services on its own disk.
-    const isWorkExpected = !assignment.isDraining && assignment.ending?.cancelsJobs !== true
-    if (isWorkExpected && !cachedAssignmentOf(deployment, record).isComplete) return undefined
+    if (isWithheld(assignment, deployment, record)) return undefined
     const moveStatus = request.moveStatus === undefined ? undefined : deps.moveResponseFor(record, deployment)
     const instance = record.instance === undefined ? undefined : deps.instanceOf(record.instance)
     const forwarded = deployment.network && deps.forwarding?.endpointOf(record)

@@ -68,7 +68,7 @@ export interface StatusSources {
   readonly events: Pick<EventLog, 'pending'>
   readonly keyrings: Pick<OwnerKeyrings, 'latestVersions'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
-  readonly scaling: Pick<ScalingTargets, 'of' | 'workers'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'workers' | 'earlyWorkers'>
   deployments(): ReadonlyMap<string, Deployment>
   /** The deployment that the coordinator has requested, if any. */
   upload(): DeploymentRequest | undefined
@@ -245,6 +245,7 @@ export function buildClusterReport(
       const service = services.find(({ name }) => name === record.slot.service)
       return service && planRepair(record, service, problem, now)
     },
+    isEarly: (record) => scaling.earlyWorkers.isExtra(record, revision),
     awakeOf: (record) => sources.sleep?.awakeOf(record),
     bastionOf: (record) => sources.bastion?.routeOf(record),
     forwardedOf: (record) =>

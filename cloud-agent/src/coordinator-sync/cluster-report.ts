@@ -32,6 +32,7 @@ export interface MachineLookups {
   upkeepOf?(record: InstanceRecord): MachineReport['upkeep']
   occupancyOf?(record: InstanceRecord): MachineReport['occupancy']
   repairOf?(record: InstanceRecord, conditions: readonly Condition[]): MachineReport['repair']
+  isEarly?(record: InstanceRecord): boolean
   awakeOf?(record: InstanceRecord): MachineReport['awake']
   bastionOf?(record: InstanceRecord): MachineReport['bastion']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
@@ -80,6 +81,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     phase: phase === 'gone' ? 'deleting' : phase,
     ...(maintenance === undefined ? {} : { maintenance }),
     ...(hasData(record) ? { hasData: true } : {}),
+    ...(lookups.isEarly?.(record) === true ? { isEarly: true } : {}),
     ...(record.isOutdated ? { isOutdated: true } : {}),
     ...(condition === undefined ? {} : { condition: conditionReport(condition) }),
     since: isoTime(since),

@@ -94,6 +94,8 @@ export interface DesiredInstances {
   readonly controls?: MachineControls
   /** The singletons of a terminating cluster whose dependents may still be running in other clouds. */
   readonly neededElsewhere?: ReadonlySet<string>
+  /** The service that may have one machine before its dependencies are ready; see `syncEarlyWorker`. */
+  readonly earlyService?: string | undefined
   /** Whether the cluster is being removed from this cloud. */
   readonly isTerminating?: boolean
   /** Whether the cluster's budget or the cloud owner's spending limit is used up, which forces the workers' drains. */
@@ -193,7 +195,9 @@ function diffService(
   const headroom = launchHeadroom(service, serviceRecords, active.length)
   const areDependenciesReady = service.dependsOn.every(inputs.isReady)
   const mayStart = areDependenciesReady && !(service.isSingleton && inputs.hasOrphans)
-  const toLaunch = mayStart ? Math.min(shortfall - resumed.length, headroom) : 0
+  const isEarly = desired.earlyService === service.service
+  const earlyCount = isEarly && serviceRecords.length === 0 ? 1 : 0
+  const toLaunch = Math.min(shortfall - resumed.length, headroom, mayStart ? Number.POSITIVE_INFINITY : earlyCount)
   const slots = freeSlots(
     service,
     serviceRecords.filter(occupiesSlot),
@@ -208,7 +212,8 @@ function diffService(
         (record) => isReplacedByOwner(record) || !mayBeBusy(desired, service, record),
       )
   // Cancel pending workers if a dependency has become unready since their records were added.
-  const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
+  const premature =
+    areDependenciesReady || service.isFixed || isEarly ? [] : current.filter(({ phase }) => phase === 'pending')
   // A confirmation lasts for one revision, so it cannot wait for the end of a pause.
   const mayReplace = (record: InstanceRecord) => isDeletionConfirmed(desired, record) || !inputs.isSuspended(service)
   const toScaleDown = [...new Set([...surplus, ...premature])]

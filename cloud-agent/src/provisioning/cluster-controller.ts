@@ -30,6 +30,7 @@ import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { type ScalingTargets, scaleDesiredState } from '../scaling/scaling-targets.ts'
 import { scaleVacuumServices } from '../scaling/vacuum-controller.ts'
 import type { MachineVersions } from '../upkeep/machine-versions.ts'
+import { syncEarlyWorker } from './early-worker-controller.ts'
 import type { RemoteDependents } from './remote-dependents.ts'
 import type { RemoteReadinessPoller } from './remote-readiness-poller.ts'
 
@@ -48,7 +49,7 @@ export interface ClusterControllerDeps {
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
-  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests' | 'workers'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests' | 'workers' | 'earlyWorkers'>
   readonly remoteReadinessPoller: Pick<RemoteReadinessPoller, 'readyCount'>
   readonly remoteDependents: Pick<RemoteDependents, 'neededElsewhere'>
   readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
@@ -124,6 +125,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       deps.remoteReadinessPoller.readyCount(cluster, service, cloud),
     )
     if (!isTerminating) scaleVacuumServices(deployment, deps)
+    const earlyService = syncEarlyWorker({ deployment, desired, readiness }, deps)
     const followsQueue = !isTerminating && isAutoscaled(deployment)
     const targets = followsQueue ? deps.scaling.of(cluster) : undefined
     const scaledState = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
@@ -139,16 +141,18 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         // They are added after scaling, because only the owner's cordons may raise a count.
         cordoned: scaledState.cordoned.union(findRebootingWorkers(cluster)),
         neededElsewhere,
+        earlyService,
         isOverSpendingLimit: deps.budgets.isSpent(deployment),
         autoscaling: followsQueue ? { hasTargets: targets !== undefined } : undefined,
       },
       readiness,
     })
     if (!isTerminating) reportBlockedServices(deployment, readiness)
-    if (!isTerminating) watchWorkers(deployment, readiness)
+    // A worker whose assignment is withheld is excused like one whose head is down.
+    if (!isTerminating) watchWorkers(deployment, (service) => earlyService === undefined && readiness.isReady(service))
   }
 
-  const watchWorkers = (deployment: Deployment, { isReady }: ClusterReadiness) => {
+  const watchWorkers = (deployment: Deployment, isReady: ClusterReadiness['isReady']) => {
     const { cluster } = deployment
     const [state, now] = [reconciler.state(), clock.now()]
     const { events, hasChanged } = deps.scaling.workers.observe({

@@ -314,7 +314,9 @@ function stateOf(
   )
   const unusable = serviceRecords.filter(targets.workers.isUnusable).map(slotNumberOf)
   if (unusable.length > 0) state.unusable = unusable
-  const installing = serviceRecords.filter(targets.workers.isInstalling).map(slotNumberOf)
+  const installing = serviceRecords
+    .filter((record) => targets.workers.isInstalling(record) || targets.earlyWorkers.isWaiting(record))
+    .map(slotNumberOf)
   if (installing.length > 0) state.installing = installing
   if (price !== undefined) state.price = price.amount
   if (catalogFlavor !== undefined) Object.assign(state, sizeOf(catalogFlavor))

@@ -15,6 +15,7 @@ import type { Journal } from '../journal/journal.ts'
 import type { DesiredInstances } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 import { type DeletedMachineAddresses, openDeletedMachineAddresses } from './deleted-machine-addresses.ts'
+import { type EarlyWorkers, openEarlyWorkers } from './early-workers.ts'
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
 import { type MoveRequests, openMoveRequests } from './move-requests.ts'
@@ -59,6 +60,7 @@ export interface ScalingTargets {
   readonly deletedMachineAddresses: DeletedMachineAddresses
   readonly moveRequests: MoveRequests
   readonly workers: WorkerWatch
+  readonly earlyWorkers: EarlyWorkers
 }
 
 const TARGETS = defineEntries('scaling', StoredTargetsSchema)
@@ -73,12 +75,14 @@ export function openScalingTargets(
   const deletedMachineAddresses = openDeletedMachineAddresses(journal)
   const moveRequests = openMoveRequests(journal)
   const workers = openWorkerWatch(journal)
+  const earlyWorkers = openEarlyWorkers(journal)
   for (const [cluster, stored] of TARGETS.all(journal)) byCluster.set(cluster, stored)
   return {
     fizzles,
     deletedMachineAddresses,
     moveRequests,
     workers,
+    earlyWorkers,
     of: (cluster) => byCluster.get(cluster),
     apply(cluster, receivedTargets) {
       const before = byCluster.get(cluster)
@@ -120,6 +124,7 @@ export function openScalingTargets(
     },
     forget(cluster) {
       workers.forget(cluster)
+      earlyWorkers.forget(cluster)
       fizzles.forget(cluster)
       deletedMachineAddresses.forget(cluster)
       moveRequests.forget(cluster)

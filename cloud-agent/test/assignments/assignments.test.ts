@@ -21,6 +21,7 @@ const recordOf = (service: string, peer: string) => sampleRecord({ slot: { servi
 
 let records: ReadonlyMap<string, InstanceRecord>
 let drained: string[]
+let waitingPeer: string | undefined
 let moveStatus: MoveStatus | undefined
 const evictions: unknown[] = []
 const entries = new Map<string, unknown>()
@@ -32,6 +33,7 @@ const noVolumes = new Map()
 const create = (deployed = deployment) =>
   createAssignments({
     instanceOf: () => undefined,
+    isWaiting: ({ peer }) => peer === waitingPeer,
     volumes: { records: () => noVolumes, confirmFormatted: () => undefined, confirmReleased: () => undefined },
     journal: { getEntry: (name) => entries.get(name), entryKeys: () => [...entries.keys()], setEntry, deleteEntry },
     clock,
@@ -49,6 +51,7 @@ let assignments: ReturnType<typeof create>
 beforeEach(() => {
   setRecords(recordOf('head', 'peer-1'), recordOf('worker', 'peer-2'))
   drained = []
+  waitingPeer = undefined
   moveStatus = undefined
   entries.clear()
   assignments = create()
@@ -99,6 +102,18 @@ test('a request that arrives before the machine is recorded gets its response as
   await clock.advance(1000)
   setRecords(recordOf('worker', 'peer-3'))
   expect((await early).context?.name).toBe('worker')
+})
+
+test('an early worker gets nothing while it waits, and its assignment the moment that ends', async () => {
+  waitingPeer = 'peer-2'
+  const responses: AssignmentResponse[] = []
+  const poll = fetchAssignment('peer-2', { waitMs: 50_000 }).then((response) => responses.push(response))
+  await clock.advance(20_000)
+  expect(responses).toEqual([])
+  waitingPeer = undefined
+  changeNotifier.notify()
+  await poll
+  expect(responses).toMatchObject([{ context: { name: 'worker' } }])
 })
 
 test('a long poll returns when something changes, such as the start of a drain', async () => {

@@ -2,11 +2,19 @@ import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { resolveCloud } from '../definition/definition-clouds.ts'
+import { isSameServiceAndCloud } from '../definition/slots.ts'
 import { isStateful } from '../definition/stateful.ts'
 import { checkQuotas } from './check-quotas.ts'
 import { toResolvedImage } from './choose-image.ts'
 import { type DeploymentStep, deploymentSteps } from './deployment-steps.ts'
-import { type CatalogResult, type DeploymentPlan, type PlanOptions, planDeployment } from './plan-deployment.ts'
+import { chooseEarlyWorker, formatEarlyWorker } from './early-worker.ts'
+import {
+  type CatalogResult,
+  type DeploymentPlan,
+  hasCapacity,
+  type PlanOptions,
+  planDeployment,
+} from './plan-deployment.ts'
 import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, openPortsHint, planGateway } from './plan-gateways.ts'
 import { type HomeInputs, planHome } from './plan-home.ts'
 import type { PlanProblem } from './plan-problem.ts'
@@ -50,7 +58,10 @@ export function planCluster(inputs: ClusterInputs): ClusterPlan {
   const placed = planDeployment(definition, catalogs, { ...inputs, volumes })
   const machines = deployedMachines(placed)
   const steps = deploymentSteps(running, { definition, machines }, reports)
-  const plan = withRunningWorkers(placed, definition, { steps, catalogs })
+  const plan = withRunningWorkers(running === undefined ? withEarlyWorker(placed, definition) : placed, definition, {
+    steps,
+    catalogs,
+  })
   const gateways = [...inputs.surveys.map(planGateway), ...reportedGateways(inputs)]
   const driverOf = (cloud: ClusterCloud) =>
     surveys.get(cloud.name)?.driver ?? resolveCloud(cloud, clouds)?.report?.driver
@@ -73,6 +84,19 @@ export function planCluster(inputs: ClusterInputs): ClusterPlan {
     .map(({ name }) => name)
   const costs = totalCosts({ definition, plan, steps, catalogs, running, gateways, gatewayClouds, freeClouds })
   return { plan: { ...plan, problems }, machines, steps, gateways, costs }
+}
+
+/** Names the worker that a new cluster gets besides its planned machines. */
+function withEarlyWorker(plan: DeploymentPlan, definition: ClusterDefinition): DeploymentPlan {
+  const early = chooseEarlyWorker(definition, plan.machines)
+  if (early?.isExtra !== true) return plan
+  const { quota = {} } = plan.quotas.find(({ cloud }) => cloud === early.cloud) ?? {}
+  const machines = plan.machines.map((one) =>
+    isSameServiceAndCloud(one, early) && one.flavor !== undefined && hasCapacity(quota, one.flavor)
+      ? { ...one, reason: [one.reason ?? [], formatEarlyWorker(early)].flat().join('; ') }
+      : one,
+  )
+  return { ...plan, machines }
 }
 
 /** The account's gateways that the cluster needs, as far as only the coordinator knows them. */

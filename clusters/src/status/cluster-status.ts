@@ -9,6 +9,7 @@ import {
   type DeployedCloud,
   type Deployment,
   MAX_REPORTED_MACHINES,
+  type MachineReport,
 } from '@muster/protocol/wire/clusters/deployments.ts'
 import type {
   CloudCondition,
@@ -60,7 +61,7 @@ type DeploymentFacts = Pick<
 
 type Time = Pick<StatusInput, 'now' | 'timeoutFactor'>
 
-type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook' | 'isPoweringOff'>
+type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook' | 'isPoweringOff'> & Pick<MachineReport, 'isEarly'>
 
 /** One thing that affects the cluster. Its state is what it makes of the cluster. */
 interface Finding extends Status {
@@ -128,7 +129,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
     ...withoutUndefined({ end: endOf(input), awake }),
     services,
     machines: withCurrentWork(
-      machines.map(({ outlook: _outlook, isPoweringOff: _isPoweringOff, ...machine }) => machine),
+      machines.map(({ outlook: _outlook, isPoweringOff: _isPoweringOff, isEarly: _isEarly, ...machine }) => machine),
       input.definition.services,
       input.deployment?.state === 'ended' ? [] : (input.deployment?.clouds ?? []),
     ),
@@ -156,11 +157,11 @@ function assessMachines(input: StatusInput, steps: NextSteps): readonly Assessed
   const launched =
     deployment?.clouds.flatMap((cloud) =>
       cloud.machines.map((machine): AssessedMachine => {
-        const { name, service, slot, generation, addresses, peer } = machine
+        const { name, service, slot, generation, addresses, peer, isEarly } = machine
         const defined = deployment.state === 'running' ? services.get(service) : undefined
         return {
           ...{ name, service, cloud: cloud.name, slot, generation, addresses, isManual: false },
-          ...withoutUndefined({ peer, version: machine.upkeep?.version, details: machine.details }),
+          ...withoutUndefined({ peer, isEarly, version: machine.upkeep?.version, details: machine.details }),
           ...assessMachine(machine, { service: defined, cloud, deployment, steps, now, timeoutFactor }),
         }
       }),
@@ -476,7 +477,8 @@ function offlineFinding(cloud: DeployedCloud, deployment: DeploymentFacts, facts
 function machineFindings(facts: Facts): readonly Finding[] {
   const { definition, deployment, machines, steps } = facts
   const clouds = new Map(activeClouds(facts).map((cloud) => [cloud.name, cloud]))
-  const relevant = machines.filter(({ state, outlook, nextSteps, isManual, cloud, peer }) => {
+  const relevant = machines.filter(({ state, outlook, nextSteps, isManual, isEarly, cloud, peer }) => {
+    if (isEarly === true && state === 'starting') return false
     // A machine that is stopped with nothing for its owner to do is not needed now, unless it cannot start.
     if (state === 'ready' || (state === 'stopped' && outlook !== 'fault' && nextSteps.length === 0)) return false
     // An offline cloud has its own finding, and a deployment does not wait for manual machines to join.

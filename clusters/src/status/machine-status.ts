@@ -274,6 +274,8 @@ function assessContext(machine: MachineReport, { service, cloud, steps }: Machin
   const pinned = context && `${context.name}@${context.version}`
   const isCurrent = [context?.name, pinned].includes(desired) && !isOutdated
   const slot = { ...machine, cloud: cloud.name }
+  if (machine.isEarly === true && context === undefined)
+    return assess('starting', 'progress', 'waiting for the head', changedAt)
   if (!isCurrent || context?.state === 'applying') {
     const reason = isCurrent ? `applying context ${name}` : `waiting for context ${desired}`
     return assess(

@@ -66,6 +66,21 @@ function draft(surveys: readonly CloudSurvey[], worker: Partial<ClusterService> 
   return draftDeployment(undefined, { name: 'lab', definition, local: { surveys, builtIn } }, { now: 0 })
 }
 
+test("the plan of a new queue names one early worker: the cheapest type, in the head's cloud", async () => {
+  const services = [
+    { ...HEAD, demand: { source: 'slurm' } } as const,
+    WORKER,
+    { ...WORKER, name: 'tiny', flavor: { cpus: 1 } },
+  ]
+  const definition = { services, clouds: [{ name: 'a' }, { name: 'b' }] }
+  const local = { surveys: [survey('a', 10), survey('b', 10)] }
+  const { plan } = await draftDeployment(undefined, { name: 'lab', definition, local }, { now: 0 })
+  const early = plan.machines.filter(({ reason }) =>
+    reason?.includes('starts with the head, and is deleted after 5 min'),
+  )
+  expect(early).toMatchObject([{ service: 'tiny', cloud: 'a' }])
+})
+
 describe('the price', () => {
   test('includes the gateway, its address and all volumes, and at most all workers', async () => {
     const { costs, plan } = await draft([survey('a', 10)])

@@ -80,6 +80,14 @@ test('a cluster is ready when all desired machines are', () => {
   })
 })
 
+test('nobody waits for the early worker, unlike for any other', () => {
+  const statusWith = (isEarly: boolean) =>
+    statusOf([head(), machine('worker', 0), worker({ ...having('context-outdated'), isEarly })])
+  expect(statusWith(false).isSettled).toBe(false)
+  expect(statusWith(true)).toMatchObject({ state: 'ready', isSettled: true })
+  expect(statusWith(true).machines.at(-1)).toMatchObject({ state: 'starting', reason: 'waiting for the head' })
+})
+
 test('a machine without a context is not ready before its setup is applied', () => {
   const stateOf = (fields: Partial<MachineReport>) =>
     statusOf([head(), machine('worker', 0), worker(fields)]).machines.at(-1)?.state

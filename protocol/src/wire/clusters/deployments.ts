@@ -230,6 +230,8 @@ export const MachineReport = Type.Object({
   hasData: Type.Optional(Type.Boolean()),
   /** True if it keeps an old flavor, image or access, because nobody has confirmed the deletion of its data. */
   isOutdated: Type.Optional(Type.Boolean()),
+  /** True for a worker that was launched beside the head, before any job needed it. Nobody waits for it to start. */
+  isEarly: Type.Optional(Type.Boolean()),
   condition: Type.Optional(MachineCondition),
   since: Timestamp,
   /** The cloud's instance id. */
