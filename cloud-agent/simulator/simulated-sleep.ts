@@ -16,6 +16,9 @@ export class SimulatedSleep {
   acceptsSsh = true
   isUpgrading = false
   hasOtherMachines = (): boolean => false
+  /** Whether logins announce a job. */
+  hasJob = false
+  earlyWorkerRequests = 0
   #wasUsed = false
   #agent: { readonly crashes: number; readonly sleep: ClusterSleep } | undefined
   #deployment: Deployment
@@ -60,6 +63,7 @@ export class SimulatedSleep {
           this.#wasUsed = false
           return wasUsed
         },
+        wasJobAnnounced: async () => this.hasJob,
         set: async (gate) => {
           this.gate = gate
         },
@@ -75,6 +79,9 @@ export class SimulatedSleep {
         return world.isMember(record) ? { isReady: this.isReady, ...(use && { use }) } : undefined
       },
       refresh: async ({ name }) => world.update({ record: name, event: { type: 'unlisted' } }),
+      requestEarlyWorker: () => {
+        this.earlyWorkerRequests += 1
+      },
       dispatch: (update) => world.update(update),
       report: (text) => void this.events.push(text),
     })

@@ -85,9 +85,9 @@ test('a kept connection ends with its key, and its end does not wake the cluster
 test('ten logins wait for a sleeping head at its new address, and nothing else wakes it', {
   tags: ['namespaces', 'sshd', 'socat', 'ps'],
 }, () => {
-  const [gate, used, routes] = ['gate.lab', 'used.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
+  const [gate, used, job, routes] = ['gate.lab', 'used.lab', 'job.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
   const script = `${GATEWAY}
-    install -m 666 /dev/null ${used}; touch -d @1 ${used}
+    install -m 666 /dev/null ${used}; touch -d @1 ${used}; cp -p ${used} ${job}
     echo asleep lab is asleep. >${gate}
     echo head-0.lab 192.0.2.1 >${routes}
     hop head-0.other || true
@@ -99,7 +99,8 @@ test('ten logins wait for a sleeping head at its new address, and nothing else w
     echo head-0.lab 127.0.0.1 >${routes}; rm ${gate}
     wait $logins; grep -c hello echoed
     echo refused No capacity. >${gate}
-    hop head-0.lab 2>&1`
+    stat -c %Y ${job}
+    (export MUSTER_JOB_FOLLOWS=1; hop -oSendEnv=MUSTER_JOB_FOLLOWS head-0.lab 2>&1) || find ${job} -mmin -5`
   const { stdout, stderr } = spawnSync('unshare', [...ISOLATED, 'sh', '-ec', script], {
     encoding: 'utf8',
     timeout: 120_000,
@@ -108,7 +109,9 @@ test('ten logins wait for a sleeping head at its new address, and nothing else w
   expect(stdout.trim().split('\n'), stderr).toEqual([
     ...['muster-bastion: lab is asleep.', '1'],
     ...['lab was asleep and is waking up. This can take a few minutes.', used, '10'],
+    '1',
     'muster-bastion: No capacity.',
+    job,
   ])
 })
 

@@ -4,6 +4,7 @@ import { type Stretchable, stretched } from '@muster/protocol/time/timeout-facto
 import {
   BASTION_USER,
   type BastionRoute,
+  JOB_VARIABLE,
   NO_WAKE_VARIABLE,
   WAKE_TIMEOUT_SECONDS,
 } from '@muster/protocol/wire/clusters/bastion.ts'
@@ -42,6 +43,7 @@ const BASTION_SETTINGS = [
   // Nothing else is sent while a login waits for its cluster to wake.
   'ServerAliveInterval 30',
   `SendEnv ${NO_WAKE_VARIABLE}`,
+  `SendEnv ${JOB_VARIABLE}`,
 ]
 
 /** What an ssh client needs to know about a cluster. */

@@ -1,5 +1,6 @@
 import {
   BASTION_USER,
+  JOB_VARIABLE,
   NO_WAKE_VARIABLE,
   RESTART_NOTICE,
   WAKE_NOTICE,
@@ -37,7 +38,7 @@ export const BASTION_SSHD_SETTINGS = `Match User ${BASTION_USER}
   # sshd would not read a file that belongs to the agent's user.
   AuthorizedKeysCommand /bin/sh ${KEYS_SCRIPT}
   AuthorizedKeysCommandUser ${BASTION_USER}
-  AcceptEnv LANG ${NO_WAKE_VARIABLE}
+  AcceptEnv LANG ${NO_WAKE_VARIABLE} ${JOB_VARIABLE}
   DisableForwarding yes
   PermitTunnel no
   PermitTTY no
@@ -98,7 +99,11 @@ done
 
 cluster=\${target#*.} passive=\${${NO_WAKE_VARIABLE}:-} waited=0
 gate=${BASTION_FOLDER}/gate.$cluster
-report_use() { [ -n "$passive" ] || touch -c "${BASTION_FOLDER}/used.$cluster" 2>/dev/null; }
+report_use() {
+  [ -z "$passive" ] || return 0
+  [ -z "\${${JOB_VARIABLE}:-}" ] || touch -c "${BASTION_FOLDER}/job.$cluster" 2>/dev/null
+  touch -c "${BASTION_FOLDER}/used.$cluster" 2>/dev/null
+}
 pause() {
   [ $waited != 0 ] || { echo "$cluster $1" >&2; log info "waiting for $cluster"; }
   waited=$((waited + 1))

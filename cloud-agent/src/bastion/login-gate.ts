@@ -17,6 +17,8 @@ export interface ClosedGate {
 export interface LoginGate {
   /** Whether a login has begun, waited or ended since the previous call. */
   wasUsed(): Promise<boolean>
+  /** The same for logins that are about to submit a job. They touch `job.CLUSTER` first. */
+  wasJobAnnounced(): Promise<boolean>
   /** Undefined opens it. Repeated calls show waiting logins that the agent is running. */
   set(gate: ClosedGate | undefined): Promise<void>
 }
@@ -28,20 +30,11 @@ export function createLoginGate(
   label: string,
   beforeOpen: () => Promise<void>,
 ): LoginGate {
-  const [usedFile, gateFile] = [join(folder, `used.${label}`), join(folder, `gate.${label}`)]
-  let usedAt: number | undefined
+  const gateFile = join(folder, `gate.${label}`)
   let written: string | undefined
   return {
-    async wasUsed() {
-      const before = usedAt
-      if (before === undefined) {
-        await writeFile(usedFile, '', { flag: 'a' })
-        // Only the agent and the bastion's account can enter the folder.
-        await chmod(usedFile, 0o666)
-      }
-      usedAt = (await stat(usedFile)).mtimeMs
-      return before !== undefined && usedAt !== before
-    },
+    wasUsed: watchTouches(join(folder, `used.${label}`)),
+    wasJobAnnounced: watchTouches(join(folder, `job.${label}`)),
     async set(gate) {
       const text = gate === undefined ? '' : `${gate.state} ${printable(gate.message)}\n`
       if (text === written) {
@@ -51,5 +44,20 @@ export function createLoginGate(
       else await replacePublicFile(gateFile, text)
       written = text
     },
+  }
+}
+
+/** @returns a function that finds out whether the file was touched since its previous call */
+function watchTouches(file: string): () => Promise<boolean> {
+  let touchedAt: number | undefined
+  return async () => {
+    const before = touchedAt
+    if (before === undefined) {
+      await writeFile(file, '', { flag: 'a' })
+      // Only the agent and the bastion's account can enter the folder.
+      await chmod(file, 0o666)
+    }
+    touchedAt = (await stat(file)).mtimeMs
+    return before !== undefined && touchedAt !== before
   }
 }

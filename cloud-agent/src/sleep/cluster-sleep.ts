@@ -34,6 +34,8 @@ export interface ClusterSleepDeps {
   /** Gets a machine's state and addresses from the cloud. */
   refresh(record: InstanceRecord): Promise<void>
   dispatch(update: RecordUpdate): void
+  /** Has a worker boot beside the head once that is started. */
+  requestEarlyWorker(): void
   report(text: string): void
 }
 
@@ -96,6 +98,11 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
     deps.report(`Waking up: ${wakeReason}`)
     wakeReason = undefined
     for (const { name } of sleeping) deps.dispatch({ record: name, event: { type: 'power-on', reason: 'asleep' } })
+  }
+
+  async function prepareForJob(): Promise<void> {
+    const head = (await gate.wasJobAnnounced()) ? findHead() : undefined
+    if (head !== undefined && isAsleep(head)) deps.requestEarlyWorker()
   }
 
   function isCheckDue(intervalMs: number): boolean {
@@ -194,6 +201,7 @@ export function createClusterSleep(first: Deployment, deps: ClusterSleepDeps): C
     },
     async step() {
       const wasUsed = await gate.wasUsed()
+      await prepareForJob()
       const policy = sleepPolicyOf(deployment.definition, deployment.machines)
       const isNeeded = 'whyNever' in policy || poweredOn().length > 0 || deps.hasOtherMachines()
       wake(wasUsed ? 'somebody is logging in' : isNeeded ? 'its machines are needed' : undefined)

@@ -1,3 +1,4 @@
+import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { SLEEP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
@@ -28,6 +29,7 @@ export interface SleepDeps {
   readonly reconciler: Pick<Reconciler, 'state' | 'dispatch'>
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
+  readonly scaling: Pick<ScalingTargets, 'earlyWorkers'>
   readonly versions: Pick<MachineVersions, 'isUpgrading'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
@@ -101,6 +103,7 @@ function openCluster(deployment: Deployment, deps: SleepDeps, signal: AbortSigna
   }
   return createClusterSleep(deployment, {
     ...{ clock, records, dispatch, gate: deps.bastion.gateOf(deployment) },
+    requestEarlyWorker: () => deps.scaling.earlyWorkers.set(cluster, { phase: 'due', since: clock.now() }),
     hasOtherMachines() {
       const own = new Set(records().map(({ peer }) => peer))
       return (node()?.mesh.members() ?? []).some(

@@ -58,6 +58,16 @@ test('it sleeps for free, also across a restart of the agent, and logins wait un
   expect(sleep.events).toEqual(['Going to sleep: idle for 2 h', 'Waking up: somebody is logging in'])
 })
 
+test.each([
+  [true, 1],
+  [false, 0],
+])('a login that announces a job (%s) wakes the head with %i workers', async (hasJob, count) => {
+  const { sleep, head, run } = await asleep()
+  sleep.hasJob = hasJob
+  await run(4, () => sleep.logIn())
+  expect([head.state, sleep.earlyWorkerRequests]).toEqual(['running', count])
+})
+
 test('logins reach a head that stays broken', async () => {
   const { sleep, run } = await asleep()
   sleep.isReady = false

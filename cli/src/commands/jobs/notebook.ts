@@ -1,3 +1,4 @@
+import { announcingJob } from '../../ssh/wake.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -36,7 +37,7 @@ export function addNotebook(parent: Command, host: CommandHost): void {
 }
 
 async function notebook(deps: CliDeps, flags: Flags): Promise<ExitCode> {
-  await using connection = await connectToCluster(deps, flags.cluster)
+  await using connection = await connectToCluster(announcingJob(deps, flags), flags.cluster)
   const run = await findOrSubmit(deps, connection, flags)
   const seen = { setup: 0, stdout: 0, stderr: 0 }
   const status = await attach(deps, connection, run, flags, { seen }).catch(async (error: unknown) => {

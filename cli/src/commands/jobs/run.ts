@@ -1,3 +1,4 @@
+import { announcingJob } from '../../ssh/wake.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -79,7 +80,7 @@ async function run(deps: CliDeps, argv: readonly string[], flags: Flags): Promis
   const { terminal } = deps
   if (argv.length === 0 && flags.retry === undefined)
     throw new CliError('usage', 'There is no command to run', { hint: USAGE_HINT })
-  await using connection = await connectToCluster(deps, flags.cluster)
+  await using connection = await connectToCluster(announcingJob(deps, flags), flags.cluster)
   const { host } = connection
   const request = flags.retry === undefined ? { argv, flags } : await planRetry(deps, connection, argv, flags)
   const plan = await planJob(deps, host, request)

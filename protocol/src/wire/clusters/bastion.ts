@@ -9,6 +9,8 @@ export const BASTION_USER = 'muster-ssh'
 export const NO_WAKE_VARIABLE = 'MUSTER_NO_WAKE'
 /** Why the gateway refuses such a login, after the cluster's name. */
 export const SLEEP_MESSAGES = { asleep: 'is asleep.', waking: 'is waking up.' } as const
+/** If ssh sends this variable, the login is about to submit a job, and a sleeping head wakes up together with a worker. */
+export const JOB_VARIABLE = 'MUSTER_JOB_FOLLOWS'
 /** What the gateway prints, after the cluster's name, when a login has to wait. */
 export const WAKE_NOTICE = 'was asleep and is waking up. This can take a few minutes.'
 /** The same, if the cluster was not asleep. */
