@@ -1,11 +1,26 @@
 import { createProgram } from '@muster/cli/program.ts'
 import { clusterFileJsonSchema } from '@muster/clusters/definition/file-schema.ts'
-import type { Command } from 'commander'
+import type { Command, Option } from 'commander'
 import { expect, onTestFinished, test } from 'vitest'
 import { startCoordinatorHere } from './cli/harness/in-process-coordinator.ts'
 
 /** What users have to learn. Before you raise a limit, look for something to merge or remove: see docs/scope.md. */
-const LIMITS = { commands: 104, apiOperations: 146, definitionKeys: 99 }
+const LIMITS = { commands: 104, optionNames: 1, optionsOfOneCommand: 24, apiOperations: 146, definitionKeys: 99 }
+
+/** Options that only answer a prompt. Each refusal names its own, so nobody has to learn them. */
+const CONSENTS = /^--(yes|force|accept-.*|delete-data|revoke-access|copy-credentials|replace-gateway)$/
+
+function optionsByCommand(command: Command): readonly (readonly Option[])[] {
+  return [
+    command.options.filter(({ long = '' }) => !CONSENTS.test(long)),
+    ...command.commands.flatMap(optionsByCommand),
+  ]
+}
+
+/** An option and its negation count once. */
+function countNames(options: readonly Option[]): number {
+  return new Set(options.map((option) => option.attributeName())).size
+}
 
 function countCommands(command: Command): number {
   const children = command
@@ -27,6 +42,20 @@ function keyPaths(schema: unknown, path = ''): readonly string[] {
 
 test('the number of commands stays within its limit', async () => {
   expect(countCommands(await createProgram({ run: async () => undefined }))).toBeLessThanOrEqual(LIMITS.commands)
+})
+
+test('the number of options stays within its limits', async () => {
+  const options = optionsByCommand(await createProgram({ run: async () => undefined }))
+  expect.soft(countNames(options.flat())).toBeLessThanOrEqual(LIMITS.optionNames)
+  expect(Math.max(...options.map(countNames))).toBeLessThanOrEqual(LIMITS.optionsOfOneCommand)
+})
+
+test('an option takes the same kind of value in every command', async () => {
+  const options = optionsByCommand(await createProgram({ run: async () => undefined })).flat()
+  const ambiguous = [...Map.groupBy(options, ({ long }) => long).values()]
+    .map((uses) => [...new Set(uses.map(({ flags }) => flags.replace(/^.*--/, '--')))])
+    .filter((forms) => forms.length > 1)
+  expect(ambiguous).toEqual([])
 })
 
 test('the number of API operations stays within its limit', async () => {

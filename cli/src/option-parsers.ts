@@ -39,13 +39,6 @@ export function collect(value: string, previous: readonly string[]): readonly st
   return [...previous, value]
 }
 
-/** Parses `OWNER/NAME`. */
-export function ownedName(text: string): { readonly owner: string; readonly name: string } {
-  const [, owner, name] = /^([^/]+)\/([^/]+)$/.exec(text) ?? []
-  if (owner === undefined || name === undefined) throw new InvalidArgumentError('Expected OWNER/NAME.')
-  return { owner, name }
-}
-
 /** Parses the name of a new cluster. */
 export function clusterName(text: string): string {
   if (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) return text

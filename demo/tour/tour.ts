@@ -30,7 +30,7 @@ export async function runTour(demo: RunningDemo): Promise<number> {
 
 async function runJobs({ slurm, cli, temporary, check, write }: Tour): Promise<void> {
   if (slurm.site === undefined) return write(`\nThe cluster runs no jobs without Slurm: ${slurm.problem}`)
-  write('\n# Run a job, for which the cluster launches a worker')
+  write('\n# Run a job on a worker')
   check('its result came back', await runHello(cli, join(temporary, 'hello')))
   write('\n# Run a job with software from conda-forge')
   const hasPlot = await runAnalysis(cli)

@@ -18,7 +18,7 @@ tutorial's jobs, with a reboot of the head and the gateway in between, and remov
 configuration of its own, so your other clusters are not touched. If a step fails, it leaves a file for a bug report.`
 
 const ROOT = join(import.meta.dirname, '../..')
-const SIZES = ['--cpus', '1', '--memory', '4G', '--max-workers', '2', '--home-size', '10']
+const SIZES = ['--cpus', '1', '--memory', '4G', '--max-workers', '2']
 /** These would make it use, and then remove, something that it has not created. */
 const REFUSED = /^--(gateway|server|cluster|add-cloud|name|home)(=|$)/
 const TIMEOUT_MS = 30 * 60_000 * (Number(process.env['MUSTER_TIMEOUT_FACTOR']) || 1)

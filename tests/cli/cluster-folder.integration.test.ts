@@ -155,11 +155,11 @@ test('a secret stays out of the folder, and the next plan names it instead of ge
   using other = createCommandLine()
   define('context: ./keyed')
   cli.file('keyed', '[parameters]\napi-key = secret\n\n[cernvm]\nenvironment=KEY={{parameter.api-key}}\n')
-  await succeed(tryUp('--secret', `api-key=${other.file('key', 'hunter2\n')}`))
+  await succeed(tryUp('--secret-file', `api-key=${other.file('key', 'hunter2\n')}`))
   await succeed(tryUp())
   await succeed(muster('down', '--yes'))
   expect(read('lab.yaml')).not.toContain('hunter2')
-  expect(await tryUp()).toMatchObject({ code: 65, stderr: expect.stringContaining('--secret api-key=FILE') })
+  expect(await tryUp()).toMatchObject({ code: 65, stderr: expect.stringContaining('--secret-file api-key=FILE') })
 })
 
 describe('a file that is older than the cluster', () => {
@@ -244,7 +244,7 @@ test('the owner is written into the file, which protects her account while the c
   expect(await succeed(tryUp())).toContain('lab already matches lab.yaml')
   await succeed(muster('down', '--yes'))
   const list = cli.file('class.csv', `alice@students.example.org,${sshKeyOf('mallory')}\n`)
-  expect((await muster('cluster', 'user', 'add', 'lab', '--from', list, '--yes')).stderr).toContain('who is an admin')
+  expect((await muster('cluster', 'user', 'add', 'lab', '--file', list, '--yes')).stderr).toContain('who is an admin')
 })
 
 test("down cancels the jobs without ssh, and passes this month's costs on to the next up", async () => {
@@ -272,7 +272,7 @@ test('host keys survive down and up, unless a device has been removed or new sec
   const invitation = async () => (await muster('cluster', 'user', 'list', 'lab', '--invitations')).stdout
   const down = ['down', '--yes']
   const up = ['up', '--yes', '--no-ssh']
-  const addDevice = (name: string) => ['device', 'export', '--key', name]
+  const addDevice = (name: string) => ['device', 'export', '--new-key', name]
   const removeDevice = (name: string) => ['device', 'remove', name, '--yes']
   const survives = async (...commands: readonly (readonly string[])[]) => {
     const before = await invitation()
@@ -285,7 +285,7 @@ test('host keys survive down and up, unless a device has been removed or new sec
   expect(agent.bundles.at(-1)?.replacesHostKeys).toBe(true)
   expect(await survives(down, up)).toBe(true)
   expect(await survives(down, removeDevice('two'), up)).toBe(false)
-  expect(await survives(down, [...up, '--new-secrets'])).toBe(false)
+  expect(await survives(down, [...up, '--rotate-secrets'])).toBe(false)
 })
 
 test('adding a user names the monthly maximum, and how to set a budget', async () => {

@@ -327,7 +327,7 @@ describe('muster cluster', () => {
       '--yes',
     )
     expect(moved.code, moved.stderr).toBe(0)
-    expect(moved.stderr).toMatch(new RegExp(`${cloud()} receives the cluster's secrets .* --new-secrets`))
+    expect(moved.stderr).toMatch(new RegExp(`${cloud()} receives the cluster's secrets .* --rotate-secrets`))
     expect(moved.stdout).toMatch(new RegExp(`worker +${other} +2 +2`))
     expect(moved.stdout).not.toMatch(new RegExp(`${cloud()} `))
     expect(await hasChanges(definition((text) => text.replace(cloud(), other)))).toBe(false)
@@ -455,7 +455,7 @@ describe('muster cluster', () => {
     using thief = createCommandLine(coordinator.url)
     const name = clusterFile()
     for (const args of [
-      ['up', file, '--new-secrets', '--force', '--yes', ...passphrase()],
+      ['up', file, '--rotate-secrets', '--force', '--yes', ...passphrase()],
       ['cluster', 'scale', name, 'worker=3', '--yes'],
       ['cluster', 'pause', name],
       ['down', name, '--yes'],
@@ -487,7 +487,10 @@ describe('muster cluster', () => {
       ['up', '--yes'],
     ]) {
       const refused = await muster(...args, withValue)
-      expect(refused, args[0]).toMatchObject({ code: 65, stderr: expect.stringContaining('--secret api-key=FILE') })
+      expect(refused, args[0]).toMatchObject({
+        code: 65,
+        stderr: expect.stringContaining('--secret-file api-key=FILE'),
+      })
     }
     expect((await api.clusters.list({ name: clusterFile() })).items).toEqual([])
 
@@ -499,11 +502,11 @@ describe('muster cluster', () => {
         ...args,
       )
     const key = cli.file('key', 'hunter2\n')
-    expect((await deploy('--secret', 'api-key=hunter2')).stderr).toMatch(/^(?!.*hunter2).*Cannot read the file/s)
-    expect((await deploy('--secret', `apikey=${key}`)).stderr).toContain('They use api-key.')
-    expect((await deploy('--secret', `api-key=${cli.file('quoted', "a'b")}`)).stderr).toContain('is not valid')
-    expect(await deploy('--secret', `api-key=${key}`)).toMatchObject({ code: 0 })
-    expect(await deploy('--new-secrets')).toMatchObject({ code: 0 })
+    expect((await deploy('--secret-file', 'api-key=hunter2')).stderr).toMatch(/^(?!.*hunter2).*Cannot read the file/s)
+    expect((await deploy('--secret-file', `apikey=${key}`)).stderr).toContain('They use api-key.')
+    expect((await deploy('--secret-file', `api-key=${cli.file('quoted', "a'b")}`)).stderr).toContain('is not valid')
+    expect(await deploy('--secret-file', `api-key=${key}`)).toMatchObject({ code: 0 })
+    expect(await deploy('--rotate-secrets')).toMatchObject({ code: 0 })
     expect(agent.bundles.map(({ secrets }) => secrets)).toEqual([{ 'api-key': 'hunter2' }, { 'api-key': 'hunter2' }])
     expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
   })
@@ -561,7 +564,7 @@ describe('muster cluster', () => {
     }
     expect(second.bundles).toEqual([])
     const accepted = await muster('up', definition(), '--yes', '--accept-agent', cloud())
-    expect(accepted).toMatchObject({ code: 0, stderr: expect.stringContaining('add --new-secrets') })
+    expect(accepted).toMatchObject({ code: 0, stderr: expect.stringContaining('add --rotate-secrets') })
     expect(second.bundles).toHaveLength(1)
   })
 

@@ -81,7 +81,7 @@ test('a context is published without the password in it, found, copied, and with
   expect(unpublished).toMatchObject({ code: 1, stderr: expect.stringContaining('Available versions: 3, 2') })
 
   // Omitted fields keep their values.
-  const again = await as('alice', ['market', 'publish', 'desk', '--description', '-', '--json'], '# Desk')
+  const again = await as('alice', ['market', 'publish', 'desk', '--description-file', '-', '--json'], '# Desk')
   expect(JSON.parse(again.stdout)).toMatchObject({
     entry: {
       title: 'My desk',
@@ -102,7 +102,7 @@ test('a cluster definition is published, and another user creates a cluster from
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'web', '--summary', 'A web server', '--license', 'MIT'])
   expect(await as('alice', ['cluster', 'save', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
-  const args = ['--summary', 'Web farm', '--license', 'MIT', '--cluster']
+  const args = ['--summary', 'Web farm', '--license', 'MIT', '--kind', 'cluster']
   expect((await as('alice', ['market', 'publish', 'farm', ...args])).stdout).toContain('alice/farm@1')
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toMatch(/alice\/farm +cluster +1 +Web farm/)
   expect((await as('bob', ['market', 'show', 'alice/farm'])).stdout).toMatch(/head +singleton +alice\/web@1/)
@@ -119,9 +119,9 @@ test('a cluster definition is published, and another user creates a cluster from
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'web'])
   await as('alice', ['cluster', 'save', '-'], larger)
-  await as('alice', ['market', 'publish', 'farm', '--cluster'])
+  await as('alice', ['market', 'publish', 'farm', '--kind', 'cluster'])
   for (const one of ['farm@1', 'farm@2'])
-    expect(await as('alice', ['market', 'withdraw', one, '--cluster'])).toMatchObject({ code: 0 })
+    expect(await as('alice', ['market', 'withdraw', one, '--kind', 'cluster'])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toContain('Nothing found.')
 })
 
@@ -163,7 +163,7 @@ test('the market shows the code of contexts and clusters, and refuses whatever j
   const probe = 'provides: [{ name: web, port: 80, probe: { type: command, command: [check-web] } }]'
   const definition = CLUSTER_DEFINITION.replace('farm', 'shed').replace('web@1', `dave/tools@1, ${probe}`)
   expect(await as('carol', ['cluster', 'save', '-'], definition)).toMatchObject({ code: 0 })
-  expect(await as('carol', ['market', 'publish', 'shed', '--cluster', ...listing])).toMatchObject({ code: 0 })
+  expect(await as('carol', ['market', 'publish', 'shed', '--kind', 'cluster', ...listing])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'show', 'carol/shed'])).stdout).toMatch(
     /as root.*\n +\| check-web[\s\S]*\| install-tools/,
   )

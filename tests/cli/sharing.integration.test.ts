@@ -28,16 +28,16 @@ const publish = (login: string, name: string, text: string) => as(login, ['conte
 test('a context is shared, edited and unshared', async () => {
   await publish('alice', 'web', TEXT)
   expect(await as('bob', ['context', 'show', 'alice/web'])).toMatchObject({ code: 1 })
-  expect(await as('alice', ['share', 'context', 'web', 'bob', '--to', 'read'])).toMatchObject({ code: 0 })
+  expect(await as('alice', ['share', 'context', 'web', 'bob', '--right', 'read'])).toMatchObject({ code: 0 })
   expect((await as('bob', ['context', 'list'])).stdout).toContain('alice/web')
   expect((await as('bob', ['context', 'show', 'alice/web', '--text'])).stdout).toBe(TEXT)
   expect(await publish('bob', 'alice/web', `${TEXT}x11=on\n`)).toMatchObject({ code: 77 })
-  await as('alice', ['share', 'context', 'web', 'bob', '--to', 'edit'])
+  await as('alice', ['share', 'context', 'web', 'bob', '--right', 'edit'])
   expect((await publish('bob', 'alice/web', `${TEXT}# by bob\n`)).stdout).toContain('Saved alice/web@2')
   expect((await as('alice', ['share', 'context', 'web'])).stdout).toMatch(/bob +edit it/)
   for (const flags of [
     ['--cpus', '1'],
-    ['--to', 'administer'],
+    ['--right', 'administer'],
   ]) {
     expect(await as('alice', ['share', 'context', 'web', 'bob', ...flags])).toMatchObject({ code: 64 })
   }
@@ -89,7 +89,7 @@ test('a cloud is shared with a user, the limits are changed one at a time, and a
   for (const unfit of [
     ['--machines', '1'],
     ['bob', '--renew'],
-    ['bob', '--to', 'edit'],
+    ['bob', '--right', 'edit'],
   ]) {
     expect(await share(...unfit), unfit.join(' ')).toMatchObject({ code: 64 })
   }
@@ -138,7 +138,7 @@ test("a machine with another user's context reports new versions but cannot foll
 
   const served = new AbortController()
   const obeyed = obeyOrders({ ...obeying, context: { id, name, digest, version: 1 } }, OBEDIENT, served.signal)
-  const following = await as('bob', ['machine', 'set', '--follow', 'testbed'])
+  const following = await as('bob', ['machine', 'set', '--auto-update', 'testbed'])
   served.abort()
   await obeyed
   expect(following).toMatchObject({

@@ -191,7 +191,7 @@ describe('invitations', () => {
     const names = ['emmy', ...([...byUid.values()].find(({ length }) => length === 2) ?? [])]
     const list = names.map((name) => `${name},${sshKeyOf(name)}\n`).join('')
     const add = (text: string, ...flags: readonly string[]) =>
-      muster('cluster', 'user', 'add', 'class', '--from', cli.file('class.csv', text), ...flags)
+      muster('cluster', 'user', 'add', 'class', '--file', cli.file('class.csv', text), ...flags)
     expect((await add(`${list}lise,\nroot,${sshKeyOf('root')}`)).stderr).toMatch(/csv:4: .*\n.*csv:5: /)
     expect(await add(`${list}alice,${sshKeyOf('mallory')}`, '--yes')).toMatchObject({
       code: 64,
@@ -238,7 +238,7 @@ describe('invitations', () => {
     for (const command of ['status', 'jobs'])
       expect(await asEmmy(command)).toMatchObject({ code: 69, stderr: expect.stringContaining('new invitation') })
     await muster('down', 'class', '--yes')
-    await muster('up', join(cli.folder, 'class.yaml'), '--yes', '--no-ssh', '--new-secrets')
+    await muster('up', join(cli.folder, 'class.yaml'), '--yes', '--no-ssh', '--rotate-secrets')
     const next = JSON.parse((await muster('cluster', 'user', 'add', 'class', 'emmy', '--json')).stdout).invitations.emmy
     expect([(await accept(next)).code, (await accept(next, '--yes')).code]).toEqual([64, 0])
   })

@@ -21,7 +21,17 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   const { cli, muster, north, south } = await startTwoClouds(stack)
   const stored = `VM_CONTEXT_UUID=17\nVM_CONTEXT_NAME="Cluster Farm head node"\nEC2_USER_DATA=${base64(HEAD)}\n`
   const out = join(cli.folder, 'imported')
-  const output = await muster('cluster', 'import', cli.file('old.txt', stored), '--cloud', 'north,south', '--out', out)
+  const output = await muster(
+    'cluster',
+    'import',
+    cli.file('old.txt', stored),
+    '--cloud',
+    'north',
+    '--cloud',
+    'south',
+    '--out',
+    out,
+  )
   for (const [, command = ''] of output.matchAll(/^ {2}muster (.+)$/gm)) {
     // These machines have no HTCondor, so the workers never become ready.
     await muster(...command.split(' '), ...(command.startsWith('up ') ? ['--yes', '--no-wait'] : []))

@@ -27,7 +27,9 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   const sendReport = (report: QueueReport) => writeFileSync(queue, JSON.stringify(report))
   sendReport({ waiting: [], machines: [] })
   await muster('up', cli.file('farm.yaml', definitionOf(queue)), '--yes')
-  expect(await Promise.all([joinedIn(clouds.north), joinedIn(clouds.south)])).toEqual([['head-0', 'squid-north-0'], []])
+  await until('the early worker', async () => (await workersIn(clouds.north))[0], LONG)
+  expect(await joinedIn(clouds.north)).toEqual(['head-0', 'squid-north-0', 'worker-north-0'])
+  expect(await joinedIn(clouds.south)).toEqual([])
   await coordinator.kill()
 
   sendReport({ waiting: [{ slots: 1, jobs: 5 }], machines: [] })

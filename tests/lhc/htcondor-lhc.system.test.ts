@@ -55,11 +55,12 @@ describe('htcondor-lhc on two clouds', { tags: ['lxd-clouds', 'conda-channel'], 
     await site().lxc(['project', 'set', 'cloud-a', 'limits.instances=4'])
     // These containers keep their disks in memory, so the smallest flavor cannot hold the software.
     const progress = await laptop().run(
-      'muster up muster/htcondor-lhc --cloud cloud-a --add-cloud cloud-b --home mounted --cpus 1 --memory 2G --max-workers 3 --yes 2>&1',
+      `muster up muster/htcondor-lhc --cloud cloud-a --add-cloud cloud-b --cpus 1 --memory 2G --max-workers 3 --init
+      sed -i 's/^home:.*/home: { mounted: true }/' htcondor-lhc.yaml; muster up --yes 2>&1`,
     )
     expect(progress).not.toContain('gateway and coordinator')
     expect(await laptop().run(`muster cluster list --server ${coordinator.url}`)).toMatch(/htcondor-lhc.*ready/)
-    expect(await namesIn('cloud-a')).toEqual(['cache-cloud-a-0', 'gateway', 'head-0'])
+    expect(await namesIn('cloud-a')).toEqual(['cache-cloud-a-0', 'gateway', 'head-0', 'worker-cloud-a-0'])
     expect(await namesIn('cloud-b')).toEqual(['gateway'])
 
     const path = join(laptop().home, 'htcondor-lhc.yaml')

@@ -18,7 +18,7 @@ describe('slurm-lhc on one cloud', { tags: ['lxd-clouds', 'conda-channel'], time
   })
 
   test('a job in an image from /cvmfs finds the proxy', async () => {
-    const command = `cd fit; muster run --image ${IMAGE} -- sh -c 'ls $X509_USER_PROXY'`
+    const command = `cd fit; muster run --container ${IMAGE} -- sh -c 'ls $X509_USER_PROXY'`
     expect(await laptop().run(command)).toBe('/home/ada/.x509up')
   })
 

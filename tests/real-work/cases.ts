@@ -111,7 +111,7 @@ export const REAL_WORK: Steps<Target> = {
       await runIn(
         target,
         'container',
-        `echo input > in; muster run --image docker://busybox -- sh -c 'cat in /etc/os-release > out'`,
+        `echo input > in; muster run --container docker://busybox -- sh -c 'cat in /etc/os-release > out'`,
       )
       expect(read(target, 'container/out')).toBe('input\nID=busybox\n')
     },
@@ -123,7 +123,7 @@ export const REAL_WORK: Steps<Target> = {
       await runIn(
         target,
         'container',
-        `muster run --image docker://busybox --values a,b -- sh -c 'cat /etc/os-release > {}'`,
+        `muster run --container docker://busybox --values a,b -- sh -c 'cat /etc/os-release > {}'`,
       )
       for (const name of ['a', 'b']) expect(read(target, `container/${name}`)).toBe('ID=busybox\n')
     },

@@ -156,8 +156,8 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     expect(await outputOf(laptop.muster(folder, ['cancel', job]))).toBe(`Canceled job ${job}.\n`)
     expect(await outputOf(waiting)).toBe(`${laptop.clusterHome}\n`)
     const elsewhere = { XDG_STATE_HOME: laptop.project({}) }
-    expect((await laptop.muster(folder, ['logs', job], elsewhere).ended).stderr).toContain('--to FOLDER')
-    expect(await laptop.muster(folder, ['logs', job, '--to', 'copy'], elsewhere).ended).toMatchObject({ code: 130 })
+    expect((await laptop.muster(folder, ['logs', job], elsewhere).ended).stderr).toContain('--out FOLDER')
+    expect(await laptop.muster(folder, ['logs', job, '--out', 'copy'], elsewhere).ended).toMatchObject({ code: 130 })
     expect(readdirSync(join(folder, 'copy'))).toEqual(['partial'])
   })
 

@@ -56,7 +56,7 @@ async function createOwner(login: string) {
 test('after a recovery, removing the lost device shows what it signed, and the agent keeps its guests', async () => {
   const alice = await signUp(coordinator.url, 'alice')
   const [lost, replacement] = [await deviceOf(alice), await deviceOf(alice)]
-  const { key } = await lost.json(['device', 'export', '--key', 'recovery'])
+  const { key } = await lost.json(['device', 'export', '--new-key', 'recovery'])
   const cloud = stack.use(await createCloudHere())
   await cloud.enroll(coordinator.url, (await lost.run(['cloud', 'add', 'here'])).stdout.trim())
   cloud.start()
@@ -65,7 +65,7 @@ test('after a recovery, removing the lost device shows what it signed, and the a
   await lost.json(['share', 'cloud', 'here', 'bob', '--machines', '2'])
   const { clients } = await lost.json(['device', 'list'])
   const lostKey = clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
-  await replacement.json(['device', 'import', '--key', '-'], key)
+  await replacement.json(['device', 'import', '--recovery-key', '-'], key)
 
   // The lost client's change is signed again too, so it has to be named.
   const definition = `apiVersion: muster/v1

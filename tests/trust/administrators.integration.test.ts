@@ -29,15 +29,14 @@ async function start(stack: AsyncDisposableStack) {
     stack.use(await startFakeAgent(coordinator.url, (await alice.muster('cloud', 'add', name)).trim()))
   const [north] = [await addCloud('north'), await addCloud('south')]
   await alice.muster('up', alice.cli.file('farm.yaml', fileOf()), '--yes')
-  const share = ['share', 'cluster', 'farm', 'bob', '--to', 'administer']
+  const share = ['share', 'cluster', 'farm', 'bob', '--right', 'administer']
   expect((await alice.attempt(...share, '--yes')).stderr).toContain('bob has no keys yet')
   const { fingerprint } = JSON.parse(await bob.muster('device', 'list', '--json'))
   const unconfirmed = await alice.attempt(...share)
   expect([unconfirmed.code === 0, unconfirmed.stderr]).toEqual([false, expect.stringContaining(fingerprint)])
   expect((await bob.attempt('status', 'alice/farm')).code).not.toBe(0)
   await alice.muster(...share, '--yes')
-  const deployAsBob = (file: string) =>
-    bob.attempt('up', bob.cli.file('farm.yaml', file), '--cluster', 'alice/farm', '--yes')
+  const deployAsBob = (file: string) => bob.attempt('up', bob.cli.file('farm.yaml', file), '--owner', 'alice', '--yes')
   const id = (await alice.api.clusters.list()).items[0]?.id ?? ''
   return { coordinator, alice, bob, north, id, fingerprint, deployAsBob }
 }
@@ -96,7 +95,7 @@ describe('a co-administrator', { tags: ['slow'] }, () => {
     expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm\/worker-north-0 .*failed/)
 
     const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')
-    await alice.muster('share', 'cluster', 'farm', 'carol', '--to', 'edit')
+    await alice.muster('share', 'cluster', 'farm', 'carol', '--right', 'edit')
     await alice.muster('unshare', 'cluster', 'farm', 'bob')
     expect((await carol.api.clusters.list({ isShared: true })).items.map((one) => one.status)).toEqual([undefined])
     for (const { api } of [bob, carol]) {
@@ -112,7 +111,7 @@ describe('a co-administrator', { tags: ['slow'] }, () => {
     const before = await revision()
     expect((await deployAsBob(fileOf({ clouds: 'north,south' }))).stderr).toContain('Only alice can add a cloud')
     for (const command of [
-      ['share', 'cluster', 'alice/farm', 'bob', '--to', 'administer', '--yes'],
+      ['share', 'cluster', 'alice/farm', 'bob', '--right', 'administer', '--yes'],
       ['unshare', 'cluster', 'alice/farm'],
       ['down', 'alice/farm', '--yes'],
       ['cluster', 'pause', id],
@@ -135,7 +134,7 @@ describe('a co-administrator', { tags: ['slow'] }, () => {
     await bob.muster('cluster', 'scale', 'alice/farm', 'worker=2')
     expect(await alice.attempt('unshare', 'cluster', 'farm', 'bob')).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('--new-secrets'),
+      stderr: expect.stringContaining('--rotate-secrets'),
     })
     await expect(bob.api.clusters.signed(id)).rejects.toMatchObject({ code: 'not-found' })
     expect((await bob.api.clusters.list({ isShared: true })).items).toEqual([])

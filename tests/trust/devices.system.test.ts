@@ -92,7 +92,7 @@ describe("an owner's devices", () => {
     await until('the catalog', async () => (await laptop.json(['cloud', 'show', 'here'])).catalog, WAIT)
     await laptop.json(laptop.deploy())
     secret = await secretOf(1)
-    recoveryKey = (await laptop.json(['device', 'export', '--key', 'recovery'])).key
+    recoveryKey = (await laptop.json(['device', 'export', '--new-key', 'recovery'])).key
   })
 
   test(
@@ -118,7 +118,7 @@ describe("an owner's devices", () => {
   )
 
   test('a CI job deploys from a fresh machine with its key, until the key is removed', PATIENT, async () => {
-    const { key } = await desktop.json(['device', 'export', '--key', 'ci'])
+    const { key } = await desktop.json(['device', 'export', '--new-key', 'ci'])
     const job = device({ MUSTER_CLIENT_KEY: key })
     await job.json(job.deploy())
     expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
@@ -130,7 +130,7 @@ describe("an owner's devices", () => {
       stderr: expect.stringContaining('--accept-agent KEY'),
     })
     // A thief with this key could link one of their own, which would then receive the new secrets.
-    expect(await job.run(['device', 'export', '--key', 'backdoor'])).toMatchObject({ code: 0 })
+    expect(await job.run(['device', 'export', '--new-key', 'backdoor'])).toMatchObject({ code: 0 })
     expect(await desktop.run(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
       code: 64,
       stderr: expect.stringContaining('the device "backdoor", which it linked'),
@@ -154,17 +154,17 @@ describe("an owner's devices", () => {
 
   test('the recovery key links a new device, more versions later than one response holds', PATIENT, async () => {
     for (let round = 0; round < 8; round += 1) {
-      await desktop.json(['device', 'export', '--key', 'short-lived'])
+      await desktop.json(['device', 'export', '--new-key', 'short-lived'])
       await desktop.json(['device', 'remove', 'short-lived', '--yes'])
     }
     const replacement = device()
-    expect(await replacement.run(['device', 'import', '--key', '-'], recoveryKey.slice(0, -1))).toMatchObject({
+    expect(await replacement.run(['device', 'import', '--recovery-key', '-'], recoveryKey.slice(0, -1))).toMatchObject({
       code: 77,
     })
-    expect(await replacement.json(['device', 'import', '--key', '-'], recoveryKey)).toMatchObject({
+    expect(await replacement.json(['device', 'import', '--recovery-key', '-'], recoveryKey)).toMatchObject({
       updated: ['farm'],
     })
-    await replacement.json(replacement.deploy('--new-secrets'))
+    await replacement.json(replacement.deploy('--rotate-secrets'))
     secret = await secretOf(2, secret)
   })
 

@@ -38,7 +38,7 @@ test('running clusters are listed again after a restore from an old backup, and 
 
   await muster('cluster', 'scale', 'old', 'worker=1')
   await muster('up', cli.file('new.yaml', definitionOf('new')), '--yes')
-  await muster('share', 'cluster', 'new', 'bob', '--to', 'administer', '--yes')
+  await muster('share', 'cluster', 'new', 'bob', '--right', 'administer', '--yes')
   await bob.muster('cluster', 'scale', 'alice/new', 'worker=1')
   expect(await bob.muster('machine', 'console', 'alice/new/worker-here-0')).toMatch(/\S/)
   const processes = await cloud.processes()

@@ -1,12 +1,13 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { findBuiltProgram } from '../built-program.ts'
 import { INSTALL_LIMIT_MS, listAwsResources, type Moto, queryAws, startMoto } from '../clouds/drivers/moto.ts'
 import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { type AccountRules, FREE_TYPES, startAwsAccount } from './aws-account.ts'
+import { editDefinition } from './edit-definition.ts'
 
 /* moto boots nothing, so `up` gets as far as waiting for ssh. Its Elastic IPs are loopback addresses. */
 
@@ -59,8 +60,16 @@ describe('muster up on AWS, played by moto', { tags: ['trees', 'conda'], timeout
     expect(signal, stderr).toBe('SIGKILL')
   }
 
-  test('--spot plans spot workers', async () => {
-    expect(await outputOf(muster('up --dry-run --spot'))).toContain('on spot')
+  /** Writes the definition for this test only, with one more setting for the workers. */
+  async function initWorkers(path: readonly string[], value: unknown): Promise<void> {
+    await outputOf(muster('up --init'))
+    onTestFinished(() => rmSync(join(home, 'lab.yaml')))
+    editDefinition(join(home, 'lab.yaml'), ['services', 1, ...path], value)
+  }
+
+  test('the plan has the spot workers of the definition', async () => {
+    await initWorkers(['spot'], { share: 1, fallback: true })
+    expect(await outputOf(muster('up --dry-run'))).toContain('on spot')
   })
 
   test('the plan has every charge, and its maximum covers the fallback flavors', async () => {
@@ -78,7 +87,8 @@ describe('muster up on AWS, played by moto', { tags: ['trees', 'conda'], timeout
   })
 
   test('a missing GPU quota is found before anything is created', async () => {
-    const { stderr } = await muster('up --yes --gpus 1').ended
+    await initWorkers(['flavor', 'gpus'], 1)
+    const { stderr } = await muster('up --yes').ended
     expect(stderr).toContain('g4dn.xlarge')
     expect(stderr).toMatch(/error.*The quota for G instances is 0 CPUs.*\n.*--quota-code L-DB2E81BA/)
     expect([...actions].filter((action) => !/^(Describe|Get|List)/.test(action))).toEqual([])

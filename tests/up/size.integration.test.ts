@@ -3,10 +3,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
 import { timeLaunches } from '../bench/scale/launches.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
 import { PROJECT_ROOT } from '../program.ts'
+import { editDefinition } from './edit-definition.ts'
 
 async function startProject(instances = 5000, sizes = [2, 4, 8]) {
   const server = await startOpenstackServer()
@@ -23,6 +25,7 @@ async function startProject(instances = 5000, sizes = [2, 4, 8]) {
   const env = { USER: 'ada', PATH: '/usr/bin:/bin', ...openstackUserVariables(server) }
   return {
     cli,
+    init: (...options: string[]) => cli.run(['up', '--init', '--json', ...options], { env }),
     async plan(options: string) {
       const { code, stdout, stderr } = await cli.run(`up --dry-run ${options}`.split(' '), { env })
       expect(code, stderr).toBe(0)
@@ -48,6 +51,15 @@ test.each(['slurm-lhc', 'htcondor-lhc'])('%s also fits a cloud with small disks'
   expect(await (await startProject()).plan(`muster/${name}`)).toMatch(/ worker .* c4 /)
 })
 
+test('--init writes a file that gives the same plan, and never overwrites one', async () => {
+  const { plan, init } = await startProject()
+  const machinesOf = async (options: string) => JSON.parse(await plan(options)).machines
+  const direct = await machinesOf('--json --max-workers 200')
+  expect(await init('--max-workers', '200')).toMatchObject({ code: 0 })
+  expect((await init('--cpus', '2')).stderr).toContain('already has a definition')
+  expect(await machinesOf('--json')).toEqual(direct)
+})
+
 test('a tight quota is left to the workers', async () => {
   const plan = await (await startProject(10)).plan('--max-workers 1000')
   expect(flavorsIn(plan)).toEqual(['m1.small', 'm1.small'])
@@ -60,19 +72,22 @@ test('a cloud without large flavors gets the closest size', async () => {
   expect(plan).toContain('No flavor there is large enough')
 })
 
-test('named flavors win, with a warning', async () => {
-  const plan = await (await startProject()).plan('--max-workers 1000 --head-flavor c2 --gateway-flavor m1.small')
+test('the flavors that the user chose win, with a warning', async () => {
+  const project = await startProject()
+  const { file } = JSON.parse((await project.init('--max-workers', '1000')).stdout)
+  editDefinition(file, ['services', 0, 'flavor'], { cpus: 2 })
+  const plan = await project.plan('--gateway-flavor m1.small')
   expect(flavorsIn(plan)).toEqual(['c2', 'm1.small'])
-  expect(plan).toMatch(/head is small for 1000 .* --head-flavor c8 .* gateway is small for 1000 .* to get c2/)
+  expect(plan).toMatch(/head is small for 1000 .*: c8 .* gateway is small for 1000 .* to get c2/)
 })
 
-test('raising max in an existing definition keeps its head, and names the command that resizes it', async () => {
+test('raising max in an existing definition keeps its head, and names the setting that resizes it', async () => {
   const { cli, plan } = await startProject()
   const file = cli.file('slurm.yaml', readFileSync(join(PROJECT_ROOT, 'clusters/library/slurm.yaml'), 'utf8'))
   const raised = await plan(`${file} --max-workers 200`)
   expect(flavorsIn(raised)[0]).toBe('m1.small')
-  expect(raised).toContain('muster up --head-flavor c4')
-  expect(await plan(`${file} --max-workers 200 --head-flavor c4`)).not.toContain('is small')
+  editDefinition(file, ['services', 0, 'flavor'], parse(/give head "flavor: (.*?)"/.exec(raised)?.[1] ?? ''))
+  expect(await plan(`${file} --max-workers 200`)).not.toContain('is small')
 })
 
 test("launches use all of EC2's rate limit, and never exceed it", async () => {

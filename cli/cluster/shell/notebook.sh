@@ -3,7 +3,7 @@
 # the run's file `notebook`. A token from a file appears neither in an argument list nor in Jupyter's log.
 set -e
 if ! lab=$(command -v "${MUSTER_JUPYTER:-jupyter-lab}"); then
-  echo 'The image has no jupyter-lab. Use one that has, or leave out --image.' >&2
+  echo 'The image has no jupyter-lab. Use one that has, or leave out --container.' >&2
   exit 125
 fi
 runtime=$MUSTER_RUN/runtime

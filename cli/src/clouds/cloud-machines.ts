@@ -49,7 +49,7 @@ As the owner of a cloud, add --cloud to act on any user's machines there, named 
 /** Adds `--cloud` and the options that go with it. */
 export function addCloudOwnerOptions(command: Command): Command {
   return command
-    .option('--cloud <cloud>', 'Act as the owner of this cloud')
+    .option('--cloud <name>', 'Act as the owner of this cloud')
     .option('--user <name>', 'With --cloud: all machines of this user or group')
     .option('--no-wait', 'With --cloud: return once its agent has accepted the order')
     .addHelpText('after', HELP)

@@ -13,7 +13,7 @@ import type { CliDeps } from '../deps.ts'
 import type { Shareable } from '../sharing/permissions.ts'
 import type { SignedRight } from '../sharing/share-resource.ts'
 
-/** `--to administer`: the owner signs the user's keys into the cluster's list of co-administrators. */
+/** `--right administer`: the owner signs the user's keys into the cluster's list of co-administrators. */
 export const ADMINISTER: SignedRight = {
   async grant(deps, api, cluster, person, isConfirmed) {
     const { terminal, signal } = deps
@@ -46,7 +46,7 @@ export const ADMINISTER: SignedRight = {
     if (!(await removeAdministrator(client, cluster, person, { signal, now: deps.clock.now() }))) return false
     terminal.print(`${printable(person)} is no longer a co-administrator of ${printable(cluster.name)}.`)
     terminal.note(
-      `${printable(person)} may have copied its secrets. To replace them, run "muster up FILE --new-secrets", and check in that plan what ${printable(person)} has changed.`,
+      `${printable(person)} may have copied its secrets. To replace them, run "muster up FILE --rotate-secrets", and check in that plan what ${printable(person)} has changed.`,
     )
     return true
   },
@@ -57,7 +57,7 @@ export const ADMINISTER: SignedRight = {
     })
     for (const { login } of administrators.filter(({ isOutdated }) => isOutdated)) {
       deps.terminal.note(
-        `${login}'s clients have changed. To sign the current ones, run: muster share cluster ${cluster.name} ${login} --to administer`,
+        `${login}'s clients have changed. To sign the current ones, run: muster share cluster ${cluster.name} ${login} --right administer`,
       )
     }
     return administrators.map(({ login, fingerprint }) => ({ with: login, right: 'administer', fingerprint }))

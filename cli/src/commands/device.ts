@@ -60,8 +60,8 @@ interface RemoveOptions extends ConfirmOptions {
 const EXPORT_HELP = `
 Examples:
   muster device export desktop.muster    # Gives another computer your account, gateways and clusters
-  muster device export --key ci ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
-  muster device export --key recovery    # Print it, and keep it offline for "muster device import --key"
+  muster device export --new-key ci ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
+  muster device export --new-key recovery    # Print it, and keep it offline for "muster device import --recovery-key"
 
 The key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
 
@@ -110,12 +110,12 @@ function addRecoveryCommands(parent: Command, host: CommandHost): void {
     .command('export')
     .description('Write a file that links another computer, or create a key for CI or recovery')
     .argument('[file]', 'A new file, readable only by you')
-    .option('--key <name>', 'Create only a client key with this name; without a file, it is printed')
+    .option('--new-key <name>', 'Create only a client key with this name; without a file, it is printed')
     .addHelpText('after', EXPORT_HELP)
-  exporting.action((file: string | undefined, { key }: { readonly key?: string }) =>
+  exporting.action((file: string | undefined, { newKey }: { readonly newKey?: string }) =>
     host.run(exporting, async (deps) =>
-      key !== undefined
-        ? createKey(deps, key, file)
+      newKey !== undefined
+        ? createKey(deps, newKey, file)
         : (await import('../up/access-file.ts')).exportAccess(deps, requireFile(file)),
     ),
   )
@@ -124,10 +124,10 @@ function addRecoveryCommands(parent: Command, host: CommandHost): void {
     .command('import')
     .description('Link this computer with a file or key from "muster device export"')
     .argument('[file]', 'The file ("-" for standard input)')
-    .option('--key', 'Use a recovery key; without a file, you are prompted for it')
-  importing.action((file: string | undefined, { key }: { readonly key?: boolean }) =>
+    .option('--recovery-key', 'Use a recovery key; without a file, you are prompted for it')
+  importing.action((file: string | undefined, { recoveryKey }: { readonly recoveryKey?: boolean }) =>
     host.run(importing, async (deps) =>
-      key === true
+      recoveryKey === true
         ? recoverWithKey(deps, file)
         : (await import('../up/access-file.ts')).importAccess(deps, requireFile(file)),
     ),
@@ -149,7 +149,7 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   const self = client.party.keys.signing
   if (!isKnown) {
     deps.terminal.note(
-      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster device import --key".`,
+      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster device import --recovery-key".`,
     )
   }
   const rows = clients.map(({ name, signing, addedAt }) => [
@@ -175,7 +175,7 @@ async function showLink(deps: CliDeps): Promise<ExitCode> {
   deps.terminal.note(
     isKnown
       ? 'Your machines and cloud agents already trust this CLI. You do not need to open the link below.'
-      : 'Open this link in a browser that is already linked, or pass it to "muster device link" on a linked CLI. If you have neither, run "muster device import --key" with your recovery key, or else "muster device reset".',
+      : 'Open this link in a browser that is already linked, or pass it to "muster device link" on a linked CLI. If you have neither, run "muster device import --recovery-key" with your recovery key, or else "muster device reset".',
   )
   deps.terminal.print(link)
   deps.terminal.printJson({ link, isKnown })
@@ -190,7 +190,7 @@ function isSignInRequest(text: string): boolean {
 /** @throws {CliError} usage */
 function requireFile(file: string | undefined): string {
   if (file !== undefined) return file
-  throw new CliError('usage', 'The file name is missing', { hint: 'Name a file, or use --key; see --help.' })
+  throw new CliError('usage', 'The file name is missing', { hint: 'Name a file, or use a key instead; see --help.' })
 }
 
 async function admitLink(deps: CliDeps, text: string, options: ConfirmOptions): Promise<ExitCode> {
@@ -285,7 +285,7 @@ async function rotateIfConfirmed(
     'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'
   const mayPrompt = terminal.isInteractive && options.yes !== true
   if (options.rotateSecrets !== true && !(mayPrompt && (await terminal.confirm(prompt, signal)))) {
-    terminal.note('It could read the secrets of your clusters. To replace them: muster up FILE --new-secrets')
+    terminal.note('It could read the secrets of your clusters. To replace them: muster up FILE --rotate-secrets')
     return []
   }
   return reportSync(deps, await rotateSecrets(client, signingOptions(deps)), 'Replaced the secrets of').updated
@@ -340,7 +340,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   }
   const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
   terminal.note(
-    `Only these devices will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster device import --key" instead.`,
+    `Only these devices will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster device import --recovery-key" instead.`,
   )
   await confirmOrFail(deps, options, 'Replace the list of devices?')
   await inConfirmedSession(deps, options, 'replace your list of devices', (api) => client.reset(api, signal))

@@ -20,7 +20,7 @@ export function addOpen(parent: Command, host: CommandHost): void {
     .command('open')
     .option('--no-browser', 'Only print the address')
     .option(
-      '--port <port>',
+      '--local-port <port>',
       'Local port of the tunnel (default: a fixed one for each gateway)',
       integerOption(1024, 65_535),
     )

@@ -66,7 +66,9 @@ async function pair(deps: CliDeps, typedPin: string, options: PairOptions): Prom
     const owned = await claimed.introduce(client)
     terminal.note('Paired. The machine is now yours.')
     if (client.keyring().clients.length === 1)
-      terminal.note('Only this CLI can change it. To keep a recovery key, run "muster device export --key recovery".')
+      terminal.note(
+        'Only this CLI can change it. To keep a recovery key, run "muster device export --new-key recovery".',
+      )
     const machine = { id: owned.machineId, name: claimed.claim.facts.hostname }
     const work = { machine, proposal, needsConfirmation: options.yes !== true }
     return reportApply(deps, work, await applyToMachine(deps, owned, work))

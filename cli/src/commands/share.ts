@@ -11,7 +11,7 @@ import { type ShareableKind, shareResource, unshareResource } from '../sharing/s
 type Kind = 'context' | 'cluster' | 'cloud'
 
 interface ShareOptions extends CloudShareOptions {
-  readonly to: string
+  readonly right: string
   readonly yes?: boolean
 }
 
@@ -34,8 +34,8 @@ const EXAMPLES = `
 Examples:
   muster share context atlas                                   # List who has access
   muster share context atlas alice/pool                        # Let a group apply and deploy it
-  muster share cluster lab bob --to edit                       # Let bob save new versions of the definition
-  muster share cluster lab bob --to administer                 # Let bob run the cluster with you, using his own keys
+  muster share cluster lab bob --right edit                       # Let bob save new versions of the definition
+  muster share cluster lab bob --right administer                 # Let bob run the cluster with you, using his own keys
   muster share cloud cern bob --machines 10 --money "200 EUR"  # Let bob launch machines, within limits
   muster share cloud cern bob --machines none                  # Remove one limit and keep the others
 
@@ -51,27 +51,28 @@ export function addShare(parent: Command, host: CommandHost): void {
     .addArgument(kindArgument)
     .argument('<name>', 'Name of the item')
     .argument('[person]', 'Username, group (OWNER/NAME) or identity provider group (PROVIDER:NAME)')
-    .addOption(new Option('--to <right>', 'Permission level').choices(RIGHTS_BY_KIND.cluster).default('use'))
-    .option('-y, --yes', 'Skip the confirmation prompt of --to administer')
+    .addOption(new Option('--right <right>', 'Permission level').choices(RIGHTS_BY_KIND.cluster).default('use'))
+    .option('-y, --yes', 'Skip the confirmation prompt of --right administer')
     .optionsGroup('Options for clouds:')
     .option('--machines <number>', 'Maximum number of machines')
-    .option('--cpus <number>', 'Maximum total number of CPUs')
+    .option('--cpus <count>', 'Maximum total number of CPUs')
     .option('--memory <size>', 'Maximum total memory, such as 64G')
     .option('--storage <gib>', 'Maximum total size of volumes, in GiB')
     .option('--money <amount>', 'Maximum monthly cost, such as "200 EUR"')
     .option('--renew', 'Re-sign the access list if it is no longer valid')
     .addHelpText('after', EXAMPLES)
-  share.action((kind: Kind, name: string, person: string | undefined, { to, yes = false, ...options }: ShareOptions) =>
-    host.run(share, (deps) => {
-      if (!RIGHTS_BY_KIND[kind].includes(to)) {
-        throw new CliError('usage', `--to ${to} does not apply to a ${kind}`, {
-          hint: `Choose from: ${RIGHTS_BY_KIND[kind].join(', ')}.`,
-        })
-      }
-      if (kind === 'cloud') return shareOrListCloud(deps, name, person, options)
-      refuseCloudOptions(options)
-      return shareResource(deps, RESOURCES[kind], name, person, { to, yes })
-    }),
+  share.action(
+    (kind: Kind, name: string, person: string | undefined, { right, yes = false, ...options }: ShareOptions) =>
+      host.run(share, (deps) => {
+        if (!RIGHTS_BY_KIND[kind].includes(right)) {
+          throw new CliError('usage', `--right ${right} does not apply to a ${kind}`, {
+            hint: `Choose from: ${RIGHTS_BY_KIND[kind].join(', ')}.`,
+          })
+        }
+        if (kind === 'cloud') return shareOrListCloud(deps, name, person, options)
+        refuseCloudOptions(options)
+        return shareResource(deps, RESOURCES[kind], name, person, { to: right, yes })
+      }),
   )
 }
 

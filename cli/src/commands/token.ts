@@ -45,7 +45,7 @@ export function addTokenCommands(parent: Command, host: CommandHost): void {
         .makeOptionMandatory(),
     )
     .option('--days <number>', `Days until the token expires, 1 to ${MAX_DAYS}`, readDays, 90)
-    .option('--out <file>', 'Write the token to a new file readable only by you')
+    .option('--out <path>', 'Write the token to a new file readable only by you')
     .addHelpText('after', EXAMPLES)
   addConfirmation(create)
   create.action((name: string, options: CreateOptions) => host.run(create, (deps) => createToken(deps, name, options)))

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { addDeleteData } from '../clusters/confirm-data-loss.ts'
 import type { CommandHost } from '../command-host.ts'
 import { withTranscript } from '../files/transcript.ts'
-import { collect, integerOption, memoryOption, ownedName, serviceNames } from '../option-parsers.ts'
+import { collect, integerOption, memoryOption, serviceNames } from '../option-parsers.ts'
 import type { DownFlags } from '../up/plan-down.ts'
 import type { UpFlags } from '../up/propose.ts'
 
@@ -13,8 +13,9 @@ Examples:
   muster up                                  # A Slurm cluster named "lab" in the only cloud that you have credentials for
   muster up --cloud site --cpus 8 --dry-run  # Show the plan and its cost, and change nothing
   muster up --cloud local                    # A cluster of VMs on this computer, without a cloud account
+  muster up --init                           # Write lab.yaml, to set GPUs, flavors, spot or the home first
   muster up lab.yaml                         # Apply your edits
-  muster up muster/htcondor --name pool      # Start from a market entry
+  muster up muster/htcondor                  # Start from a market entry
   muster up --add-cloud aws                  # Extend the cluster to another cloud
 
 Credentials are found where the official clients of OpenStack, AWS, Incus, LXD, OpenNebula and CloudStack look for them.
@@ -35,35 +36,32 @@ export function addUp(parent: Command, host: CommandHost): void {
     .command('up')
     .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
     .addOption(new Option('--dry-run', 'Show the plan, and change nothing').conflicts('yes'))
+    .addOption(
+      new Option(
+        '--init',
+        'Only write the definition file, fitted to the cloud, so that you can edit it first',
+      ).conflicts('dryRun'),
+    )
     .option('-y, --yes', 'Skip the confirmation prompt')
     .option('--no-wait', 'Do not wait for the machines to become ready')
-    .option('--name <name>', 'Name of a cluster that starts from a market entry')
-    .option('--cluster <owner/name>', 'Apply the file to a cluster that you co-administer', ownedName)
+    .option('--owner <login>', "Apply the file to this user's cluster, which you co-administer")
     .optionsGroup('Clouds:')
     .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, a connected cloud, or "local"')
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command
-    .option('--set <key=value>', 'A driver setting, such as network=NAME; KEY= resets it (repeatable)', collectSetting)
+    .option(
+      '--set <name=value>',
+      'A driver setting, such as network=NAME; an empty value resets it (repeatable)',
+      collectSetting,
+    )
     .option('--print-role', "Print the AWS role to request from your account's administrator, and exit")
-    .optionsGroup('Machines:')
+    .optionsGroup('Machines (all other settings are in the definition file):')
     .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
     .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
     .addOption(memoryOption('Minimum memory of each worker, such as 16G'))
-    .option('--gpus <count>', 'GPUs of each worker', integerOption(1, 64))
-    .option('--flavor <name>', 'Flavor of the workers (default: the cheapest that is large enough)')
-    .option('--head-flavor <name>', 'Flavor of the head')
     .option('--gateway-flavor <name>', 'Flavor of the gateway')
     .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
-    .option('--spot', 'Use spot workers where the cloud has them; the jobs of a reclaimed worker are requeued')
-    .option('--no-spot', 'Launch only on-demand workers again')
-    .option('--sleep-after <time>', 'Idle time until the head stops, such as 30m, or "never" (default: 2h)')
-    .option('--home-size <GiB>', 'Size of the volume for /home', parseGiB)
-    .option(
-      '--home <source>',
-      'Use your site\'s /home: an NFS share as HOST:/PATH, or "mounted" if machines have it',
-      parseHome,
-    )
     .option(
       '--update-images <services>',
       'Replace the machines of these services if there are newer images',
@@ -79,8 +77,8 @@ export function addUp(parent: Command, host: CommandHost): void {
     )
     .option('--no-open-ports', 'Close all ports but ssh again')
     .option('--no-ssh', 'Leave ~/.ssh alone, and do not test logging in')
-    .option('--secret <name=file>', 'Set a secret to the first line of a file (repeatable)', collect, [])
-    .option('--new-secrets', 'Rotate the generated secrets; the machines apply their contexts again')
+    .option('--secret-file <name=file>', 'Set a secret to the first line of a file (repeatable)', collect, [])
+    .option('--rotate-secrets', 'Rotate the generated secrets; the machines apply their contexts again')
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
     .optionsGroup('Confirmations that --yes does not cover:')
     .option('--delete-data', 'Destroy the disks of stateful machines: those in the plan, and all at endsAt')
@@ -106,7 +104,7 @@ export function addDown(parent: Command, host: CommandHost): void {
     .command('down')
     .argument('[cluster]', 'Cluster name (default: your only one)')
     .option('--all', 'Remove all your clusters and gateways')
-    .option('--set <key=value>', 'A setting that the search needs, such as zone=NAME (repeatable)', collectSetting)
+    .option('--set <name=value>', 'A setting that the search needs, such as zone=NAME (repeatable)', collectSetting)
     .option('--cloud <name>', 'Remove only what is in this cloud, even if this computer does not know it')
   addAccountFlags(command)
   command
@@ -134,16 +132,6 @@ export function addAccountFlags(command: Command): void {
     .option('--credentials <file>', "Read the cloud's credentials from this file only")
     .option('--gateway <id>', 'Your gateway, if this computer does not know it', parseGateway)
     .option('--accept-endpoint <url>', 'Trust a known cloud at a changed address, or with changed certificates')
-}
-
-function parseGiB(text: string): number {
-  return integerOption(1, 65_536)(text.replace(/G(i?B)?$/i, ''))
-}
-
-function parseHome(text: string): UpFlags['home'] {
-  if (text === 'mounted') return { mounted: true }
-  if (text.includes(':/')) return { share: text }
-  throw new InvalidArgumentError('Expected "mounted", or a share such as nfs.example.org:/export/home.')
 }
 
 function parseGateway(text: string): string {

@@ -27,7 +27,7 @@ import { gatewayDeps } from './gateway-deps.ts'
 /** The options of `muster open`. */
 export interface PagesOptions {
   readonly browser: boolean
-  readonly port?: number
+  readonly localPort?: number
 }
 
 /** Below the ports that systems assign to outgoing connections. */
@@ -48,7 +48,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
   const { account } = await api.accounts.session({ signal: deps.signal })
-  const port = 'local' in gateway ? gateway.local.ports.pages : (options.port ?? defaultPort(api.baseUrl))
+  const port = 'local' in gateway ? gateway.local.ports.pages : (options.localPort ?? defaultPort(api.baseUrl))
   // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
   const origin = `http://localhost:${port}`
   const page = await pathForBrowser(deps.environment, join(gatewaysFolder(deps), `open-${port}.html`))
@@ -118,7 +118,7 @@ async function forwardPages(deps: CliDeps, gateway: SshTarget, port: number): Pr
   for (const host of hasIpv6 ? ['127.0.0.1', '[::1]'] : ['127.0.0.1']) {
     if (await tunnel.forward(`${host}:${port}`, GATEWAY_COORDINATOR_PORT)) continue
     throw new CliError('usage', `Port ${port} of this computer is in use`, {
-      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --port.',
+      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --local-port.',
     })
   }
   return tunnel

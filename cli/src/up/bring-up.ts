@@ -31,6 +31,7 @@ import { reportError } from '../terminal/report-error.ts'
 import { approveGateways, approvePlan, requireFeasible, requireYes } from './approve-plan.ts'
 import { saveDefinition } from './definition.ts'
 import { saveNewKey } from './deployer.ts'
+import { initDefinition } from './init-definition.ts'
 import { recordHostKeys, routeOf } from './kept-host-keys.ts'
 import { createPlanner, type Planner, type UpPlan } from './plan.ts'
 import { printRole } from './print-role.ts'
@@ -57,6 +58,7 @@ interface SignedRun extends UpRun, Pick<UpPlan, 'draft' | 'invitedRoute'> {
 /** `muster up`: plans, asks, sets up the gateways, signs what was confirmed, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
   if (flags.printRole === true) return await printRole(deps, flags)
+  if (flags.init === true) return await initDefinition(deps, await propose(deps, argument, flags), flags)
   if (flags.dryRun === true) return await preview(deps, await propose(deps, argument, flags), flags)
   const run = await withUpLock(deps, async () => {
     const proposal = await propose(deps, argument, flags)

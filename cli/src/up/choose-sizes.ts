@@ -1,7 +1,6 @@
 import type { ServiceEdits } from '@muster/clusters/definition/edit-definition.ts'
-import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
-import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
+import type { NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
 import type { SmallerSizes } from '@muster/clusters/planning/fit-quota.ts'
 import {
   CLUSTER_DISTRIBUTIONS,
@@ -25,14 +24,7 @@ export interface SizeFlags {
   readonly cpus?: number
   /** In MiB. */
   readonly memory?: number
-  readonly gpus?: number
-  readonly flavor?: string
-  readonly headFlavor?: string
   readonly maxWorkers?: number
-  readonly spot?: boolean
-  /** In GiB. */
-  readonly homeSize?: number
-  readonly sleepAfter?: string
 }
 
 /** Chooses the flavor and image of a gateway. @param flags - `image` is a distribution, or an image's name or ID */
@@ -52,49 +44,42 @@ export function chooseGatewayMachine(
 }
 
 /**
- * Turns the flags into changes of a definition's services. A new definition is also fitted to the flavors of its cloud.
+ * Turns the flags into changes of a definition's services.
  *
- * @param target - the cloud that names of flavors and images refer to
+ * @param cloud - the one that an image's name refers to
  * @throws {CliError} usage - a flag has no service to apply to
  */
-export function chooseServiceEdits(
-  definition: ClusterDefinition,
-  target: NamedCatalog | { readonly cloud: string; readonly catalog?: undefined },
+export function editsOfFlags(
+  { services }: ClusterDefinition,
+  cloud: string,
   flags: SizeFlags,
-  isNew: boolean,
 ): Record<string, ServiceEdits> {
-  const home = findHomeVolume(definition)
-  const { cpus, memory, gpus, maxWorkers, homeSize } = flags
-  const hasWorkerFlags = [cpus, memory, gpus, maxWorkers, flags.flavor].some((value) => value !== undefined)
-  if (hasWorkerFlags && definition.services.filter(({ kind }) => kind === 'scalable').length !== 1)
-    throw new CliError('usage', 'The options for workers need exactly one scalable service', EDIT_INSTEAD)
-  if (homeSize !== undefined && home === undefined)
-    throw new CliError('usage', 'This cluster has no home volume for --home-size', EDIT_INSTEAD)
-  const { cloud, catalog } = target
-  const editsOf = (service: ClusterService): ServiceEdits => {
-    const isWorker = service.kind === 'scalable'
-    const name = isWorker ? flags.flavor : service.access === 'public' ? flags.headFlavor : undefined
-    const requested: FlavorSpec = {
-      ...(isWorker ? withoutUndefined({ cpus, memoryMiB: memory, gpus }) : {}),
-      ...(name === undefined ? {} : { names: { ...service.flavor?.names, [cloud]: name } }),
-    }
-    const image = flags.image === undefined ? undefined : imageSpecOf(flags.image, cloud, service.image)
-    const changed = { ...service, flavor: { ...service.flavor, ...requested }, ...withoutUndefined({ image }) }
-    const isFitted = isNew && catalog !== undefined && name === undefined
-    return {
-      flavor: { ...requested, ...(isFitted ? fitFlavor(changed, { cloud, catalog }, cpus !== undefined) : {}) },
-      image,
-      ...(isWorker && { max: maxWorkers, isSpot: flags.spot }),
-      volumes: homeSize !== undefined && home?.service === service ? { [home.volume.name]: homeSize } : undefined,
-    }
-  }
-  return Object.fromEntries(definition.services.map((service) => [service.name, editsOf(service)]))
+  const { cpus, memory, maxWorkers } = flags
+  if ((cpus ?? memory ?? maxWorkers) !== undefined && services.filter(({ kind }) => kind === 'scalable').length !== 1)
+    throw new CliError('usage', 'The options for workers need exactly one scalable service', {
+      hint: 'Edit the definition file instead. For a new cluster, --init writes it.',
+    })
+  const editsOf = ({ kind, image }: ClusterService): ServiceEdits => ({
+    image: flags.image === undefined ? undefined : imageSpecOf(flags.image, cloud, image),
+    ...(kind === 'scalable' && { flavor: withoutUndefined({ cpus, memoryMiB: memory }), max: maxWorkers }),
+  })
+  return Object.fromEntries(services.map((service) => [service.name, editsOf(service)]))
 }
 
-/** Formats sizes as options of `muster up`. */
-export function formatSizeFlags({ cpus, memory, homeSize }: SmallerSizes): string {
-  const flags = withoutUndefined({ '--cpus': cpus, '--memory': memory && `${memory / 1024}G`, '--home-size': homeSize })
-  return Object.entries(flags).flat().join(' ')
+/** The changes that give a file the sizes of a fitted definition. */
+export function editsOfSizes({ services }: ClusterDefinition): Record<string, ServiceEdits> {
+  const editsOf = ({ flavor, volumes = [] }: ClusterService): ServiceEdits => ({
+    flavor,
+    volumes: Object.fromEntries(volumes.map(({ name, sizeGiB }) => [name, sizeGiB])),
+  })
+  return Object.fromEntries(services.map((service) => [service.name, editsOf(service)]))
+}
+
+/** Formats sizes as what the user would type. */
+export function formatSizes({ cpus, memory, homeSize }: SmallerSizes): string {
+  const flags = withoutUndefined({ '--cpus': cpus, '--memory': memory && `${memory / 1024}G` })
+  const home = homeSize === undefined ? '' : `"sizeGiB: ${homeSize}" for the home volume`
+  return [Object.entries(flags).flat().join(' '), home].filter((part) => part !== '').join(', and ')
 }
 
 /**
@@ -112,13 +97,11 @@ export function pinSharedImage<Flags extends { readonly image?: string; readonly
   return isPinned ? { ...flags, image: only.id } : flags
 }
 
-const EDIT_INSTEAD = { hint: 'Edit the definition file instead, and run "muster up" again.' }
-
 function imageSpecOf(image: string, cloud: string, before: ImageSpec = {}): ImageSpec {
   if (isClusterDistribution(image)) return { os: image }
   if (DISTRIBUTION_IDS.some((id) => id === image)) {
     throw new CliError('usage', `Clusters are not supported on ${image}`, {
-      hint: `Use one of ${CLUSTER_DISTRIBUTIONS.join(', ')}. Jobs can get any other with "muster run --image".`,
+      hint: `Use one of ${CLUSTER_DISTRIBUTIONS.join(', ')}. Jobs can get any other with "muster run --container".`,
     })
   }
   return { ...before, names: { ...before.names, [cloud]: image } }

@@ -48,21 +48,18 @@ const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
  * Finds the definition that the argument of `muster up` stands for, or starts one.
  *
  * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default this folder's cluster, or else this computer's only one
- * @param newName - the name of a cluster that is copied from the market
  * @throws {CliError} usage, bad-file, invalid-context, not-found
  */
 export async function findDefinition(
   deps: CliDeps,
   { state, coordinator }: { readonly state: UpState; readonly coordinator: Coordinator },
   argument: string | undefined,
-  newName?: string,
 ): Promise<DefinitionText> {
   const folder = deps.environment.workingFolder
-  const target =
-    argument ?? newName ?? (await findDefinitionHere(state, folder))?.file ?? defaultCluster(state) ?? DEFAULT_NAME
+  const target = argument ?? (await findDefinitionHere(state, folder))?.file ?? defaultCluster(state) ?? DEFAULT_NAME
   if (/\.(ya?ml|json)$/i.test(target)) return await readDefinition(deps, resolve(folder, target))
   const [, owner, entry] = /^([^/]+)\/([^/]+)$/.exec(target) ?? []
-  const name = newName ?? entry ?? target
+  const name = entry ?? target
   if (!NAME.test(name)) {
     throw new CliError('usage', `"${name}" is neither a cluster's name nor a .yaml file`, {
       hint: 'A name has lowercase letters, digits and dashes, such as "lab".',

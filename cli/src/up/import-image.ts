@@ -59,9 +59,7 @@ export function needsTestedImage({ clouds, services }: ClusterDefinition, cloud:
   if (entry === undefined) return false
   if (flags.image !== undefined) return flags.image === TESTED_DISTRIBUTION
   // A service without an image follows the others, or else gets a distribution with a driver for the cluster's GPUs.
-  const isDefault =
-    flags.gpus === undefined &&
-    services.every(({ flavor, image }) => flavor?.gpus === undefined && image?.os === undefined)
+  const isDefault = services.every(({ flavor, image }) => flavor?.gpus === undefined && image?.os === undefined)
   return services
     .map(({ image = {} }) => image)
     .filter((image) => !isSpecificImage(image, entry.name) && isX86(image))

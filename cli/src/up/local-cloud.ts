@@ -44,11 +44,7 @@ export async function surveyComputer(deps: CliDeps, hasCoordinator: boolean): Pr
 }
 
 /** The workers of a new local cluster: several small ones are better for learning than one that fills the computer. */
-export function defaultWorkers(
-  quota: CloudQuota,
-  { flavor, cpus = SMALLEST_MACHINE.cpus, memory }: SizeFlags,
-): SizeFlags {
-  if (flavor !== undefined) return { cpus, maxWorkers: DEFAULT_MAX_WORKERS }
+export function defaultWorkers(quota: CloudQuota, { cpus = SMALLEST_MACHINE.cpus, memory }: SizeFlags): SizeFlags {
   const head = SMALLEST_MACHINE
   const byCpus = ((quota.cpus ?? 0) - head.cpus) / cpus
   const byMemory = ((quota.memoryMiB ?? 0) - head.memoryMiB) / Math.max(memory ?? 0, SMALLEST_MACHINE.memoryMiB)

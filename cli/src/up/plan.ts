@@ -30,6 +30,7 @@ import { openServer } from '../auth/server.ts'
 import { createContextOpener } from '../clusters/deploy.ts'
 import type { CliDeps } from '../deps.ts'
 import { readTemplates } from '../files/templates.ts'
+import { formatSizes } from './choose-sizes.ts'
 import { parseDefinition } from './definition.ts'
 import { findDeployer, type LocalDeployer } from './deployer.ts'
 import { findEarlierCosts } from './kept-costs.ts'
@@ -66,7 +67,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
   const { signal, random } = deps
   const { name, ...definition } = proposal.cluster
   const deployer = await findDeployer(deps, proposal.coordinator, definition, flags)
-  const secrets = await readSecrets(deps, flags.secret)
+  const secrets = await readSecrets(deps, flags.secretFile)
   const isPreview = flags.dryRun === true
   const open =
     isPreview && flags.passphraseFile === undefined
@@ -84,7 +85,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
         ? { cluster: deployed.id, users: deployed.users }
         : undefined,
   }
-  const input = { name, ...flags.cluster, updateImages: flags.updateImages, deployer, local }
+  const input = { name, owner: flags.owner, updateImages: flags.updateImages, deployer, local }
   let { text } = proposal.definition
   const draftText = (client: OwnerClient | undefined) => {
     const { name: _name, ...current } = parseDefinition(text)
@@ -119,9 +120,9 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
       const draft = { ...drafted, upgrade, earlierCosts, plan: { ...drafted.plan, problems } }
       if (api !== undefined) await requireKnownCloud(api, draft, { signal })
       // A client that is not linked cannot decrypt the deployed secrets, and a preview does not need them.
-      const hasNewSecrets = flags.newSecrets === true || (isPreview && client?.isLinked() === false)
+      const hasNewSecrets = flags.rotateSecrets === true || (isPreview && client?.isLinked() === false)
       const packing = { hasNewSecrets, secrets, acceptedContexts: flags.acceptContext, open, random, signal }
-      const hostKeys = await findKeptHostKeys(deps, client, draft, flags.newSecrets === true)
+      const hostKeys = await findKeptHostKeys(deps, client, draft, flags.rotateSecrets === true)
       const contents = isDeployable(draft.plan)
         ? { ...(await packDraft(client, draft, packing)), ...hostKeys?.bundle }
         : undefined
@@ -165,30 +166,31 @@ async function checkLaunches(deps: CliDeps, { clouds }: Proposal, { machines, ru
   return (await Promise.all(checks)).flat()
 }
 
-function explainFit({ fit }: Proposal, { name, plan, running }: DeploymentDraft): readonly PlanProblem[] {
-  if (fit === undefined || running !== undefined) return []
-  if (fit.isApplied) {
-    const message = `The default sizes exceed this account's quota, so the plan uses ${fit.flags}`
-    return [{ severity: 'warning', message, hint: 'Once you have more quota, raise them with the same options.' }]
+function explainFit({ reduction }: Proposal, { name, plan, running }: DeploymentDraft): readonly PlanProblem[] {
+  if (reduction === undefined || running !== undefined) return []
+  const sizes = formatSizes(reduction.sizes)
+  if (reduction.isApplied) {
+    const message = `The default sizes exceed this account's quota, so the plan uses ${sizes}`
+    return [{ severity: 'warning', message, hint: 'Once you have more quota, raise them in the definition file.' }]
   }
   if (isDeployable(plan)) return []
   return [
     {
       severity: 'error',
       message: `${name} is too large for this account`,
-      hint: `${formatShortfallReasons(plan)}It fits with: ${fit.flags}`,
+      hint: `${formatShortfallReasons(plan)}It fits with: ${sizes}`,
     },
   ]
 }
 
-function hasChanges(draft: DeploymentDraft, { newSecrets, force, secret, sshFrom }: UpFlags): boolean {
+function hasChanges(draft: DeploymentDraft, { rotateSecrets, force, secretFile, sshFrom }: UpFlags): boolean {
   return (
     draft.running === undefined ||
     !isNoOp(draft.steps) ||
     (draft.upgrade?.from.length ?? 0) > 0 ||
     draft.gateways.some(needsSetup) ||
-    definitionChanges(draft).length + draft.agentChanges.length + secret.length > 0 ||
-    (newSecrets ?? force ?? sshFrom) !== undefined
+    definitionChanges(draft).length + draft.agentChanges.length + secretFile.length > 0 ||
+    (rotateSecrets ?? force ?? sshFrom) !== undefined
   )
 }
 

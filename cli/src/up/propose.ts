@@ -1,9 +1,9 @@
 import { editClusterFile } from '@muster/clusters/definition/edit-definition.ts'
 import { volumeNamesOf } from '@muster/clusters/definition/volumes.ts'
-import { fitQuota } from '@muster/clusters/planning/fit-quota.ts'
+import { type FitTarget, type FittedDefinition, fitDefinition } from '@muster/clusters/planning/fit-definition.ts'
 import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
-import { sizeGateway, sizeHead } from '@muster/clusters/planning/plan-size.ts'
+import { sizeGateway } from '@muster/clusters/planning/plan-size.ts'
 import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { formatGateway, nameOfVolume } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
@@ -14,10 +14,9 @@ import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, type SavedCluster } from '../files/up-state.ts'
-import type { ownedName } from '../option-parsers.ts'
 import { requireSsh } from '../ssh/ssh-login.ts'
 import { requireOwnGateway } from './changed-settings.ts'
-import { chooseServiceEdits, formatSizeFlags, pinSharedImage, type SizeFlags } from './choose-sizes.ts'
+import { editsOfFlags, editsOfSizes, pinSharedImage, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import type { DeployerFlags } from './deployer.ts'
 import { defaultWorkers } from './local-cloud.ts'
@@ -30,19 +29,18 @@ import { type GatewayFlags, type GatewayTarget, type Known, openTarget, type Tar
 /** The options of `muster up`. */
 export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
   readonly addCloud?: string
-  readonly name?: string
-  readonly home?: NewCluster['home']
+  readonly init?: boolean
   readonly gatewayFlavor?: string
   readonly dryRun?: boolean
   readonly printRole?: boolean
   readonly yes?: boolean
   readonly deleteData?: boolean
-  /** A cluster that the user co-administers. */
-  readonly cluster?: ReturnType<typeof ownedName>
+  /** The owner of a cluster that the user co-administers. */
+  readonly owner?: string
   readonly updateImages?: readonly string[]
   readonly passphraseFile?: string
-  readonly secret: readonly string[]
-  readonly newSecrets?: boolean
+  readonly secretFile: readonly string[]
+  readonly rotateSecrets?: boolean
   readonly revokeAccess?: boolean
   readonly replaceGateway?: boolean
   readonly acceptAgent: readonly string[]
@@ -59,8 +57,7 @@ export interface Proposal {
   /** The clouds with a gateway of this computer. The one with the coordinator comes first. */
   readonly clouds: readonly { readonly target: GatewayTarget; readonly survey: Survey }[]
   readonly saved: SavedCluster | undefined
-  /** Options that make a cluster without machines fit its account, and whether `definition` has them already. */
-  readonly fit?: { readonly flags: string; readonly isApplied: boolean }
+  readonly reduction: FittedDefinition['reduction']
 }
 
 /** The cloud in the built-in templates. */
@@ -70,7 +67,7 @@ const PLACEHOLDER_CLOUD = 'my-cloud'
 export async function propose(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<Proposal> {
   const known = { state: await loadUpState(deps), coordinator: await reachCoordinator(deps) }
   const { state, coordinator } = known
-  const found = await findDefinition(deps, known, argument, flags.name)
+  const found = await findDefinition(deps, known, argument)
   const { name } = found
   if (
     coordinator.state === 'failed' &&
@@ -79,57 +76,35 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   )
     throw coordinatorError(coordinator)
   const { own, targets, focus } =
-    flags.cluster === undefined ? await openTargets(deps, known, found, flags) : ownersClouds(found)
+    flags.owner === undefined ? await openTargets(deps, known, found, flags) : ownersClouds(found)
   requireCoordinator(known, targets)
   requireOwnGateway(focus, flags)
   const gateways = await withNeededPorts(deps, known, { name, targets, isSpanning: (own?.length ?? 0) > 1 }, flags)
   if (gateways.length > 0) await requireSsh(deps)
   const named = editClusterFile(found.text, { name, clouds: own })
+  const draft = parseDefinition(named)
   const surveyed = await Promise.all(
     gateways.map(async (target) => ({
       target,
-      survey: await surveyCloud(deps, target, parseDefinition(named), target.cloud === focus.cloud ? flags : {}),
+      survey: await surveyCloud(deps, target, draft, target.cloud === focus.cloud ? flags : {}),
     })),
   )
-  // With "--cloud A --add-cloud B" the flags apply to B, but a new definition must fit both.
-  const others = surveyed.filter(
-    ({ target: { cloud } }) => found.isNew && cloud !== focus.cloud && own?.includes(cloud),
-  )
-  const withClouds = others.reduce(
-    (text, { survey }) =>
-      editClusterFile(text, { services: chooseServiceEdits(parseDefinition(text), survey, {}, true) }),
-    named,
-  )
-  const catalog =
-    surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey.catalog ??
-    (await reportedCatalog(deps, coordinator, focus))
-  const draft = parseDefinition(withClouds)
-  const hasNewWorkers = found.isNew && draft.services.filter(({ kind }) => kind === 'scalable').length === 1
-  const defaults = hasNewWorkers && focus.cloud === LOCAL && catalog ? defaultWorkers(catalog.quota, flags) : {}
   const cloud = draft.clouds.find((one) => one.cloud === focus.cloud)?.name ?? focus.cloud
-  const services = chooseServiceEdits(
-    draft,
-    catalog ? { cloud, catalog } : { cloud },
-    { ...defaults, ...pinSharedImage(flags, catalog) },
-    found.isNew,
+  const surveys = surveyed.map(({ survey }) => survey).filter((survey) => own?.includes(survey.cloud))
+  const focused =
+    surveys.find((one) => one.cloud === focus.cloud) ?? (await reportedTarget(deps, coordinator, focus, cloud))
+  const sizes = requestedSizes(draft, focused, flags, found.isNew)
+  const requested = editClusterFile(named, {
+    services: editsOfFlags(draft, cloud, sizes),
+    secrets: secretNames(draft, flags),
+  })
+  const { cluster, reduction } = fitDefinition(
+    parseDefinition(requested),
+    // With "--cloud A --add-cloud B" the flags apply to B, but a new definition must fit both.
+    [focused ?? [], surveys.filter((one) => one !== focused)].flat(),
+    found.isNew ? (['cpus', 'memory'] as const).filter((key) => sizes[key] !== undefined) : 'all',
   )
-  const secrets = secretNames(draft, flags)
-  const requested = editClusterFile(withClouds, { services, home: flags.home, sleepAfter: flags.sleepAfter, secrets })
-  const survey = surveyed.find(({ target }) => target.cloud === focus.cloud)?.survey
-  // The local cloud has defaults of its own.
-  const sizes = survey?.gateway === undefined ? {} : fitQuota(name, parseDefinition(requested), survey)
-  // Sizes that the user has chosen, in a flag or in a file, are only ever changed by her.
-  const fit = {
-    flags: formatSizeFlags(sizes),
-    isApplied: found.isNew && !Object.keys(sizes).some((key) => key in flags),
-  }
-  const fitted =
-    fit.isApplied && fit.flags !== ''
-      ? editClusterFile(requested, { services: chooseServiceEdits(draft, { cloud }, sizes, false) })
-      : requested
-  const head = catalog && sizeHead(parseDefinition(fitted), { ...survey, cloud, catalog })
-  const text = found.isNew ? editClusterFile(fitted, { services: head }) : fitted
-  const cluster = parseDefinition(text)
+  const text = found.isNew ? editClusterFile(requested, { services: editsOfSizes(cluster) }) : requested
   const clouds = surveyed.map(({ target, survey }) => ({
     target,
     survey: {
@@ -137,13 +112,26 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
       problems: [...survey.problems, ...findOtherVolumes(target, cluster)],
     },
   }))
-  const saved = flags.cluster === undefined ? entryOf(state.clusters, name) : undefined
-  return { definition: { ...found, text }, cluster, coordinator, clouds, saved, ...(fit.flags !== '' && { fit }) }
+  const saved = flags.owner === undefined ? entryOf(state.clusters, name) : undefined
+  return { definition: { ...found, text }, cluster, coordinator, clouds, saved, reduction }
+}
+
+function requestedSizes(
+  { services }: NewCluster,
+  target: FitTarget | undefined,
+  flags: UpFlags,
+  isNew: boolean,
+): SizeFlags {
+  const hasNewWorkers = isNew && services.filter(({ kind }) => kind === 'scalable').length === 1
+  const defaults = hasNewWorkers && target?.cloud === LOCAL ? defaultWorkers(target.catalog.quota, flags) : {}
+  return { ...defaults, ...pinSharedImage(flags, target?.catalog) }
 }
 
 /** The definition's secrets and those of the flags. Undefined if the flags have none. */
-function secretNames({ secrets = [] }: NewCluster, { secret }: UpFlags): readonly string[] | undefined {
-  return secret.length === 0 ? undefined : [...new Set([...secrets, ...secret.map((one) => parseSecretFlag(one).name)])]
+function secretNames({ secrets = [] }: NewCluster, { secretFile }: UpFlags): readonly string[] | undefined {
+  return secretFile.length === 0
+    ? undefined
+    : [...new Set([...secrets, ...secretFile.map((one) => parseSecretFlag(one).name)])]
 }
 
 /** The coordinator's URL, if it can be used. */
@@ -154,7 +142,7 @@ export function readyServer({ coordinator }: Proposal): string | undefined {
 /** A co-administrator uses the clouds that the owner has signed, and never sets up a gateway. */
 function ownersClouds({ text, source }: DefinitionText) {
   if (source !== undefined) {
-    throw new CliError('usage', '--cluster needs a definition file', {
+    throw new CliError('usage', '--owner needs a definition file', {
       hint: 'Write one with "muster cluster new --from OWNER/NAME".',
     })
   }
@@ -162,9 +150,15 @@ function ownersClouds({ text, source }: DefinitionText) {
   return { own: undefined, targets: [] as Target[], focus }
 }
 
-async function reportedCatalog({ signal }: CliDeps, coordinator: Coordinator, { listed }: Target) {
+async function reportedTarget(
+  { signal }: CliDeps,
+  coordinator: Coordinator,
+  { listed }: Target,
+  cloud: string,
+): Promise<FitTarget | undefined> {
   if (coordinator.state !== 'ready' || listed === undefined) return undefined
-  return (await findCatalog(coordinator.api, listed, signal))?.catalog
+  const { catalog } = (await findCatalog(coordinator.api, listed, signal)) ?? {}
+  return catalog && { cloud, catalog, driver: listed.report?.driver ?? '' }
 }
 
 /**

@@ -71,7 +71,7 @@ export async function setUpGateways(
       coordinator,
       // `approveGateways` has the user's consent.
       mayReplaceInstance: survey.gateway?.action === 'locked-out',
-      hostKeyFiles: flags.newSecrets === true ? undefined : await findGatewayHostKey(deps, choices.gateway, other),
+      hostKeyFiles: flags.rotateSecrets === true ? undefined : await findGatewayHostKey(deps, choices.gateway, other),
       hourlyCost: gatewayPrice(planGateway(survey)),
     }
     server = (await ensureGateway(gatewayDeps(deps, report), job)).server

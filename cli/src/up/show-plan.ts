@@ -33,12 +33,12 @@ export function showPlan(
   const { draft, review, hasChanges } = plan
   const { source, isUnsigned } = proposal.definition
   const file = relative(environment.workingFolder, proposal.definition.file)
-  const howTo = flags.newSecrets === true ? '' : ' To do so, add --new-secrets.'
+  const howTo = flags.rotateSecrets === true ? '' : ' To do so, add --rotate-secrets.'
   const notes = [
     ...(deployer?.newKey && draft.users.firstAdmin
       ? [`Your key is new, and will be saved as ${newKeyPath(deps)}.`]
       : []),
-    ...(flags.newSecrets === true && draft.running !== undefined
+    ...(flags.rotateSecrets === true && draft.running !== undefined
       ? ['All generated cluster secrets are replaced.']
       : []),
     ...(source === undefined && plan.text !== proposal.definition.text
@@ -48,7 +48,7 @@ export function showPlan(
     ...(flags.dryRun === true ? dataLossLines(draft.dataLoss) : []),
     source === undefined
       ? `The definition is ${file}.`
-      : `The definition comes from ${source}, and will be saved as ${file}. To change the cluster later, edit that file and run "muster up" again.`,
+      : `The definition comes from ${source}, and will be saved as ${file}. To change the cluster later, edit that file and run "muster up" again. To edit it first, add --init.`,
   ]
   const code = formatClusterReview(review)?.trimStart()
   // People write passwords into their scripts.

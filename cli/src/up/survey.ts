@@ -33,7 +33,7 @@ export async function surveyCloud(
   deps: CliDeps,
   target: GatewayTarget,
   definition: ClusterDefinition,
-  flags: Parameters<typeof chooseGatewayMachine>[1] & { readonly yes?: boolean; readonly gpus?: number },
+  flags: Parameters<typeof chooseGatewayMachine>[1] & { readonly yes?: boolean },
 ): Promise<Survey> {
   const { cloud, account, inventory, choices, listed } = target
   const { api, driver } = account

@@ -1,4 +1,4 @@
-import type { ClusterCloud, ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterCloud, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { type Document, isCollection, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
 import { newCloud } from './definition-clouds.ts'
@@ -8,8 +8,6 @@ export interface DefinitionEdits {
   readonly name?: string | undefined
   /** The clouds, by `agent`, or by `OWNER/NAME` for a new shared one. Entries that the file has already keep their settings. */
   readonly clouds?: readonly string[] | undefined
-  readonly home?: ClusterDefinition['home']
-  readonly sleepAfter?: string | undefined
   readonly secrets?: readonly string[] | undefined
   /** By service name. A flavor's keys are added to the existing ones. */
   readonly services?: Readonly<Record<string, ServiceEdits>> | undefined
@@ -20,22 +18,15 @@ export interface ServiceEdits {
   readonly flavor?: FlavorSpec | undefined
   readonly image?: ImageSpec | undefined
   readonly max?: number | undefined
-  /** True requests spot machines with on-demand fallback, unless the service has spot settings already. */
-  readonly isSpot?: boolean | undefined
   /** Sizes in GiB, by volume name. */
   readonly volumes?: Readonly<Record<string, number>> | undefined
 }
 
 /** Edits a valid definition file, and keeps its comments. Returns the same text if no value changes. */
-export function editClusterFile(
-  text: string,
-  { name, clouds, home, sleepAfter, secrets, services = {} }: DefinitionEdits,
-): string {
+export function editClusterFile(text: string, { name, clouds, secrets, services = {} }: DefinitionEdits): string {
   const document = parseDocument(text)
   const before = JSON.stringify(document)
   if (name !== undefined) document.setIn(['metadata', 'name'], name)
-  if (home !== undefined) document.set('home', document.createNode(home, { flow: true }))
-  if (sleepAfter !== undefined) document.set('sleepAfter', sleepAfter)
   if (secrets !== undefined) document.set('secrets', document.createNode(secrets, { flow: true }))
   const list = document.get('clouds')
   if (clouds !== undefined && isSeq(list)) {
@@ -53,16 +44,13 @@ export function editClusterFile(
 }
 
 function editService(document: Document, service: YAMLMap, edits: ServiceEdits): void {
-  const { flavor = {}, image, max, isSpot, volumes = {} } = edits
+  const { flavor = {}, image, max, volumes = {} } = edits
   for (const [key, value] of Object.entries(flavor)) {
     if (!service.has('flavor')) service.set('flavor', document.createNode({}, { flow: true }))
     service.setIn(['flavor', key], document.createNode(value))
   }
   if (image !== undefined) service.set('image', document.createNode(image, { flow: true }))
   if (max !== undefined) service.set('max', max)
-  if (isSpot === false) service.delete('spot')
-  if (isSpot === true && !service.has('spot'))
-    service.set('spot', document.createNode({ share: 1, fallback: true }, { flow: true }))
   for (const [volume, sizeGiB] of Object.entries(volumes)) {
     mapsIn(service.get('volumes'))
       .find((one) => one.get('name') === volume)

@@ -136,7 +136,7 @@ function givenSecrets(contexts: BundleContents['contexts'], { definition, previo
   const missing = (definition.secrets ?? []).filter((name) => used.includes(name) && !Object.hasOwn(all, name))
   if (missing.length > 0) {
     throw new DeployError('parameters-missing', `The cluster needs these secrets: ${missing.join(', ')}`, {
-      hint: `Run "muster up" with ${missing.map((name) => `--secret ${name}=FILE`).join(' ')}. To have a value generated, remove its name from "secrets".`,
+      hint: `Run "muster up" with ${missing.map((name) => `--secret-file ${name}=FILE`).join(' ')}. To have a value generated, remove its name from "secrets".`,
     })
   }
   return Object.fromEntries(Object.entries(all).filter(([name]) => used.includes(name)))
@@ -159,7 +159,7 @@ function requireBackupSecrets(
   const missing = names.filter((name) => !Object.hasOwn(given, name))
   if (missing.length === 0) return names
   throw new DeployError('parameters-missing', `The backups need these secrets: ${missing.join(', ')}`, {
-    hint: `Deploy with ${missing.map((name) => `--secret ${name}=FILE`).join(' ')}. Keep the password outside the cluster: no backup can be read without it.`,
+    hint: `Deploy with ${missing.map((name) => `--secret-file ${name}=FILE`).join(' ')}. Keep the password outside the cluster: no backup can be read without it.`,
   })
 }
 
@@ -233,6 +233,6 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
     if (!(error instanceof OrderError)) throw error
   }
   throw new DeployError('secrets-sealed', 'This device cannot decrypt the secrets of this cluster', {
-    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: run "muster up --new-secrets".',
+    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: run "muster up --rotate-secrets".',
   })
 }

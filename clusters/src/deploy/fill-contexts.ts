@@ -60,7 +60,7 @@ export function findPlainSecrets(text: string, { parameters = {} }: Pick<Cluster
 
 /** Explains how to set a secret parameter without putting it into the definition. */
 export function formatPlainSecretHint(key: string): string {
-  return `Remove it, and the cluster generates a value. To choose the value, run "muster up --secret ${key}=FILE".`
+  return `Remove it, and the cluster generates a value. To choose the value, run "muster up --secret-file ${key}=FILE".`
 }
 
 /** Whether a parameter gets its value from a cluster secret, and never from the definition. */

@@ -71,7 +71,7 @@ export async function readCluster(
 ): Promise<VerifiedCluster> {
   if (owner !== undefined && isAdministered !== true) {
     throw new DeployError('not-administrator', `${name} belongs to ${owner}`, {
-      hint: `If you are a co-administrator, refer to it as ${owner}/${name}. Otherwise ask ${owner} to run: muster share cluster ${name} YOU --to administer`,
+      hint: `If you are a co-administrator, refer to it as ${owner}/${name}. Otherwise ask ${owner} to run: muster share cluster ${name} YOU --right administer`,
     })
   }
   const cluster = { id, name, ...withoutUndefined({ owner, isAdministered }) }

@@ -153,7 +153,7 @@ async function keyringsFor(
       return { keyring: active.signed.authority.keyring, keyrings: active.signed.proofs.keyrings }
     }
     throw new OrderError('unknown-client', `This browser or CLI is not a co-administrator of ${owner}/${name}`, {
-      hint: `Ask ${owner} to run: muster share cluster ${name} YOU --to administer`,
+      hint: `Ask ${owner} to run: muster share cluster ${name} YOU --right administer`,
     })
   }
   const chain = active?.signed.proofs.keyrings ?? []

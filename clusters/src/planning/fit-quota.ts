@@ -28,20 +28,11 @@ export function fitQuota(name: string, definition: ClusterDefinition, survey: Cl
   const [worker, other] = definition.services.filter(({ kind }) => kind === 'scalable')
   if (worker === undefined || other !== undefined || definition.clouds.length !== 1) return {}
   const home = findHomeVolume(definition)?.volume
-  const resize = (service: ClusterService, { cpus, memory, homeSize }: SmallerSizes): ClusterService => {
-    if (service === worker)
-      return {
-        ...service,
-        flavor: { ...service.flavor, ...withoutUndefined({ cpus, memoryMiB: memory }) },
-      }
-    const volumes = service.volumes?.map((one) => (one === home && homeSize ? { ...one, sizeGiB: homeSize } : one))
-    return { ...service, ...withoutUndefined({ volumes }) }
-  }
   const fits = (sizes: SmallerSizes) => {
     const { plan } = planCluster({
       ...{ name, id: undefined, accountId: undefined, running: undefined },
       ...{ clouds: [], catalogs: new Map(), reports: [], counts: [], updateImages: [] },
-      definition: { ...definition, services: definition.services.map((service) => resize(service, sizes)) },
+      definition: withSizes(definition, sizes),
       software: findServiceSoftware(definition, new Map()),
       surveys: [{ ...survey, hasAgent: false, problems: [] }],
     })
@@ -54,4 +45,19 @@ export function fitQuota(name: string, definition: ClusterDefinition, survey: Cl
   const workers = counts.toSorted((left, right) => right - left).map((cpus) => ({ cpus, ...floor }))
   const homes = HOME_SIZES_GIB.filter((size) => size < (home?.sizeGiB ?? 0)).map((homeSize) => ({ homeSize }))
   return [{}, ...workers].flatMap((size) => [{}, ...homes].map((one) => ({ ...size, ...one }))).find(fits) ?? {}
+}
+
+/** Applies sizes to a cluster with one scalable service. */
+export function withSizes<Definition extends ClusterDefinition>(
+  definition: Definition,
+  { cpus, memory, homeSize }: SmallerSizes,
+): Definition {
+  const home = findHomeVolume(definition)?.volume
+  const services = definition.services.map((service): ClusterService => {
+    if (service.kind === 'scalable' && cpus !== undefined)
+      return { ...service, flavor: { ...service.flavor, ...withoutUndefined({ cpus, memoryMiB: memory }) } }
+    const volumes = service.volumes?.map((one) => (one === home && homeSize ? { ...one, sizeGiB: homeSize } : one))
+    return { ...service, ...withoutUndefined({ volumes }) }
+  })
+  return { ...definition, services }
 }

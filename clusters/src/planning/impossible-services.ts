@@ -30,7 +30,7 @@ export function findImpossibleServices(
         message: `No cloud ${hasFlavor ? 'would launch a' : 'has a suitable'} machine for ${name} (${reasons.join('; ')})`,
         hint: hasFlavor
           ? "Change that limit or ask the cloud's owner to, or choose other clouds."
-          : `Change its requirements (--cpus, --memory, --gpus, --flavor), or choose other clouds. A cloud's "flavors" setting, or a free plan, may hide some flavors.`,
+          : `Change its "flavor" in the definition (or --cpus and --memory), or choose other clouds. A cloud's "flavors" setting, or a free plan, may hide some flavors.`,
       }
     })
 }

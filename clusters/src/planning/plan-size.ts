@@ -59,12 +59,11 @@ function chooseGateway(survey: CloudSurvey, workers: number) {
   return chooseSize('gateway', { name: 'gateway', kind: 'singleton', flavor, image }, workers, survey)?.choice
 }
 
-/** The edit that sizes a new cluster's head for its workers, by service name. Empty if none is needed, or its flavor is named. */
-export function sizeHead(definition: ClusterDefinition, account: Account): Record<string, { flavor: MinimumSize }> {
+/** The size of a new cluster's head for its workers. Undefined if none is needed, or its flavor is named. */
+export function sizeHead(definition: ClusterDefinition, account: Account): MinimumSize | undefined {
   const head = findQueueService(definition.services)
-  if (head === undefined || head.flavor?.names?.[account.cloud] !== undefined) return {}
-  const chosen = chooseSize('head', head, possibleWorkers(definition, account), account)
-  return chosen === undefined ? {} : { [head.name]: { flavor: chosen.size } }
+  if (head === undefined || head.flavor?.names?.[account.cloud] !== undefined) return undefined
+  return chooseSize('head', head, possibleWorkers(definition, account), account)?.size
 }
 
 /** Sizes a gateway that has no instance yet for the workers in its cloud. */
@@ -103,8 +102,7 @@ function checkHead({ definition, plan, catalogs }: QuotaInputs, workers: number)
   const catalog = catalogIn(catalogs, cloud)
   if (head === undefined || catalog === undefined || flavor === undefined) return []
   const better = chooseSize('head', head, workers, { cloud, catalog })?.choice.flavor
-  const option = `${definition.clouds.length > 1 ? `--cloud ${cloud} ` : ''}--head-flavor ${better?.name}`
-  const hint = `Give it the flavor ${better?.name}${head.access === 'public' ? `: muster up ${option}` : '.'}`
+  const hint = `In the definition, give ${head.name} "flavor: { names: { ${cloud}: ${better?.name} } }".`
   return checkFlavor('head', { cloud, workers, flavor, better, hint })
 }
 

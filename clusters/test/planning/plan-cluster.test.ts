@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { MONTH_HOURS } from '../../src/costs/format-costs.ts'
 import { termsOf } from '../../src/deploy/definition-changes.ts'
 import { draftDeployment, packDraft, requireDeployable } from '../../src/deploy/deploy-cluster.ts'
+import { fitDefinition } from '../../src/planning/fit-definition.ts'
 import { fitQuota } from '../../src/planning/fit-quota.ts'
 import type { CloudSurvey } from '../../src/planning/plan-gateways.ts'
 
@@ -180,3 +181,17 @@ test('a cloud-config in place of the Slurm worker gets a warning', async () => {
   const { plan } = await draftDeployment(undefined, input, { now: 0 })
   expect(plan.problems).toMatchObject([{ message: expect.stringContaining('worker has no [slurm] section') }])
 })
+
+test.each([
+  [[], 1, true],
+  [['cpus'], 4, false],
+  ['all', 4, false],
+] as const)(
+  'with only a catalog, as on the pages, and %j chosen, a tight quota gives workers %i CPUs',
+  (chosen, cpus, isApplied) => {
+    const { catalog } = survey('a', 10, { quota: { cpus: 4 } })
+    const original = { name: 'lab', services: [HEAD, WORKER], clouds: [{ name: 'a' }], home: { volume: 'home' } }
+    const { cluster, reduction } = fitDefinition(original, [{ cloud: 'a', catalog }], chosen)
+    expect([cluster.services[1]?.flavor?.cpus, reduction]).toEqual([cpus, { sizes: { cpus: 1 }, isApplied }])
+  },
+)

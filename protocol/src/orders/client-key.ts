@@ -70,7 +70,7 @@ export async function openKeyClient(
   })
   if (accountId === options.accountId && (await client.synchronize(signal))) return client
   throw new OrderError('unknown-client', 'This client key was removed, or belongs to another account', {
-    hint: 'Create a new one on a linked device: muster device export --key NAME',
+    hint: 'Create a new one on a linked device: muster device export --new-key NAME',
   })
 }
 

@@ -25,7 +25,9 @@ export const scaleWake: Benchmark = {
       return instances.find((one) => one.status === status)?.name
     }
     await laptop.install()
-    await laptop.run('muster up --cloud cloud-a --cpus 1 --sleep-after 30s --yes 2>&1')
+    await laptop.run(`muster up --cloud cloud-a --cpus 1 --init
+      sed -i 's/type: scalable/&, idleSeconds: 10/' lab.yaml; echo 'sleepAfter: 30s' >> lab.yaml
+      muster up --yes 2>&1`)
     const [wakes, boots]: [number[], number[]] = [[], []]
     let [head, gateway, address] = ['', '', '']
     for (let run = 0; run < runs / RUN_WEIGHT; run++) {

@@ -66,7 +66,7 @@ describe('the cluster form', { ...LONG, tags: ['chromium'] }, () => {
     await page.goto('/settings')
     await page
       .getByLabel('Recovery key', { exact: true })
-      .fill((await alice.muster('device', 'export', '--key', 'paper')).trim())
+      .fill((await alice.muster('device', 'export', '--new-key', 'paper')).trim())
     await button('Use key').click()
     await button('Remove paper').waitFor()
   })

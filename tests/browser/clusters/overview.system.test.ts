@@ -16,7 +16,9 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     lab = await startLargeCluster(stack)
     page = (await lab.open()).page
     await page.goto('/settings')
-    await page.getByLabel('Recovery key', { exact: true }).fill(await lab.muster('device', 'export', '--key', 'paper'))
+    await page
+      .getByLabel('Recovery key', { exact: true })
+      .fill(await lab.muster('device', 'export', '--new-key', 'paper'))
     await press('Use key')
     await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
   })

@@ -56,7 +56,7 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
   afterAll(() => stack.disposeAsync())
 
   test('a recovery key links the browser, which then creates a key and removes another', async () => {
-    const key = (await alice.muster('device', 'export', '--key', 'paper')).trim()
+    const key = (await alice.muster('device', 'export', '--new-key', 'paper')).trim()
     await page.goto('/settings')
     await page.getByLabel('Recovery key', { exact: true }).fill(key)
     await button(page, 'Use key').click()

@@ -30,7 +30,9 @@ test('a button wakes a sleeping cluster, but only in a browser that can sign', {
   expect(await lab.api.clusters.deployment(lab.id)).toMatchObject({ revision: 1 })
 
   await page.goto('/settings')
-  await page.getByLabel('Recovery key', { exact: true }).fill(await lab.muster('device', 'export', '--key', 'paper'))
+  await page
+    .getByLabel('Recovery key', { exact: true })
+    .fill(await lab.muster('device', 'export', '--new-key', 'paper'))
   await page.getByRole('button', { name: 'Use key', exact: true }).click()
   await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
   await page.goto(`/clusters/${lab.id}`)

@@ -56,7 +56,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'device reset': ['--yes'],
   'machine set': [
     'testbed',
-    '--follow',
+    '--auto-update',
     '--name',
     'a-machine-with-a-name-that-nobody-would-like-to-type-twice-in-a-day',
   ],

@@ -33,7 +33,7 @@ async function deploy(rig: TeamRig, name: string, { cloud = 'cloud-a', hasScratc
   }
   const { accessKey, secretKey, password } = SECRETS
   const secrets = Object.entries({ 'access-key': accessKey, 'secret-key': secretKey, password }).flatMap(
-    ([key, value]) => ['--secret', `backup-${key}=${world.file(key, value)}`],
+    ([key, value]) => ['--secret-file', `backup-${key}=${world.file(key, value)}`],
   )
   const file = world.file(`${name}.yaml`, JSON.stringify(definition))
   await world.muster('up', file, ...secrets, '--yes', '--no-ssh', ...(waits ? [] : ['--no-wait']))

@@ -44,6 +44,12 @@ export const STEPS: Steps<ClusterRig> = {
       expect(
         await ssh(rig, 'lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u'),
       ).toBe('ada head-0 debian 13\n0')
+      expect(progress).toContain('one starts with the head')
+      // No job has been submitted.
+      await ssh(rig, 'lab', waitFor(`sinfo --noheader --Node --states=idle | grep -q ${NEAR}`))
+      const events = await laptop.run('muster cluster events lab')
+      process.stdout.write(`${events}\n`)
+      expect(events).not.toMatch(/cannot (work|reach)|Suspending|is unhealthy/)
       rig.first.hostKey = await hostKey(rig)
     },
   },

@@ -5,8 +5,10 @@ import { type ClusterRig, listCreated, waitFor } from './cluster-rig.ts'
 import { interruptAtEachStep } from './interrupt.ts'
 import { readWorkload } from './losses.ts'
 
+/** The instances are the gateway, the head and the early worker. */
 const ONE_CLUSTER = [
   'certificate default',
+  'instance cloud-a',
   'instance cloud-a',
   'instance cloud-a',
   'profile cloud-a',
@@ -66,7 +68,7 @@ export const STEPS: Steps<ClusterRig> = {
   },
 
   'long-job': {
-    title: 'a job launches a worker while the laptop is disconnected',
+    title: 'a job starts while the laptop is disconnected',
     after: ['interrupted-up'],
     async run(rig) {
       const submit = 'sbatch --parsable --hold --mem 10 --wrap "echo draft > thesis; sleep infinity"'

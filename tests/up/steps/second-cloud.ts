@@ -16,9 +16,10 @@ export const STEPS: Steps<ClusterRig> = {
     after: ['up'],
     async run(rig) {
       const { laptop } = rig
+      await laptop.run("sed 's/sizeGiB: 50/sizeGiB: 10/' lab.yaml > smaller.yaml")
       for (const option of ['--dry-run', '--yes'])
-        await expect(laptop.run(`muster up --home-size 10G ${option}`)).rejects.toThrow('cannot shrink')
-      expect(await laptop.run('cat lab.yaml')).toContain('sizeGiB: 50')
+        await expect(laptop.run(`muster up smaller.yaml ${option}`)).rejects.toThrow('cannot shrink')
+      await laptop.run('rm smaller.yaml')
       await expect(laptop.run('muster up --add-cloud cloud-b --yes')).rejects.toThrow(
         'cannot serve the home to cloud-b',
       )
@@ -49,13 +50,15 @@ export const STEPS: Steps<ClusterRig> = {
     async run(rig) {
       const { site, laptop } = rig
       await shareHomeFolder(site)
-      const up = () => laptop.run('muster up --home mounted --yes 2>&1')
+      await laptop.run("sed -i 's/^home:.*/home: { mounted: true }/' lab.yaml")
+      const up = () => laptop.run('muster up --yes 2>&1')
       const output = (await Promise.all([up(), up()])).join()
       expect(output).not.toContain('The plan has changed')
       expect(output).toContain('are still valid')
       expect(await ssh(rig, 'emmy', 'id -un')).toBe('emmy')
       expect(await laptop.run('muster cluster cost lab')).toContain('former-gateway')
-      expect((await listCreated(rig)).filter((kind) => kind.startsWith('instance'))).toHaveLength(2)
+      // The gateway, the head and the early worker.
+      expect((await listCreated(rig)).filter((kind) => kind.startsWith('instance'))).toHaveLength(3)
       // This gateway cannot download Node.js.
       const progress = await laptop.run(
         `npm_config_registry=http://127.0.0.1:1 muster up --add-cloud cloud-b --set host_port=${FAR_PORT} --yes 2>&1`,

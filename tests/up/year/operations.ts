@@ -1,5 +1,8 @@
+import { join } from 'node:path'
+import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import { editDefinition } from '../edit-definition.ts'
 import { findInstance, inCloud, listInstances } from '../instances.ts'
 import {
   endangerJobs,
@@ -22,6 +25,11 @@ type Operation = (lab: Lab, isAsleep: boolean) => Promise<unknown>
 
 function up({ ada }: Lab, options = ''): Promise<string> {
   return ada.run(`muster up --yes ${options} 2>&1`)
+}
+
+function upWith(lab: Lab, path: FilePath, value: unknown): Promise<string> {
+  editDefinition(join(lab.ada.home, 'lab.yaml'), path, value)
+  return up(lab)
 }
 
 /** Starts a job that runs until it is released. @returns once it runs */
@@ -74,13 +82,13 @@ async function resizeWorkers(lab: Lab): Promise<void> {
 
 async function resizeHead(lab: Lab): Promise<void> {
   const [flavor, cpus] = (await lab.ada.run('cat lab.yaml')).includes('cloud-a: large') ? ['medium', 2] : ['large', 4]
-  await up(lab, `--head-flavor ${flavor}`)
+  await upWith(lab, ['services', 0, 'flavor', 'names', 'cloud-a'], flavor)
   expect((await findInstance(lab, 'head-0')).cpus).toBe(cpus)
 }
 
 async function growHome(lab: Lab): Promise<void> {
   const size = Number(/sizeGiB: (\d+)/.exec(await lab.ada.run('cat lab.yaml'))?.[1]) + 1
-  await up(lab, `--home-size ${size}`)
+  await upWith(lab, ['services', 0, 'volumes', 0, 'sizeGiB'], size)
   const volumes = await lab.site.lxc(['query', '/1.0/storage-pools/default/volumes/custom?recursion=1&project=cloud-a'])
   expect(volumes).toContain(`"${size}GiB"`)
 }
@@ -149,7 +157,7 @@ async function downAndUp(lab: Lab, isAsleep: boolean): Promise<void> {
 
 /** The next operation finds the cluster asleep. */
 async function sleep(lab: Lab): Promise<void> {
-  await up(lab, '--sleep-after 30s')
+  await upWith(lab, ['sleepAfter'], '30s')
   await finishJobs(lab)
   await eventually(async () => expect((await readStatus(lab)).status.state).toBe('asleep'))
   await eventually(async () => expect((await listInstances(lab)).filter(({ isRunning }) => isRunning)).toHaveLength(1))

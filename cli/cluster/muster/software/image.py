@@ -77,7 +77,7 @@ def _build(tools: Tools, apptainer: List[str], image: str, entry: Path) -> None:
             (entry / "packed").unlink()
             _start(apptainer, entry, env)
     except ProgramFailure as failure:
-        default = "" if is_unreachable(failure) else "Check the value of --image."
+        default = "" if is_unreachable(failure) else "Check the value of --container."
         failure.hint = next(
             (hint for cause, hint in HINTS.items() if re.search(cause, failure.output.lower())), default
         )

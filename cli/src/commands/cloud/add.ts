@@ -27,7 +27,7 @@ export function addCloudAdd(parent: Command, host: CommandHost): void {
     .command('add')
     .description('Add a cloud and print an enrollment token for its agent')
     .argument('<name>', 'Cloud name, as used in cluster definitions')
-    .option('--out <file>', 'Write the token to a new file readable only by you')
+    .option('--out <path>', 'Write the token to a new file readable only by you')
     .addHelpText('after', EXAMPLES)
   command.action((name: string, options: AddOptions) => host.run(command, (deps) => add(deps, name, options)))
 }

@@ -23,7 +23,7 @@ export function addCloudToken(parent: Command, host: CommandHost): void {
     .command('token')
     .description("Issue a new enrollment token to re-enroll or replace a cloud's agent")
     .argument('<cloud>', 'Cloud name or ID')
-    .option('--out <file>', 'Write the token to a new file readable only by you')
+    .option('--out <path>', 'Write the token to a new file readable only by you')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', HELP)
   addConfirmation(command)

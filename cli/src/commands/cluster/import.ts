@@ -12,13 +12,13 @@ import type { CliDeps } from '../../deps.ts'
 import { formatTable } from '../../terminal/table.ts'
 
 interface ImportOptions {
-  readonly cloud: string
+  readonly cloud: readonly string[]
   readonly out: string
 }
 
 const EXAMPLES = `
 Examples:
-  muster cluster import old-cluster.txt --cloud cern,torino
+  muster cluster import old-cluster.txt --cloud cern --cloud torino
 
 Line numbers refer to the head node's context, which a stored cluster embeds as base64.`
 
@@ -28,15 +28,18 @@ export function addClusterImport(parent: Command, host: CommandHost): void {
     .command('import')
     .description('Convert a CernVM Online cluster to a definition and two contexts')
     .argument('<file>', 'Stored cluster, or the context of its head node ("-" for standard input)')
-    .requiredOption('--cloud <names>', 'Comma-separated list of clouds to run in')
-    .option('--out <folder>', 'Output folder, created if missing', '.')
+    .requiredOption('--cloud <name>', 'A cloud to run in (repeatable)', (name, names: readonly string[] = []) => [
+      ...names,
+      name,
+    ])
+    .option('--out <path>', 'Output folder, created if missing', '.')
     .addHelpText('after', EXAMPLES)
   command.action((file: string, options: ImportOptions) => host.run(command, (deps) => convert(deps, file, options)))
 }
 
 async function convert(deps: CliDeps, file: string, { cloud, out }: ImportOptions): Promise<ExitCode> {
   const { text } = await readContextText(deps, file)
-  const imported = importCluster(text, cloud.split(','))
+  const imported = importCluster(text, cloud)
   if ('message' in imported) throw new CliError('bad-file', imported.message, { hint: imported.hint })
   const { name, definition, contexts, notes } = imported
   const definitionFile = join(out, `${name}.yaml`)

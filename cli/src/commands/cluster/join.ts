@@ -46,7 +46,7 @@ export function addClusterJoin(parent: Command, host: CommandHost): void {
     .requiredOption('--service <name>', 'Service that the machine will run')
     .requiredOption('--cloud <name>', 'Cloud that the machine will run in')
     .option('--slot <number>', 'Slot to reuse; its current machine is revoked (default: the first free slot)', slotOf)
-    .option('--out <file>', 'Write the section to a new file readable only by you')
+    .option('--out <path>', 'Write the section to a new file readable only by you')
     .option('-y, --yes', 'Sign a changed definition without a confirmation prompt')
     .addHelpText('after', EXAMPLES)
   command.action((reference: string, options: AuthorizeOptions) =>

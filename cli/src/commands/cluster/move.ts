@@ -38,7 +38,7 @@ export function addClusterMove(parent: Command, host: CommandHost): void {
     .command('move')
     .description("Move a cluster's workers out of a cloud")
     .argument('<cluster>', 'Cluster name or ID')
-    .option('--from <cloud>', 'Cloud to move the workers out of')
+    .option('--from <name>', 'Cloud to move the workers out of')
     .option('--to <cloud>', 'Cloud to launch the replacements in')
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt')

@@ -33,7 +33,7 @@ interface NamedUsers extends ClusterUsers {
 
 interface AddFlags {
   readonly key: readonly string[]
-  readonly from?: string
+  readonly file?: string
   readonly replaceKeys?: boolean
   readonly admin?: boolean
   readonly uid?: number
@@ -56,7 +56,7 @@ const MAX_LISTED = 10
 const ADD_HELP = `
 Examples:
   muster cluster user add lab emmy --key emmy.pub                  # An account on every machine, and a home
-  muster cluster user add lab --from class.csv                     # Lines of NAME,KEY, or a spreadsheet with a header
+  muster cluster user add lab --file class.csv                     # Lines of NAME,KEY, or a spreadsheet with a header
   muster cluster user add lab emmy --admin                         # Let her run sudo
   muster cluster user add lab emmy --key new.pub --replace-keys    # She has lost her laptop
 
@@ -89,7 +89,7 @@ export function addClusterUser(parent: Command, host: CommandHost): void {
     .description('Add and invite a user or a class, or change the keys or the role of a user')
     .argument('[name]', 'User name')
     .addOption(
-      new Option('--from <file>', 'A CSV file of user names and public keys ("-" for standard input)').conflicts([
+      new Option('--file <file>', 'A CSV file of user names and public keys ("-" for standard input)').conflicts([
         'key',
         'uid',
       ]),
@@ -172,12 +172,12 @@ For somebody without Muster, send the output of: muster cluster ssh-config ${clu
 async function readPeople(
   deps: CliDeps,
   name: string | undefined,
-  { from, key }: AddFlags,
+  { file, key }: AddFlags,
 ): Promise<readonly Person[]> {
-  if (name !== undefined && from === undefined) return [{ name, keys: [...(await readKeyArguments(deps, key))] }]
-  if (name === undefined && from !== undefined)
-    return parseClassList(await readBytes(deps.terminal, from, MAX_LIST_BYTES), from)
-  throw new CliError('usage', 'Name either one user or a list', { hint: 'Use NAME --key FILE, or --from FILE.' })
+  if (name !== undefined && file === undefined) return [{ name, keys: [...(await readKeyArguments(deps, key))] }]
+  if (name === undefined && file !== undefined)
+    return parseClassList(await readBytes(deps.terminal, file, MAX_LIST_BYTES), file)
+  throw new CliError('usage', 'Name either one user or a list', { hint: 'Use NAME --key FILE, or --file FILE.' })
 }
 
 function withPerson(roster: Roster, { name, keys }: Person, flags: AddFlags): Roster {
@@ -185,17 +185,17 @@ function withPerson(roster: Roster, { name, keys }: Person, flags: AddFlags): Ro
   const everybody = [...roster.users, ...roster.former]
   const isAdmin = roster.users.some((one) => one.name === name && one.admin)
   // Students fill in a list themselves, and one could give the name of an admin.
-  if (flags.from !== undefined && isAdmin && keyAccessPrompt(roster, name, keys) !== undefined)
+  if (flags.file !== undefined && isAdmin && keyAccessPrompt(roster, name, keys) !== undefined)
     throw new CliError('usage', `The list has a new key for ${name}, who is an admin`, {
       hint: `Nothing was changed. Remove that line. If the key really belongs to ${name}, add it with --key.`,
     })
   // In a class of 100, two names yield the same uid about one time in twelve.
-  const needsUid = flags.from !== undefined && !everybody.some((one) => one.name === name)
+  const needsUid = flags.file !== undefined && !everybody.some((one) => one.name === name)
   const uid = needsUid ? freeUid(name, new Set(everybody.map((one) => one.uid))) : flags.uid
   const after = withUser(roster, { name, keys, ...withoutUndefined({ admin, uid }) }, { replacesKeys, changesUid })
   if (keys.length > 0 || roster.users.some((one) => one.name === name)) return after
   throw new CliError('usage', `${name} needs a public ssh key to log in`, {
-    hint: 'Add --key FILE. For a list of people, use --from FILE.',
+    hint: 'Add --key FILE. For a list of people, use --file FILE.',
   })
 }
 
@@ -269,7 +269,7 @@ async function removeUser(deps: CliDeps, source: NamedUsers, name: string, flags
   const { revision } = await source.change([name], change)
   if (admins.includes(name)) {
     terminal.warn(
-      `${name} was root on the machines. If you no longer trust them, replace the machines and run "muster up --new-secrets".`,
+      `${name} was root on the machines. If you no longer trust them, replace the machines and run "muster up --rotate-secrets".`,
     )
   }
   const outcome = `${name} is removed from ${cluster}`

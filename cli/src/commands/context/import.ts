@@ -24,7 +24,7 @@ export function addContextImport(parent: Command, host: CommandHost): void {
     .command('import')
     .description('Convert a CernVM Online abstract context to a context with parameters')
     .argument('<file>', 'JSON export from CernVM Online ("-" for standard input)')
-    .option('-o, --out <file>', 'Write the output to a new file readable only by you')
+    .option('-o, --out <path>', 'Write the output to a new file readable only by you')
     .addHelpText('after', EXAMPLES)
   command.action((file: string, options: { readonly out?: string }) =>
     host.run(command, (deps) => importContext(deps, file, options.out)),

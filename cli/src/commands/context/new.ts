@@ -23,7 +23,7 @@ export function addContextNew(parent: Command, host: CommandHost): void {
     .command('new')
     .description('Create a context file from a built-in template, or list the templates')
     .option('--from <name>', 'Template name')
-    .option('-o, --out <file>', 'Output file (default: NAME.context)')
+    .option('-o, --out <path>', 'Output file (default: NAME.context)')
     .addHelpText('after', EXAMPLES)
   command.action((options: NewOptions) => host.run(command, (deps) => start(deps, options)))
 }

@@ -54,7 +54,7 @@ export function addContextSave(parent: Command, host: CommandHost): void {
     .command('save')
     .description('Save a new version of a context, creating the context if needed')
     .argument('<file>', 'Context file, plain or gzipped ("-" for standard input); age-encrypted files are stored as is')
-    .requiredOption('--name <context>', 'Context name; OWNER/NAME for a shared context that you can edit')
+    .requiredOption('--name <name>', 'Context name; OWNER/NAME for a shared context that you can edit')
     .option('--note <text>', 'One-sentence summary of the changes')
     .option('--description <text>', "Context description (default: unchanged, or the file's heading for a new context)")
     .option('--seal', 'Encrypt the context with a passphrase')

@@ -59,7 +59,7 @@ export function addContextUserData(parent: Command, host: CommandHost): void {
     )
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from a file ("-" for standard input)')
     .option('--gzip', 'Compress the output, which cloud-init accepts; requires --out')
-    .option('-o, --out <file>', 'Write the output to a new file readable only by you')
+    .option('-o, --out <path>', 'Write the output to a new file readable only by you')
     .addHelpText('after', EXAMPLES)
   command.action((reference: string | undefined, options: UserDataOptions) =>
     host.run(command, (deps) => makeUserData(deps, reference, options)),

@@ -15,7 +15,7 @@ interface Flags {
   readonly follow: boolean
   readonly task?: string
   readonly fetch?: boolean
-  readonly to?: string
+  readonly out?: string
   readonly yes?: boolean
 }
 
@@ -27,7 +27,7 @@ export function addLogs(parent: Command, host: CommandHost): void {
     .option('--no-follow', 'Print the output so far, without waiting for the job to end')
     .addOption(task.argParser(parseTaskName).conflicts(['fetch', 'to']))
     .option('--fetch', 'Only fetch the files that the job has written so far')
-    .option('--to <folder>', 'Folder for the results (default: the one that the job came from)')
+    .option('--out <path>', 'Folder for the results (default: the one that the job came from)')
     .option('--yes', 'Download very large results without confirmation')
   command.action((job: string | undefined, flags: Flags) => host.run(command, (deps) => logs(deps, job, flags)))
 }
@@ -38,7 +38,7 @@ function parseTaskName(text: string): string {
 }
 
 async function logs(deps: CliDeps, job: string | undefined, flags: Flags): Promise<ExitCode> {
-  const { task, fetch, to, yes } = flags
+  const { task, fetch, out: to, yes } = flags
   await using connection = await connectToCluster(deps, flags.cluster)
   const run = await findRun(deps, connection, job)
   const until = flags.follow ? 'end' : 'once'

@@ -23,7 +23,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--time <duration>', `Time limit, such as 30m or 1d12h (default: ${defaultTime})`, parseTime)
     .optionsGroup('Software, data and variables:')
     .option('--software <file>', 'File with the software to install, or "none" (default: your environment)')
-    .option('--image <image>', 'Run in a container: docker://NAME or a .sif file')
+    .option('--container <image>', 'Run in a container: docker://NAME or a .sif file')
     .option('--data <path>', 'Read-only input that jobs share: a path or s3://BUCKET/PREFIX (repeatable)', repeated)
     .option('--env <name>', 'Pass a variable, or set one with NAME=VALUE (repeatable)', repeated)
     .option('--secret <name>', 'Pass a variable privately, and delete it after the job (repeatable)', repeated)

@@ -23,7 +23,7 @@ export function addMachineList(parent: Command, host: CommandHost): void {
   const command = parent
     .command('list')
     .description('List your paired machines and those of your clusters')
-    .option('--cloud <cloud>', "List every machine in this cloud of yours, including your guests'")
+    .option('--cloud <name>', "List every machine in this cloud of yours, including your guests'")
     .option('--user <name>', 'With --cloud: only the machines of this user or group')
   command.action((options: CloudOwnerOptions) =>
     host.run(command, (deps) => (isForCloud(options) ? listAsCloudOwner(deps, options) : list(deps))),

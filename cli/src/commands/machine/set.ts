@@ -15,7 +15,7 @@ import { findMachine } from '../../machines/find-machine.ts'
 
 interface SetOptions {
   readonly name?: string
-  readonly follow?: boolean
+  readonly autoUpdate?: boolean
 }
 
 /** `muster machine set` */
@@ -25,20 +25,20 @@ export function addMachineSet(parent: Command, host: CommandHost): void {
     .description('Rename a paired machine, or turn its automatic updates on or off')
     .argument('<machine>', 'Machine name or ID')
     .option('--name <name>', 'New name in your list; the hostname does not change')
-    .option('--follow', 'Apply new versions of its context automatically')
-    .option('--no-follow', 'Stay at the current version')
+    .option('--auto-update', 'Apply new versions of its context automatically')
+    .option('--no-auto-update', 'Stay at the current version')
     .addHelpText('after', '\nUndoing an apply or applying a different context also turns off automatic updates.')
   command.action((reference: string, options: SetOptions) => host.run(command, (deps) => set(deps, reference, options)))
 }
 
-async function set(deps: CliDeps, reference: string, { name, follow }: SetOptions): Promise<ExitCode> {
-  if (name === undefined && follow === undefined) {
-    throw new CliError('usage', 'Nothing to change', { hint: 'Add --name, --follow or --no-follow.' })
+async function set(deps: CliDeps, reference: string, { name, autoUpdate }: SetOptions): Promise<ExitCode> {
+  if (name === undefined && autoUpdate === undefined) {
+    throw new CliError('usage', 'Nothing to change', { hint: 'Add --name, --auto-update or --no-auto-update.' })
   }
   const api = await openServer(deps)
   const found = await findMachine(deps, api, reference)
   // First, because it fails if the machine is offline.
-  const isFollowing = follow === undefined ? undefined : await setFollowing(deps, api, found, follow)
+  const isFollowing = autoUpdate === undefined ? undefined : await setFollowing(deps, api, found, autoUpdate)
   const machine = name === undefined ? found : await rename(deps, api, found, name)
   deps.terminal.printJson({ machineId: machine.id, name: machine.name, isFollowing })
   return EXIT.done

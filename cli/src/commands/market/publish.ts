@@ -4,7 +4,13 @@ import { formatPrivateValue } from '@muster/contexts/market/private-values.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import { type Appearance, Category, EntryIcon, type Publication } from '@muster/protocol/wire/contexts/market.ts'
+import {
+  type Appearance,
+  Category,
+  ENTRY_KINDS,
+  EntryIcon,
+  type Publication,
+} from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
@@ -21,10 +27,10 @@ interface PublishOptions extends Partial<Appearance> {
   readonly summary?: string
   readonly license?: string
   readonly tag: readonly string[]
-  readonly description?: string
+  readonly descriptionFile?: string
   readonly openValues?: boolean
   readonly asIs?: boolean
-  readonly cluster?: boolean
+  readonly kind: string
 }
 
 const MAX_DESCRIPTION_BYTES = 100_000
@@ -32,9 +38,9 @@ const EXAMPLES = `
 Examples:
   muster market publish atlas --summary "Desktop with ATLAS software" --license MIT --tag atlas
   muster market publish atlas --title "ATLAS desktop" --category desktops --icon atom
-  muster market publish atlas@4 --description README.md
+  muster market publish atlas@4 --description-file README.md
   muster market publish atlas --open-values
-  muster market publish analysis --cluster --license MIT
+  muster market publish analysis --kind cluster --license MIT
 
 Every user of the coordinator can read published entries. The context is first scanned for passwords, keys and
 private addresses. --open-values replaces each with a parameter that users of the context provide themselves.`
@@ -51,10 +57,14 @@ export function addMarketPublish(parent: Command, host: CommandHost): void {
     .option('--summary <text>', "One-sentence summary (default: unchanged, or the context's description)")
     .option('--license <name>', 'License, such as Apache-2.0; required the first time')
     .option('--tag <tag>', 'Search tag (repeatable; default: unchanged)', collect, [])
-    .option('--description <file>', 'Markdown description file ("-" for standard input; default: unchanged)')
+    .option('--description-file <file>', 'Markdown description file ("-" for standard input; default: unchanged)')
     .option('--open-values', 'Replace private values with parameters and save a new version first')
     .option('--as-is', 'Publish even if private values are detected')
-    .option('--cluster', 'Publish a cluster definition; its contexts must already be published')
+    .addOption(
+      new Option('--kind <kind>', "What to publish; a cluster's contexts must already be published")
+        .choices(ENTRY_KINDS)
+        .default('context'),
+    )
     .addHelpText('after', EXAMPLES)
   command.action((name: string, options: PublishOptions) => host.run(command, (deps) => publish(deps, name, options)))
 }
@@ -63,13 +73,13 @@ async function publish(deps: CliDeps, input: string, options: PublishOptions): P
   if (options.openValues === true && options.asIs === true) {
     throw new CliError('usage', '--open-values and --as-is are mutually exclusive')
   }
-  if (options.openValues === true && options.cluster === true) {
+  if (options.openValues === true && options.kind === 'cluster') {
     const hint = 'Remove the private values from the definition, or add --as-is to publish them anyway.'
     throw new CliError('usage', 'Cluster definitions do not support parameters', { hint })
   }
   const api = await openServer(deps)
   const reference = parseContextName(input)
-  const resource = await findPublishable(deps, api, reference, options.cluster === true)
+  const resource = await findPublishable(deps, api, reference, options.kind === 'cluster')
   // Validate the listing first, so that a failure does not leave a newly saved version behind.
   const listing = await readListing(deps, api, resource, options)
   const requestedVersion = reference.version ?? resource.version
@@ -98,7 +108,7 @@ async function readListing(
     const hint = 'Add --license, for example --license Apache-2.0.'
     throw new CliError('usage', 'A license is required', { hint })
   }
-  const file = options.description
+  const file = options.descriptionFile
   const bytes = file === undefined ? undefined : await readBytes(deps.terminal, file, MAX_DESCRIPTION_BYTES)
   const description = bytes === undefined ? (before?.description ?? '') : new TextDecoder().decode(bytes)
   const { title, category, icon } = options

@@ -1,6 +1,7 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { ENTRY_KINDS } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -14,9 +15,9 @@ export function addMarketWithdraw(parent: Command, host: CommandHost): void {
     .command('withdraw')
     .description('Withdraw a version from the market; machines that already use it are not affected')
     .argument('<context>', 'NAME@VERSION')
-    .option('--cluster', 'Withdraw a cluster definition instead of a context')
-  withdraw.action((name: string, { cluster = false }: { cluster?: boolean }) =>
-    host.run(withdraw, (deps) => withdrawVersion(deps, name, cluster)),
+    .addOption(new Option('--kind <kind>', 'What to withdraw').choices(ENTRY_KINDS).default('context'))
+  withdraw.action((name: string, { kind }: { kind: string }) =>
+    host.run(withdraw, (deps) => withdrawVersion(deps, name, kind === 'cluster')),
   )
 }
 

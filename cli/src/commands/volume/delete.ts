@@ -44,7 +44,7 @@ export function addVolumeDelete(parent: Command, host: CommandHost): void {
   const command = addDeleteData(parent.command('delete'), 'Confirm that all files on the volume are destroyed')
     .description('Delete a volume with all its files')
     .argument('<volume>', 'Name or ID, as listed by "muster volume list"')
-    .option('--cloud <cloud>', 'Its cloud, if several have a volume with this name')
+    .option('--cloud <name>', 'Its cloud, if several have a volume with this name')
     .option('-y, --yes', 'Never prompt; the volume is still deleted only with --delete-data')
     .option('--no-wait', 'Return once the agent has accepted the order')
     .addHelpText('after', EXAMPLES)

@@ -15,7 +15,7 @@ export function addVolumeList(parent: Command, host: CommandHost): void {
   const command = parent
     .command('list')
     .description("List your volumes with their cost, and your guests' volumes in your clouds")
-    .option('--cloud <cloud>', 'Only the volumes in this cloud')
+    .option('--cloud <name>', 'Only the volumes in this cloud')
   addAccountFlags(command)
   command.action((flags: VolumeSourceFlags) => host.run(command, (deps) => list(deps, flags)))
 }

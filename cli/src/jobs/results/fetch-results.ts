@@ -82,7 +82,7 @@ export async function fetchResults(
   if (folder === undefined || (options.to === undefined && !existsSync(folder))) {
     // Another command that follows this job may have just fetched them.
     if ((await listRuns(deps, connection, run.job)).some(({ name, hasFiles }) => name === run.name && hasFiles))
-      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${command} --to FOLDER`)
+      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${command} --out FOLDER`)
     return NO_RESULTS
   }
   const fetch = () => fetchInto({ ...options, deps, connection, run, hasEnded, command }, folder)
@@ -124,7 +124,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   }
   if (missing === undefined) return results
   return new CliError('job-failed', `Cannot fetch all results: ${missing}`, {
-    hint: `They are still on the cluster, in ${collected.folder}. Copy them from there under other names, or fetch them to another disk: ${command} --to FOLDER`,
+    hint: `They are still on the cluster, in ${collected.folder}. Copy them from there under other names, or fetch them to another disk: ${command} --out FOLDER`,
   })
 }
 

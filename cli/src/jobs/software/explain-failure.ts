@@ -85,7 +85,8 @@ function explainModule({ source, isInstalled }: Failure, module: string): string
 }
 
 function explainCommand({ source, isManaged, isSimulated, isInstalled, host }: Failure, command: string): string {
-  if (/^(docker|podman|apptainer|singularity)$/.test(command)) return 'To run in a container, use --image docker://NAME'
+  if (/^(docker|podman|apptainer|singularity)$/.test(command))
+    return 'To run in a container, use --container docker://NAME'
   if (/^(conda|mamba|module)$/.test(command))
     return `Leave out "${command}", and list the packages in environment.yml. Jobs start with them active.`
   const known = CONDA_PACKAGES.get(command)

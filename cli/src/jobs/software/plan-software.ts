@@ -189,12 +189,12 @@ function listPythonPath(request: SoftwareRequest, recipe: Recipe): readonly stri
 function checkImage({ image, choice }: SoftwareRequest): string | undefined {
   if (image === undefined) return undefined
   if (choice !== undefined && choice !== 'none')
-    throw new CliError('usage', '--image and --software cannot be combined', {
-      hint: 'Add the packages to the image, or leave out --image.',
+    throw new CliError('usage', '--container and --software cannot be combined', {
+      hint: 'Add the packages to the image, or leave out --container.',
     })
   if (/^(docker|oras|library|https?):\/\/\S+$|^\/|\.sif$/.test(image)) return image
   throw new CliError('usage', `"${image}" is not the address of an image or a .sif file`, {
-    hint: 'Write it like --image docker://python:3.12',
+    hint: 'Write it like --container docker://python:3.12',
   })
 }
 

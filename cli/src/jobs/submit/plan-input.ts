@@ -104,7 +104,7 @@ export async function planInput(
 }
 
 /** An image on this computer is uploaded like data. Any other name is for the cluster to resolve. */
-async function listWithImage(deps: CliDeps, gate: UploadGate, { copy, data = [], image }: JobOptions) {
+async function listWithImage(deps: CliDeps, gate: UploadGate, { copy, data = [], container: image }: JobOptions) {
   if (copy === false) {
     if (data.length === 0) return { listed: undefined, image }
     throw new CliError('usage', "--data appears in the job's copy of this folder", { hint: 'Leave out --no-copy.' })

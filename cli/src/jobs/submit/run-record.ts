@@ -20,7 +20,7 @@ export const JobOptions = Type.Partial(
     partition: Type.String(),
     installOn: Type.String(),
     software: Type.String(),
-    image: Type.String(),
+    container: Type.String(),
     /** False for --no-copy. */
     copy: Type.Boolean(),
     copySecret: Texts,

@@ -36,7 +36,9 @@ test(
     const servers = async () => (await admin<{ servers: Server[] }>('compute', 'GET', path)).servers
     const before = await site.inventory()
 
-    await run('muster up --cpus 1 --max-workers 1 --home-size 10 --sleep-after 1m --yes; ssh lab touch thesis')
+    await run(`muster up --cpus 1 --max-workers 1 --init
+      sed -i -E 's/sizeGiB: [0-9]+/sizeGiB: 10/' lab.yaml; echo 'sleepAfter: 1m' >> lab.yaml
+      muster up --yes; ssh lab touch thesis`)
     await until(
       'a shelved head',
       async () => (await servers()).find(({ status }) => status === 'SHELVED_OFFLOADED'),

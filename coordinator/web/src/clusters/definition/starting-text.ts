@@ -1,6 +1,6 @@
 import { replaceClouds } from '@muster/clusters/definition/definition-clouds.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
-import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
+import { type FitTarget, fitDefinition } from '@muster/clusters/planning/fit-definition.ts'
 import { isForPeople, userNameOf } from '@muster/clusters/planning/plan-users.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -12,22 +12,18 @@ export interface Creator {
   /** Whether all of those clouds have the `process` driver. */
   readonly hasOnlyProcesses?: boolean
   /** The cloud that machine sizes are fitted to, as `muster up` does. */
-  readonly target?: NamedCatalog | undefined
+  readonly target?: FitTarget | undefined
 }
 
 /**
  * Writes a template or someone else's definition as a file with the creator's clouds, and the creator as its admin.
  * Shared clouds are never chosen for her, because their owners would receive the cluster's secrets.
  */
-export function startingText({ name, ...original }: NewCluster, { login, clouds, target }: Creator): string {
-  const services = original.services.map((service) => {
-    const flavor = { ...service.flavor, ...(target && fitFlavor(service, target, false)) }
-    return Object.keys(flavor).length === 0 ? service : { ...service, flavor }
-  })
-  const definition = { ...original, services }
+export function startingText({ name, ...definition }: NewCluster, { login, clouds, target }: Creator): string {
   const own = clouds.filter(({ owner }) => owner === undefined).map((cloud) => cloud.name)
   // Without any cloud to choose from, the original ones stay, so that the definition can be saved.
   const placed = clouds.length === 0 ? definition : replaceClouds(definition, own)
+  const { name: _name, ...fitted } = fitDefinition({ ...placed, name }, target ? [target] : []).cluster
   const users = [{ name: userNameOf(login), admin: true }]
-  return writeClusterFile(name, isForPeople(placed) ? { ...placed, users } : placed)
+  return writeClusterFile(name, isForPeople(fitted) ? { ...fitted, users } : fitted)
 }

@@ -37,7 +37,7 @@ const creatorQuery = queryOptions({
       login: session?.account.login ?? '',
       clouds,
       hasOnlyProcesses,
-      target: cloud && catalog && { cloud: cloud.name, catalog },
+      target: cloud && catalog && { cloud: cloud.name, catalog, driver: cloud.report?.driver ?? '' },
     }
   },
   // The form is filled in once, so it must not start from an earlier visit's clouds.
