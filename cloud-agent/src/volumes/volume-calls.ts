@@ -101,6 +101,7 @@ const ID_PROPAGATION_MS = 2 * MINUTE_MS
 /** Delay before a volume that failed at its creation is deleted, which paces the next attempts. */
 const FAILED_CREATE_DELAY_MS = 2 * MINUTE_MS
 const RETRY = { baseMs: 500, maxMs: 30_000 } as const
+const POLLS_PER_DOUBLING = 4
 /** Backoff after an error that is unlikely to pass by itself. */
 const SLOW_RETRY = { baseMs: 5_000, maxMs: 2 * MINUTE_MS } as const
 
@@ -235,9 +236,16 @@ export function afterCall(
 ): VolumeStep {
   const error = result.type === 'failed' ? { code: result.code, message: result.message } : undefined
   const { baseMs, maxMs } = error === undefined || isTransient(error) ? RETRY : SLOW_RETRY
+  // A head waits for its volume, so polls slow down more gently than retries.
+  const triesPerDoubling = error === undefined && call.type === 'poll' ? POLLS_PER_DOUBLING : 1
   const attempts = before.attempts.map((attempt) =>
     keyOf(attempt.call) === keyOf(call)
-      ? { ...attempt, error, tries: attempt.tries + 1, dueAt: now + backoffMs(attempt.tries, baseMs, maxMs) }
+      ? {
+          ...attempt,
+          error,
+          tries: attempt.tries + 1,
+          dueAt: now + backoffMs(Math.floor(attempt.tries / triesPerDoubling), baseMs, maxMs),
+        }
       : attempt,
   )
   const work = { ...before, attempts, isBusy: false }
