@@ -27,12 +27,12 @@ async function strike(rig: TeamRig, action: 'stop' | 'pause' | 'delete', machine
 /** The cluster grows, heals and moves a worker, although its coordinator was killed before the first job. */
 export const STEPS: Steps<TeamRig> = {
   deploy: {
-    title: 'without jobs there is a head, and no worker',
+    title: 'without jobs there is a head, and one early worker in both clouds together',
     async run(rig) {
       await shareHomeFolder(rig.clouds)
       await setQuota(rig.bed, 'cloud-a', QUOTA_IN_A)
       await deployBatch(rig, 'spring')
-      expect((await listMachines(rig)).map(({ name }) => name)).toEqual(['head-0'])
+      expect((await listMachines(rig)).map(({ name }) => name)).toEqual(['head-0', 'worker-cloud-a-0'])
     },
   },
 
