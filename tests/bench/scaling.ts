@@ -1,74 +1,42 @@
-import { startBatchClouds } from '../cluster/batch-clouds.ts'
-import type { TraceOutcome } from '../cluster/traces/trace-outcome.ts'
-import { testImage } from '../image/test-image.ts'
-import { explainMissing } from '../needs/missing.ts'
-import { outputOf, type RunningProgram } from '../program.ts'
-import type { Benchmark, BenchRow } from './report.ts'
+import { CASES, settingOf } from '../simulation/power-saving/cases.ts'
+import { runMuster } from '../simulation/power-saving/muster.ts'
+import { BOOTS, IDLE_SECONDS, type Outcome, SLOTS, STEP_MS } from '../simulation/power-saving/nodes.ts'
+import { runPowerSaving } from '../simulation/power-saving/slurm.ts'
+import type { Benchmark, BenchRow, BenchTarget } from './report.ts'
 
-/** Name of the image without the agent. */
-const PLAIN_IMAGE = 'plain'
+const MEASURES = [
+  { key: 'meanWaitSeconds', label: 'mean wait, s', hasTarget: true },
+  { key: 'longestWaitSeconds', label: 'longest wait, s', hasTarget: false },
+  { key: 'machineHours', label: 'machine hours', hasTarget: true },
+] as const
 
-interface Played {
-  readonly trace: string
-  readonly scaler: string
-  readonly outcome: TraceOutcome
-}
-
-/** Runs the same jobs on the same cloud with Muster's autoscaler and with Slurm's power saving. */
+/** Runs the same jobs with Muster and with a model of Slurm's power saving. In virtual time, the host's speed is irrelevant. */
 export const scaling: Benchmark = {
   name: 'scaling',
-  title: "Autoscaling: Muster compared with Slurm's power saving",
-  missing: () => explainMissing('lxd-clouds'),
-  async run({ report }) {
-    const clouds = await startBatchClouds('baked')
-    try {
-      const { archive = '' } = await testImage('stock', { hasBatch: true, hasArchive: true })
-      await clouds.addImage(archive, PLAIN_IMAGE)
-      const player = clouds.startScript('traces/play-traces.ts', PLAIN_IMAGE)
-      player.child.stdout?.on('data', (line: string) => report(`scaling: ${line.trimEnd()}`))
-      const outcomes = await outcomesOf(player)
-      const ofMuster = outcomes.filter(({ scaler }) => scaler === 'muster')
-      const lost = ofMuster.reduce((sum, { outcome }) => sum + outcome.lost, 0)
-      return {
-        name: scaling.name,
-        title: scaling.title,
-        rows: ofMuster.flatMap(({ trace, outcome }) => {
-          const peer = outcomes.find((one) => one.trace === trace && one.scaler === 'slurm')
-          return peer === undefined ? [] : rowsOf(trace, outcome, peer.outcome)
-        }),
-        targets: [{ goal: 'Muster loses no jobs', measured: lost, isMet: lost === 0 }],
-        notes: [
-          'real LXD on this computer; at most 7 workers with one CPU each, deleted after 20 s without a job',
-          'the simulation traces with fewer jobs and an hour compressed to a minute; boot times are not compressed',
-        ],
+  title: "Autoscaling: Muster compared with Slurm's power saving, in virtual time",
+  missing: () => undefined,
+  async run({ report, seeds: { first, last } = { first: 1, last: 5 } }) {
+    const rows: BenchRow[] = []
+    const targets: BenchTarget[] = []
+    for (const [name, trace] of Object.entries(CASES)) {
+      report(`scaling: ${name}`)
+      const settings = Array.from({ length: last - first + 1 }, (_, index) => settingOf(trace, first + index))
+      const muster: Outcome[] = []
+      for (const setting of settings) muster.push(await runMuster(setting))
+      const slurm = settings.map((setting) => runPowerSaving(setting))
+      const ideal = settings.map((setting) => runPowerSaving(setting, STEP_MS))
+      for (const { key, label, hasTarget } of MEASURES) {
+        const mean = (outcomes: readonly Outcome[]) =>
+          outcomes.reduce((sum, one) => sum + one[key], 0) / outcomes.length
+        const [what, ratio] = [`${name}: ${label}`, mean(muster) / mean(slurm)]
+        rows.push({ what, numbers: { Muster: mean(muster), Slurm: mean(slurm), 'ideal Slurm': mean(ideal) } })
+        if (hasTarget) targets.push({ goal: `${what}, at most 1 × Slurm's`, measured: ratio, isMet: ratio <= 1 })
       }
-    } finally {
-      await clouds.remove()
     }
+    const notes = [
+      `means of seeds ${first} to ${last}; workers have ${SLOTS} job slots, boot in about ${BOOTS.medianMs / 1000} s, and are deleted after ${IDLE_SECONDS} s without a job`,
+      'Slurm starts the jobs of a new node at its next 30 s check; "ideal Slurm" starts them at once, which no setting achieves',
+    ]
+    return { name: scaling.name, title: scaling.title, rows, targets, notes }
   },
-}
-
-function rowsOf(trace: string, muster: TraceOutcome, peer: TraceOutcome): readonly BenchRow[] {
-  const row = (what: string, numberOf: (outcome: TraceOutcome) => number) => {
-    return { what: `${trace}: ${what}`, numbers: { Muster: numberOf(muster), Slurm: numberOf(peer) } }
-  }
-  return [
-    row('mean wait, s', ({ meanWait }) => meanWait),
-    row('longest wait, s', ({ longestWait }) => longestWait),
-    row('total machine time, s', ({ machineSeconds }) => machineSeconds),
-    row('machines', ({ machines }) => machines),
-    row('machines never used', ({ neverUsed }) => neverUsed),
-    row('jobs lost', ({ lost }) => lost),
-    row('jobs that ran twice', ({ repeated }) => repeated),
-  ]
-}
-
-async function outcomesOf(program: RunningProgram): Promise<readonly Played[]> {
-  return (await outputOf(program))
-    .trim()
-    .split('\n')
-    .map((line) => {
-      const [trace, scaler, outcome] = JSON.parse(line) as [string, string, TraceOutcome]
-      return { trace, scaler, outcome }
-    })
 }

@@ -65,15 +65,21 @@ export const NO_LIMIT: Allowance = {
   moneyPerMonth: undefined,
 }
 
-/** The launch rate for clusters of this many workers: all of them in two minutes, unless the owner has set her own. */
+/** Above this size, a burst would spend a noticeable part of its wait behind other create requests. */
+const SMALL_CLUSTER_WORKERS = 32
+
+/**
+ * The launch rate for clusters of this many workers, unless the owner has set her own: all of them within a minute, as with
+ * Slurm's default `ResumeRate` of 300, and more than that within two.
+ */
 export function launchRateFor(
   workers: number,
   configured: Partial<Record<'launchesPerMinute' | 'maxConcurrentRequests', number | undefined>> = {},
 ): Pick<CloudLimits, 'launchesPerMinute' | 'maxConcurrentRequests'> {
   const size = Math.min(workers, WORKER_CEILING)
   return {
-    launchesPerMinute: configured.launchesPerMinute ?? Math.max(60, Math.ceil(size / 2)),
-    maxConcurrentRequests: configured.maxConcurrentRequests ?? Math.max(5, Math.ceil(size / 125)),
+    launchesPerMinute: configured.launchesPerMinute ?? Math.max(60, Math.min(size, 300), Math.ceil(size / 2)),
+    maxConcurrentRequests: configured.maxConcurrentRequests ?? (size > SMALL_CLUSTER_WORKERS ? 8 : 5),
   }
 }
 

@@ -1,32 +1,18 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
-import { createInstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '@muster/clusters/autoscaler/autoscaler.ts'
-import type { MeshNode } from '@muster/mesh/mesh.ts'
-import { Secret } from '@muster/protocol/secret.ts'
+import type { Endpoint } from '@muster/mesh/mesh.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { createNotifier } from '@muster/runtime/async/notifier.ts'
-import { runServices } from '@muster/runtime/lifecycle/service.ts'
-import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
-import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import { sampleDeployment } from '../../simulator/sample-deployment.ts'
+import { openTemporaryJournal, startVirtualAgent, type VirtualAgent } from '../../simulator/virtual-agent.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { openJournal } from '../../src/journal/journal.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import type { RecordUpdate } from '../../src/lifecycle/next-record.ts'
-import { createClusterController } from '../../src/provisioning/cluster-controller.ts'
-import { createReconciler } from '../../src/reconciler/reconciler.ts'
-import { createScaleRequestHandler } from '../../src/scaling/scale-request-handler.ts'
-import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { machines } from '../deployments/signed-deployment.ts'
-import { SAMPLE_SIZE } from '../lifecycle/sample-record.ts'
 
 const HEAD: ClusterService = {
   name: 'head',
@@ -38,19 +24,22 @@ const WORKER: ClusterService = { name: 'worker', kind: 'scalable', max: 9, depen
 const DEFINITION: ClusterDefinition = { services: [HEAD, WORKER], clouds: [{ name: 'here' }] }
 const WORKER_ID = { service: 'worker', cloud: 'here', slot: 0 }
 const CREATE_MS = 3000
-const ignore = () => undefined
 
 /** An agent with a new cluster, whose machines join as soon as they exist. */
 function startCluster(change: Partial<Deployment> = {}) {
   const clock = createVirtualClock()
-  const folder = mkdtempSync(join(tmpdir(), 'muster-early-'))
-  const journal = openJournal(join(folder, 'journal.db'))
-  const world = { capacity: 9, health: 'failing', isSpent: false, canJoin: true, limits: DEFAULT_LIMITS }
+  const journal = openTemporaryJournal()
+  const world = {
+    capacity: 9,
+    health: 'failing' as Endpoint['health'],
+    isSpent: false,
+    canJoin: true,
+    limits: DEFAULT_LIMITS,
+  }
   const planned = [machines('head', 1), machines('worker', 0)]
   const deployment = sampleDeployment({ definition: DEFINITION, machines: planned, ...change })
   const { cloud: memory, instances } = memoryCloud()
   const requests: string[] = []
-  const changeNotifier = createNotifier()
   const cloud: Cloud = {
     ...memory,
     async create(...call) {
@@ -62,73 +51,29 @@ function startCluster(change: Partial<Deployment> = {}) {
   }
   const records = () => [...agent.reconciler.state().records.values()]
   const recordOf = (service: string) => records().find(({ slot }) => slot.service === service)
-  const mesh = {
-    cluster: 'clu_1',
-    members: () =>
-      records().flatMap(({ name, slot, instance }) =>
-        instance && world.canJoin ? { peer: name, slot, status: 'alive' } : [],
-      ),
-    resolve: () => [{ cloud: 'here', status: 'alive', health: world.health }],
-  }
-  const node = { mesh } as unknown as MeshNode
-
-  function startAgent() {
-    const common = { clock, journal, changeNotifier, random: createSeededRandom(1), log: silentLog }
-    const launch = { flavor: 'small', userData: new Secret('token'), isPublic: false, isSpot: false }
-    const reconciler = createReconciler({
-      ...common,
+  const startAgent = (): VirtualAgent =>
+    startVirtualAgent({
+      clock,
+      journal,
       cloud,
-      agentTag: 'tester',
-      listIntervalMs: MINUTE_MS,
-      livenessTimeoutMs: 3 * MINUTE_MS,
+      deployment,
       limits: () => world.limits,
-      occupancyOf: ignore,
-      hooks: {
-        launchSpecFor: async ({ slot }) => ({ ...launch, image: slot.service }),
-        notifyMachine: ignore,
-        onOrphans: ignore,
-        onChange: () => changeNotifier.notify(),
-        onConsole: ignore,
-      },
+      members: () =>
+        records().flatMap(({ name, slot, instance }) =>
+          instance && world.canJoin ? { peer: name, slot, status: 'alive' } : [],
+        ),
+      health: () => world.health,
+      isBudgetSpent: () => world.isSpent,
     })
-    const deps = {
-      ...common,
-      reconciler,
-      scaling: openScalingTargets(journal),
-      instanceCache: createInstanceCache(cloud, ignore),
-      clusterNodes: { nodeOf: () => node },
-      assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
-      occupancy: { of: ignore },
-      budgets: { isSpent: () => world.isSpent },
-      versions: { of: ignore },
-      catalogPoller: { flavors: () => [SAMPLE_SIZE], current: ignore },
-      events: { add: ignore },
-      launchPolicy: { limits: () => world.limits },
-      remoteReadinessPoller: { readyCount: () => 0 },
-      remoteDependents: { neededElsewhere: () => new Set<string>() },
-      deployments: { all: () => new Map([['clu_1', deployment]]), terminateExpired: () => [] },
-      deploymentListeners: new Set<(cluster: string) => void>(),
-    }
-    const abort = new AbortController()
-    const options = { ...common, signal: abort.signal, stopTimeoutMs: 1000 }
-    const ended = runServices([reconciler.service, createClusterController(deps)], options)
-    const stop = async () => {
-      abort.abort()
-      await Promise.all([ended, clock.advance(CREATE_MS)])
-    }
-    return { ...deps, stop, handle: createScaleRequestHandler(node, deps) }
-  }
-
   let agent = startAgent()
   let autoscaler = INITIAL_AUTOSCALER_STATE
   onTestFinished(async () => {
     await agent.stop()
     journal.close()
-    rmSync(folder, { recursive: true })
   })
   const run = async (ms: number) => {
     await clock.advance(1)
-    changeNotifier.notify()
+    agent.notify()
     await clock.advance(ms)
   }
   return {

@@ -6,9 +6,9 @@ import { workerKey } from './worker-id.ts'
 
 /**
  * At most this many idle workers are removed per minute, or half of all workers if that is more. The limit keeps one
- * bad queue report from emptying a cluster.
+ * bad queue report from emptying a large cluster.
  */
-const MIN_SCALE_DOWN_LIMIT = 32
+const MIN_SCALE_DOWN_LIMIT = 128
 const SCALE_DOWN_FRACTION = 0.5
 
 /** Worker counts of one service, as input for a scale-down. */

@@ -119,8 +119,8 @@ describe('scale-up', () => {
 
 test('idle workers scale down to min, with a limit per minute', () => {
   expect(decideScaleDown({ live: 10, min: 3, idle: 10, removedLastMinute: 0 })).toBe(7)
-  expect(decideScaleDown({ live: 100, min: 0, idle: 100, removedLastMinute: 0 })).toBe(50)
-  expect(decideScaleDown({ live: 50, min: 0, idle: 50, removedLastMinute: 50 })).toBe(0)
+  expect(decideScaleDown({ live: 400, min: 0, idle: 400, removedLastMinute: 0 })).toBe(200)
+  expect(decideScaleDown({ live: 200, min: 0, idle: 200, removedLastMinute: 200 })).toBe(0)
   expect(decideScaleDown({ live: 2, min: 3, idle: 1, removedLastMinute: 0 })).toBe(0)
 })
 
