@@ -51,13 +51,13 @@ test.each(['slurm-lhc', 'htcondor-lhc'])('%s also fits a cloud with small disks'
   expect(await (await startProject()).plan(`muster/${name}`)).toMatch(/ worker .* c4 /)
 })
 
-test('--init writes a file that gives the same plan, and never overwrites one', async () => {
+test('--init writes a file that has what up would deploy, and never overwrites one', async () => {
   const { plan, init } = await startProject()
-  const machinesOf = async (options: string) => JSON.parse(await plan(options)).machines
-  const direct = await machinesOf('--json --max-workers 200')
+  const definitionOf = async (options: string) => JSON.parse(await plan(options)).definition
+  const direct = await definitionOf('--json --max-workers 200')
   expect(await init('--max-workers', '200')).toMatchObject({ code: 0 })
   expect((await init('--cpus', '2')).stderr).toContain('already has a definition')
-  expect(await machinesOf('--json')).toEqual(direct)
+  expect(await definitionOf('--json')).toEqual(direct)
 })
 
 test('a tight quota is left to the workers', async () => {
@@ -78,7 +78,7 @@ test('the flavors that the user chose win, with a warning', async () => {
   editDefinition(file, ['services', 0, 'flavor'], { cpus: 2 })
   const plan = await project.plan('--gateway-flavor m1.small')
   expect(flavorsIn(plan)).toEqual(['c2', 'm1.small'])
-  expect(plan).toMatch(/head is small for 1000 .*: c8 .* gateway is small for 1000 .* to get c2/)
+  expect(plan).toMatch(/head is small for 1000 .* To get c8, .* gateway is small for 1000 .* to get c2/)
 })
 
 test('raising max in an existing definition keeps its head, and names the setting that resizes it', async () => {

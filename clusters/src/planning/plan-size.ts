@@ -102,7 +102,7 @@ function checkHead({ definition, plan, catalogs }: QuotaInputs, workers: number)
   const catalog = catalogIn(catalogs, cloud)
   if (head === undefined || catalog === undefined || flavor === undefined) return []
   const better = chooseSize('head', head, workers, { cloud, catalog })?.choice.flavor
-  const hint = `In the definition, give ${head.name} "flavor: { names: { ${cloud}: ${better?.name} } }".`
+  const hint = `To get ${better?.name}, give ${head.name} "flavor: { cpus: ${better?.cpus}, memoryMiB: ${better?.memoryMiB} }" in the definition.`
   return checkFlavor('head', { cloud, workers, flavor, better, hint })
 }
 
