@@ -5,15 +5,21 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startCoordinatorHere } from './cli/harness/in-process-coordinator.ts'
 
 /** What users have to learn. Before you raise a limit, look for something to merge or remove: see docs/scope.md. */
-const LIMITS = { commands: 104, optionNames: 151, optionsOfOneCommand: 24, apiOperations: 146, definitionKeys: 99 }
+const LIMITS = {
+  commands: 104,
+  optionNames: 154,
+  optionsOfOneCommand: 27,
+  optionsOfUp: 24,
+  apiOperations: 146,
+  definitionKeys: 99,
+}
 
 /** Options that only answer a prompt. Each refusal names its own, so nobody has to learn them. */
 const CONSENTS = /^--(yes|force|accept-.*|delete-data|revoke-access|copy-credentials|replace-gateway)$/
-const GLOBAL_OPTIONS = ['--json', '--quiet', '--server']
 
 function optionsByCommand(command: Command): readonly (readonly Option[])[] {
   return [
-    command.options.filter(({ long = '' }) => !CONSENTS.test(long) && !GLOBAL_OPTIONS.includes(long)),
+    command.options.filter(({ long = '' }) => !CONSENTS.test(long)),
     ...command.commands.flatMap(optionsByCommand),
   ]
 }
@@ -46,7 +52,10 @@ test('the number of commands stays within its limit', async () => {
 })
 
 test('the number of options stays within its limits', async () => {
-  const options = optionsByCommand(await createProgram({ run: async () => undefined }))
+  const program = await createProgram({ run: async () => undefined })
+  const options = optionsByCommand(program)
+  const ofUp = program.commands.filter((command) => command.name() === 'up').flatMap(optionsByCommand)
+  expect(ofUp.map(countNames)[0]).toBeLessThanOrEqual(LIMITS.optionsOfUp)
   expect(countNames(options.flat())).toBeLessThanOrEqual(LIMITS.optionNames)
   expect(Math.max(...options.map(countNames))).toBeLessThanOrEqual(LIMITS.optionsOfOneCommand)
 })

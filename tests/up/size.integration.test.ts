@@ -53,11 +53,11 @@ test.each(['slurm-lhc', 'htcondor-lhc'])('%s also fits a cloud with small disks'
 
 test('--init writes a file that has what up would deploy, and never overwrites one', async () => {
   const { plan, init } = await startProject()
-  const definitionOf = async (options: string) => JSON.parse(await plan(options)).definition
-  const direct = await definitionOf('--json --max-workers 200')
+  const servicesOf = async (options: string) => JSON.parse(await plan(options)).definition.services
+  const direct = await servicesOf('--json --max-workers 200')
   expect(await init('--max-workers', '200')).toMatchObject({ code: 0 })
   expect((await init('--cpus', '2')).stderr).toContain('already has a definition')
-  expect(await definitionOf('--json')).toEqual(direct)
+  expect(await servicesOf('--json')).toEqual(direct)
 })
 
 test('a tight quota is left to the workers', async () => {

@@ -56,7 +56,7 @@ const DRY_RUN: UpFlags = {
   wait: true,
   ssh: true,
   sshKey: [],
-  secret: [],
+  secretFile: [],
   acceptAgent: [],
   acceptContext: [],
 }

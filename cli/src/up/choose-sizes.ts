@@ -70,7 +70,9 @@ export function editsOfFlags(
 export function editsOfSizes({ services }: ClusterDefinition): Record<string, ServiceEdits> {
   const editsOf = ({ flavor, volumes = [] }: ClusterService): ServiceEdits => ({
     flavor,
-    volumes: Object.fromEntries(volumes.map(({ name, sizeGiB }) => [name, sizeGiB])),
+    volumes: Object.fromEntries(
+      volumes.flatMap(({ name, sizeGiB }) => (sizeGiB === undefined ? [] : [[name, sizeGiB]])),
+    ),
   })
   return Object.fromEntries(services.map((service) => [service.name, editsOf(service)]))
 }
