@@ -1,3 +1,4 @@
+import type { GatewayLogins } from '@muster/gateway/deps.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -9,6 +10,7 @@ export interface CliDeps {
   readonly environment: Environment
   readonly terminal: Terminal
   readonly fetch: Fetch
+  readonly logins?: GatewayLogins
   readonly clock: Clock
   readonly random: Random
   /** Aborted by Ctrl-C. */

@@ -44,7 +44,7 @@ export async function runCommand(
     isOnline = true
     return response
   }
-  const deps = { ...inputs, clock, fetch, terminal, server: options.server }
+  const deps = { ...inputs, clock, fetch, logins: routes.logins, terminal, server: options.server }
   let exitCode: ExitCode
   try {
     await renewSignIn(deps, topLevelName(command))

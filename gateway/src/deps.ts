@@ -1,4 +1,5 @@
 import type { GatewayPrograms } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { GatewayAddresses } from '@muster/clouds/cloud/infrastructure.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { ClientRecord, OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
@@ -15,6 +16,33 @@ export interface GatewayEvent {
   readonly message: string
 }
 
+/** A gateway to connect to. A `GatewayRecord` is one. */
+export interface SshTarget {
+  readonly id: string
+  readonly addresses?: GatewayAddresses
+  readonly hostKeys: readonly string[]
+  /** A private key to use instead of this computer's. */
+  readonly identityFile?: string
+}
+
+/** A login to a gateway that carries commands, and connections to its loopback. */
+export interface Tunnel {
+  /** A private folder for sockets, which is deleted with the login. */
+  readonly folder: string
+  /** Rejects with the reason why the login has ended. */
+  readonly closed: Promise<never>
+  /** Listens on a socket's path, or on `HOST:PORT`. @returns false if that is in use */
+  forward(local: string, remotePort: number): Promise<boolean>
+}
+
+/** One shared login to each gateway. A login takes many round trips, and a jump host may allow only a few per minute. */
+export interface GatewayLogins {
+  /** Logs in, unless the last login is still open. @throws {GatewayError} gateway-unreachable, gateway-intercepted */
+  open(target: SshTarget): Promise<Tunnel>
+  /** Ends the login to a gateway that has rebooted or was replaced, because it would hang. */
+  end(gateway: string): void
+}
+
 /** The user's computer. It suffices for reading records and for ssh. */
 export interface Computer {
   readonly environment: {
@@ -26,8 +54,8 @@ export interface Computer {
   }
   readonly clock: Clock
   readonly signal: AbortSignal
-  /** The control sockets of open logins, by gateway. See `shareLogin`. */
-  readonly sharedLogins?: Readonly<Record<string, string>>
+  /** Without it, each command on a gateway logs in by itself. */
+  readonly logins?: GatewayLogins | undefined
 }
 
 /** This computer's sign-ins and keys at coordinators. */

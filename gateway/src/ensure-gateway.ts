@@ -4,6 +4,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { isTransient, withRetries } from '@muster/protocol/errors/transient.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -71,10 +72,12 @@ async function setUp(deps: GatewayDeps, host: GatewayHost): Promise<ReadyGateway
 
   const enrollment = await host.install()
   const session = await openSession(deps, host, enrollment)
-  const cloud = await enrollAgent(deps, host, session)
-  const isStarted = await host.startAgent(
-    session.decision.action !== 'keep' || enrollment?.coordinatorUrl !== session.agentUrl,
-  )
+  const client = await openLinkedClient(deps, host, session)
+  const { cloud, keys } = await enrollAgent(deps, host, session, client)
+  const [isStarted] = await Promise.all([
+    host.startAgent(session.decision.action !== 'keep' || enrollment?.coordinatorUrl !== session.agentUrl),
+    client.pin(verifiedAgentPin(cloud.name, keys)),
+  ])
   if (isStarted || !cloud.isOnline) deps.emit({ type: 'step', message: "Waiting for the cloud's flavors and images" })
   return await finish(session, cloud.id, isStarted ? cloud.report : undefined)
 }
@@ -135,9 +138,8 @@ async function reuseSignIn({ device, clock, signal }: GatewayDeps, server: strin
   }
 }
 
-/** Enrolls the agent unless it is enrolled, and pins its keys as they were read on its host. */
-async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl, decision }: Session): Promise<Cloud> {
-  const { device, signal } = deps
+/** Opens this computer's keys, and checks that it may enroll the agent. */
+async function openLinkedClient({ device }: GatewayDeps, host: GatewayHost, { api, decision }: Session) {
   const name = host.cloudName
   if (decision.action === 'refuse') {
     throw new OperationError('usage', `You already have a cloud named ${name}, and its agent is online`, {
@@ -154,21 +156,27 @@ async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl
       },
     )
   }
+  return client
+}
+
+/** Enrolls the agent unless it is enrolled. @returns its cloud, and its keys as they were read on its host */
+async function enrollAgent(
+  deps: GatewayDeps,
+  host: GatewayHost,
+  { api, agentUrl, decision }: Session,
+  client: OwnerClient,
+) {
+  const { device, signal } = deps
+  const name = host.cloudName
   await host.authorize?.(client)
-  let cloud: Cloud
-  if (decision.action === 'keep') cloud = decision.cloud
-  else {
-    deps.emit({ type: 'step', message: `Enrolling the cloud ${name}` })
-    const issued = await (decision.action === 'create'
-      ? api.clouds.create({ name }, { signal })
-      : device.reauthenticate(api.baseUrl, `replace the agent for the cloud ${name}`, ({ clouds }) =>
-          clouds.renewToken(decision.cloud.id, { signal }),
-        ))
-    await host.enrollAgent(agentUrl, joinEnrollmentToken(issued.token, client.keyring()))
-    cloud = issued.cloud
-  }
-  await client.pin(verifiedAgentPin(cloud.name, await host.connectAgent(agentUrl)))
-  return cloud
+  if (decision.action === 'keep') return { cloud: decision.cloud, keys: await host.connectAgent(agentUrl) }
+  deps.emit({ type: 'step', message: `Enrolling the cloud ${name}` })
+  const { cloud, token } = await (decision.action === 'create'
+    ? api.clouds.create({ name }, { signal })
+    : device.reauthenticate(api.baseUrl, `replace the agent for the cloud ${name}`, ({ clouds }) =>
+        clouds.renewToken(decision.cloud.id, { signal }),
+      ))
+  return { cloud, keys: await host.connectAgent(agentUrl, joinEnrollmentToken(token, client.keyring())) }
 }
 
 /**

@@ -21,9 +21,8 @@ export interface GatewayHost {
   useCoordinator(server: string): Promise<string>
   /** Gives the owner's linked computers access to the host. */
   authorize?(client: OwnerClient): Promise<void>
-  enrollAgent(coordinatorUrl: string, token: string): Promise<void>
-  /** Points the agent to its coordinator. @returns its public keys */
-  connectAgent(coordinatorUrl: string): Promise<Static<typeof ConnectResult>>
+  /** Points the agent to its coordinator, and enrolls it if a token is given. @returns its public keys */
+  connectAgent(coordinatorUrl: string, token?: string): Promise<Static<typeof ConnectResult>>
   /** Makes the agent run. @returns whether it was started or restarted */
   startAgent(mustRestart: boolean): Promise<boolean>
   /** Whether a report can be from this host, as opposed to a predecessor. @throws if the agent has exited */

@@ -3,10 +3,10 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Computer } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
 
-const FIRST_POLL_MS = 200
+const FIRST_POLL_MS = 100
 const MAX_POLL_MS = 3000
 /** The pause between polls as a share of the time waited so far, which bounds the delay that polling adds. */
-const POLL_SHARE = 0.05
+const POLL_SHARE = 0.02
 
 /**
  * Repeats `attempt` until it returns a value. Transient errors and conflicts of the cloud count as "not yet".

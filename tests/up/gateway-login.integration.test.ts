@@ -3,7 +3,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readEnvironment } from '@muster/cli/environment.ts'
-import { ensureLoginKey, runOnGateway, shareLogin } from '@muster/gateway/access/gateway-ssh.ts'
+import { createGatewayClient } from '@muster/gateway/access/gateway-commands.ts'
+import { createGatewayLogins, ensureLoginKey, runOnGateway } from '@muster/gateway/access/gateway-ssh.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -37,14 +38,30 @@ async function createSite(variables: NodeJS.ProcessEnv = {}) {
 }
 
 describe('the login to a gateway', { tags: ['namespaces', 'sshd'] }, () => {
-  test('is shared by commands, which log in by themselves once it has broken', async () => {
+  test('is shared by commands, and opened again once it has broken', async () => {
     const { computer, gateway, logins } = await createSite()
-    const shared = await shareLogin(computer, gateway)
+    using open = createGatewayLogins(computer)
+    const shared = { ...computer, logins: open }
     for (const output of ['one', 'two'])
       expect(await runOnGateway(shared, gateway, 'cat; exit 3', output)).toMatchObject({ exitCode: 3, output })
     expect(logins()).toHaveLength(1)
     await expect(runOnGateway(shared, gateway, 'kill -9 $PPID')).rejects.toMatchObject({ code: 'gateway-unreachable' })
     expect(await runOnGateway(shared, gateway, 'true')).toMatchObject({ exitCode: 0 })
+  })
+
+  test('carries many requests to one process, despite a noisy profile, and reports why that has ended', async () => {
+    const { env, computer, gateway, logins } = await createSite()
+    const program = join(env.HOME, 'program')
+    const script = `#!/bin/sh
+      echo Welcome
+      while read -r method request && [ $method = connect ]; do printf '{"peer":"%s",' $$; echo '"sealing":""}'; done
+      echo '{"error":{"code":"install-failed","message":"The disk is gone"}}' >&2; exit 1`
+    writeFileSync(program, script, { mode: 0o700 })
+    using client = createGatewayClient(computer, () => gateway, program)
+    const connect = () => client.call('connect', { coordinatorUrl: 'https://muster.example.org' })
+    expect(await connect()).toEqual(await connect())
+    await expect(client.call('backup', {})).rejects.toThrow('The disk is gone')
+    expect(logins()).toHaveLength(1)
   })
 
   test("leaves root's key out of the user's agent", async () => {

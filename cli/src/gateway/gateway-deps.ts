@@ -13,13 +13,14 @@ import { version } from '../version.ts'
 
 /** Connects the gateway package to this CLI's sign-ins and terminal. @param step - prints a step */
 export function gatewayDeps(deps: CliDeps, step = deps.terminal.note): GatewayDeps {
-  const { environment, clock, random, signal, terminal } = deps
+  const { environment, clock, random, signal, logins, terminal } = deps
   const printers = { step, note: terminal.note, warning: terminal.warn }
   return {
     environment,
     clock,
     random,
     signal,
+    logins,
     version,
     findProgram: programFinder(deps),
     findShipped: (name, architecture) => findShipped(deps, name, architecture),

@@ -137,7 +137,7 @@ async function linkComputer(outer: CliDeps, access: AccessFile): Promise<void> {
     outer,
     access.gateways.map((gateway) => ({ ...gateway, identityFile })),
   )
-  const deps = { ...outer, fetch: routes.fetch }
+  const deps = { ...outer, fetch: routes.fetch, logins: routes.logins }
   await replaceFile(identityFile, access.sshKey)
   try {
     const home = access.gateways.find(({ hasCoordinator }) => hasCoordinator)

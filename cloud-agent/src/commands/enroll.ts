@@ -41,14 +41,14 @@ export function registerEnroll(program: Command, io: AgentIo): void {
     .action((flags: EnrollFlags) => runCommand(io, false, () => enroll(io, flags)))
 }
 
-async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
-  const { stateFolder, driver } = await loadAgentSettings(flags)
+/** Exchanges a single-use token for an enrollment, and stores that. @throws {AgentError}; {ApiError} */
+export async function enrollAgent(stateFolder: string, coordinatorUrl: string, getToken: () => Promise<Secret>) {
   // Generate the keys first, so that an unwritable state folder does not waste the single-use token.
   const keys = await generateAgentKeys(stateFolder, systemRandom)
-  const entered = splitEnrollmentToken((await readToken(io, flags.tokenFile)).reveal())
+  const entered = splitEnrollmentToken((await getToken()).reveal())
   const pin = entered.pin === undefined ? undefined : requireKeyringPin(entered.pin)
   const publicKeys = { peer: keys.identity.peer, sealing: keys.sealing }
-  const agent = await exchangeToken(flags.coordinator, new Secret(entered.token), publicKeys)
+  const agent = await exchangeToken(coordinatorUrl, new Secret(entered.token), publicKeys)
   if (pin !== undefined && pin.accountId !== agent.owner) {
     throw new AgentError(
       'bad-fingerprint',
@@ -60,11 +60,19 @@ async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
   }
   if (pin !== undefined) await writeKeyringPin(stateFolder, pin)
   await writeEnrollment(stateFolder, {
-    coordinatorUrl: flags.coordinator,
+    coordinatorUrl,
     agent,
     peer: keys.identity.peer,
     isReplaced: false,
   })
+  return { agent, pin, publicKeys }
+}
+
+async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
+  const { stateFolder, driver } = await loadAgentSettings(flags)
+  const { agent, pin, publicKeys } = await enrollAgent(stateFolder, flags.coordinator, () =>
+    readToken(io, flags.tokenFile),
+  )
   const config = flags.config ?? DEFAULT_CONFIG_PATH
   print(io, `This agent is now enrolled for cloud ${agent.name} at ${flags.coordinator}.`)
   print(io, `Its key is ${agentFingerprint(publicKeys)}. "muster cloud show ${agent.name}" must show the same.`)

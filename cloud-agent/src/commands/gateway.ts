@@ -1,12 +1,6 @@
-import {
-  AuthorizeRequest,
-  ConnectRequest,
-  GatewayBackup,
-  InstallRequest,
-  MAX_GATEWAY_MESSAGE_CHARS,
-  MountRequest,
-} from '@muster/clouds/cloud/gateway-setup.ts'
+import { ConnectRequest, InstallRequest, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
@@ -18,9 +12,7 @@ import { AgentError } from '../enrollment/agent-error.ts'
 import { requireEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
 import { readGatewayStatus } from '../gateway/gateway-status.ts'
 import { installGateway } from '../gateway/install-gateway.ts'
-import { changeLoginKeys, storeSshKeys, withAuthorized } from '../gateway/ssh-keys.ts'
-import { backUpState, restoreState } from '../gateway/state-backup.ts'
-import { mountStateVolume } from '../gateway/state-volume.ts'
+import { invalidRequestError, serveRequests } from '../gateway/serve-requests.ts'
 import type { AgentIo } from './agent-io.ts'
 import { runCommand } from './run-command.ts'
 
@@ -42,28 +34,25 @@ export function registerGateway(program: Command, io: AgentIo): void {
         }),
       )
   add('status', 'show what is installed and running', readGatewayStatus)
-  add('mount', 'mount the state volume, and format it if it is blank', async () => {
-    await mountStateVolume(await readRequest(io, MountRequest))
-    await storeSshKeys()
-    return await readGatewayStatus()
-  })
+  gateway
+    .command('serve')
+    .description('handle requests, one per line, to set up, back up or restore the gateway')
+    .action(() =>
+      runCommand(io, true, async () => {
+        // An empty line ends any text that root's profile has printed.
+        print(io, '')
+        await serveRequests(io.input.setEncoding('utf8'), (line) => print(io, line))
+        return EXIT.done
+      }),
+    )
   add('install', 'create users, configuration and services, and start them', async () =>
     installGateway(await readRequest(io, InstallRequest)),
   )
-  add('authorize', "add and revoke the ssh keys of the owner's devices", async () => {
-    const request = await readRequest(io, AuthorizeRequest)
-    await changeLoginKeys((lines) => withAuthorized(lines, request))
-    return {}
-  })
-  add('backup', "print the gateway's secret keys and its coordinator's database", backUpState)
-  add('restore', 'restore a backup onto a blank state volume', async () => {
-    await restoreState(await readRequest(io, GatewayBackup))
-    await storeSshKeys()
-    return await readGatewayStatus()
-  })
   add('check', "test the cloud credential; run it as the agent's user", () => check(io))
-  add('connect', "set the enrolled coordinator's URL and show the agent's keys; run it as the agent's user", (flags) =>
-    connect(io, flags),
+  add(
+    'connect',
+    "enroll the agent or set its coordinator's URL, and show its keys; run it as the agent's user",
+    (flags) => connect(io, flags),
   ).option('--config <file>', 'configuration file')
 }
 
@@ -89,8 +78,12 @@ async function check({ environment, signal }: AgentIo): Promise<object> {
 }
 
 async function connect(io: AgentIo, flags: AgentFlags): Promise<object> {
-  const { coordinatorUrl } = await readRequest(io, ConnectRequest)
+  const { coordinatorUrl, token } = await readRequest(io, ConnectRequest)
   const { stateFolder } = await loadAgentSettings(flags)
+  if (token !== undefined) {
+    const { enrollAgent } = await import('./enroll.ts')
+    return (await enrollAgent(stateFolder, coordinatorUrl, async () => new Secret(token))).publicKeys
+  }
   const enrollment = await requireEnrollment(stateFolder)
   if (enrollment.coordinatorUrl !== coordinatorUrl)
     await writeEnrollment(stateFolder, { ...enrollment, coordinatorUrl })
@@ -108,7 +101,5 @@ async function readRequest<S extends TSchema>({ input }: AgentIo, schema: S): Pr
   }
   const request = text.length > MAX_GATEWAY_MESSAGE_CHARS ? undefined : decodeJson(schema, text)
   if (request !== undefined) return request
-  throw new AgentError('install-failed', 'The request on standard input is not valid', {
-    hint: 'Run "muster up" with a CLI that is at least as new as the gateway.',
-  })
+  throw invalidRequestError()
 }

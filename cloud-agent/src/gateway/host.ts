@@ -37,7 +37,7 @@ export function lastLines(text: string): string {
   return [...new Set(text.split('\n').slice(-SHOWN_LINES))].join(' | ').slice(-1500)
 }
 
-/** An error of `gateway mount` or `gateway install`. */
+/** An error in the setup of a gateway. */
 export function installError(message: string, hint?: string): AgentError {
   return new AgentError('install-failed', message, hint === undefined ? {} : { hint })
 }

@@ -1,10 +1,11 @@
 import { chmod, mkdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { getAsset, isSea } from 'node:sea'
 import {
   CredentialUse,
   commandsOf,
   GATEWAY_COORDINATOR_PORT,
+  GATEWAY_NODE_TARBALL,
   GATEWAY_PROGRAMS_FOLDER,
   GatewayFailure,
   type GatewayProgram,
@@ -47,7 +48,7 @@ const COORDINATOR = 'muster-coordinator'
 /** How long a new credential may take to become valid. An IAM role needs about 10 s. */
 const NEW_CREDENTIAL_TIMEOUT_MS = 90_000
 const CHECK_INTERVAL_MS = 2000
-const POLL_MS = 200
+const POLL_MS = 100
 /** How long upgraded programs must stay up. */
 const TRIAL_MS = 10_000
 /** The codes with which `gateway check` fails if a new credential could help. */
@@ -61,7 +62,7 @@ const CREDENTIAL_CODES = new Set(['auth', 'denied', 'unreadable', 'missing'])
  * @throws {AgentError} install-failed; {ConfigError} the agent would reject its settings
  */
 export async function installGateway(request: InstallRequest): Promise<InstallResult> {
-  if (!(await isStateMounted())) throw installError('The state volume is not mounted', 'Run "gateway mount" first.')
+  if (!(await isStateMounted())) throw installError('The state volume is not mounted', 'Run "muster up" again.')
   const { setup } = request
   const { programs } = decodeJson(GatewaySetup, (await readText(WORKING_SETUP)) ?? '') ?? setup
   if (programs[AGENT] === setup.programs[AGENT] && programs[COORDINATOR] === setup.programs[COORDINATOR])
@@ -101,13 +102,15 @@ async function install({ setup, credential }: InstallRequest, isUpgrade: boolean
   if (setup.programs[COORDINATOR] !== undefined) await ensureUser(COORDINATOR, ON_VOLUME.coordinator)
   await linkPrograms(setup)
   for (const [path, content] of files) await writePublicFile(path, content)
-  await runTool(['systemctl', 'daemon-reload'])
   // A container has its host's limits.
   await tryTool(['/usr/lib/systemd/systemd-sysctl', KERNEL_LIMITS_FILE])
-  await configureSshd()
 
-  const steps = [checkCredential(setup, credential !== undefined), startServices(setup, use)] as const
-  // Neither may still be running during a rollback.
+  const steps = [
+    checkCredential(setup, credential !== undefined),
+    startServices(setup, use),
+    configureHost(setup),
+  ] as const
+  // None may still be running during a rollback.
   await Promise.allSettled(steps)
   const [isAccepted] = await Promise.all(steps)
   if (!isAccepted) return { needsCredential: true }
@@ -175,7 +178,7 @@ async function linkPrograms({ programs }: GatewaySetup): Promise<void> {
 }
 
 async function prunePrograms({ programs }: GatewaySetup): Promise<void> {
-  const inUse = new Set<string>(Object.values(programs))
+  const inUse = new Set([...Object.values(programs), basename(GATEWAY_NODE_TARBALL)])
   for (const name of await namesIn(GATEWAY_PROGRAMS_FOLDER)) {
     if (!inUse.has(name)) await rm(join(GATEWAY_PROGRAMS_FOLDER, name), { recursive: true, force: true })
   }
@@ -200,12 +203,17 @@ async function checkCredential(setup: GatewaySetup, isNew: boolean): Promise<boo
   }
 }
 
+/** In series, because both may change ufw's rules. */
+async function configureHost(setup: GatewaySetup): Promise<void> {
+  await configureSshd()
+  await openHostFirewall(setup)
+}
+
 async function startServices(setup: GatewaySetup, { isFromMetadata }: CredentialUse): Promise<void> {
   const services = servicesOf(setup)
   const isForwarding = services.includes('muster-forward')
   const script = installCommandsScript([...commandsOf(setup), ...(isFromMetadata ? (['nft'] as const) : [])])
   await runTool(['sh', '-c', script], "Check that the gateway can reach its distribution's package mirror.")
-  await openHostFirewall(setup)
   if (!isForwarding && (await isActive('muster-forward'))) {
     await runTool(['systemctl', 'disable', '--now', 'muster-forward'])
     await tryTool(['nft', 'delete', 'table', ...NAT_TABLE])
@@ -213,10 +221,12 @@ async function startServices(setup: GatewaySetup, { isFromMetadata }: Credential
   await runTool([
     'systemctl',
     'enable',
+    '--no-reload',
     ...GATEWAY_TIMERS,
     ...services,
     ...(isFromMetadata ? ['muster-metadata-guard'] : []),
   ])
+  await runTool(['systemctl', 'daemon-reload'])
   await runTool(['systemctl', '--no-block', 'start', ...GATEWAY_TIMERS])
   if (isFromMetadata) await restart('muster-metadata-guard')
   for (const service of services) if (service !== AGENT) await restart(service)
@@ -232,7 +242,8 @@ async function requireSteady(setup: GatewaySetup): Promise<void> {
   }
 }
 
-async function restart(service: GatewayService): Promise<void> {
+/** Starts or restarts a service. @throws {AgentError} install-failed, with the end of its log */
+export async function restart(service: GatewayService): Promise<void> {
   if ((await tryTool(['systemctl', 'restart', service])).exitCode !== 0) throw await notRunningError(service)
 }
 

@@ -58,7 +58,7 @@ export async function readHostKey(): Promise<string | undefined> {
 /** Makes sshd a bastion, with the lasting host key. The one-time key is in the user-data, which stays readable. */
 export async function configureSshd(): Promise<void> {
   const key = await readText(ON_VOLUME.hostKey)
-  if (key === undefined) throw installError('The state volume has no host key', 'Run "gateway mount" first.')
+  if (key === undefined) throw installError('The state volume has no host key', 'Run "muster up" again.')
   await replaceFile(HOST_KEY, key)
   await writePublicFile(GATEWAY_SSHD_CONFIG, `${GATEWAY_SSHD_SETTINGS}HostKey ${HOST_KEY}\n${BASTION_SSHD_SETTINGS}`)
   await includeDropIn()

@@ -1,4 +1,5 @@
 import { MAX_TIMEOUT_FACTOR } from '@muster/protocol/time/timeout-factor.ts'
+import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { type Static, Type } from 'typebox'
 import { GATEWAY_FORMAT } from './gateway-names.ts'
 
@@ -13,6 +14,10 @@ export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
 export const GATEWAY_HOST_KEY = `${GATEWAY_STATE_FOLDER}/ssh/host_key`
 /** Holds the executables, each named by its SHA-256. */
 export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
+/** The verified Node.js package of the gateway's own architecture. It is absent if the gateway could not download it. */
+export const GATEWAY_NODE_TARBALL = `${GATEWAY_PROGRAMS_FOLDER}/node.tgz`
+/** Locked during every change, so that a command waits for one that a killed `muster up` has left running. */
+export const GATEWAY_LOCK = '/run/muster-gateway.lock'
 /** The coordinator's port for plain HTTP, on loopback only. */
 export const GATEWAY_COORDINATOR_PORT = 8080
 /** The configuration file of a gateway's coordinator. */
@@ -97,7 +102,7 @@ export const GatewayPortsSchema = Type.Object({
   forwarded: Type.Object({ first: Port, last: Port }),
 })
 
-/** The input of `gateway mount`. */
+/** How the gateway finds its state volume. */
 export const MountRequest = Type.Object({
   sizeGiB: Type.Integer({ minimum: 1 }),
   access: Type.Union([
@@ -151,7 +156,7 @@ export type InstallRequest = Static<typeof InstallRequest>
 export const InstallResult = Type.Object({ needsCredential: Type.Boolean() })
 export type InstallResult = Static<typeof InstallResult>
 
-/** The output of `gateway status` and `gateway mount`. */
+/** The output of `gateway status`. */
 export const GatewayStatus = Type.Object({
   /** The newest version that has used the state volume. */
   version: Type.Optional(Version),
@@ -169,15 +174,18 @@ export const GatewayStatus = Type.Object({
 })
 export type GatewayStatus = Static<typeof GatewayStatus>
 
-/** The input of `gateway connect`. */
-export const ConnectRequest = Type.Object({ coordinatorUrl: Type.String({ pattern: '^https?://', maxLength: 2000 }) })
+/** The input of `gateway connect`. With a token, the agent is enrolled first. */
+export const ConnectRequest = Type.Object({
+  coordinatorUrl: Type.String({ pattern: '^https?://', maxLength: 2000 }),
+  token: Type.Optional(Text),
+})
 
 /** The output of `gateway connect`: the agent's public keys. */
 export const ConnectResult = Type.Object({ peer: Text, sealing: Text })
 
 const SigningKey = Type.String({ pattern: '^[\\w-]{43}$' })
 
-/** The input of `gateway authorize`. */
+/** A change of the ssh keys with which root signs in. */
 export const AuthorizeRequest = Type.Object({
   /** The owner's linked clients. The ssh keys of all other clients are revoked. */
   clients: Type.Array(SigningKey, { minItems: 1 }),
@@ -185,12 +193,38 @@ export const AuthorizeRequest = Type.Object({
 })
 export type AuthorizeRequest = Static<typeof AuthorizeRequest>
 
-/** The output of `gateway backup`, and the input of `gateway restore`: base64 of gzip, by path. Contains secret keys. */
+/** A gateway's state: base64 of gzip, by path. Contains secret keys. */
 export const GatewayBackup = Type.Object({
   format: Type.Literal(GATEWAY_FORMAT),
   files: Type.Record(Type.String(), Type.String()),
 })
 export type GatewayBackup = Static<typeof GatewayBackup>
+
+const Empty = Type.Object({})
+
+/**
+ * The methods of `gateway serve`. It reads lines of `METHOD JSON`, and prints a line of JSON for each. The first failure
+ * ends it. Every method can be repeated.
+ */
+export const GATEWAY_METHODS = {
+  /** Mounts the state volume, and formats it if it is blank. */
+  mount: { request: MountRequest, response: GatewayStatus },
+  restore: { request: GatewayBackup, response: GatewayStatus },
+  install: { request: InstallRequest, response: InstallResult },
+  /** Creates the owner's account at the gateway's coordinator, and issues a token. */
+  bootstrap: { request: Type.Object({ gateway: Text, login: Text, tokenName: Text }), response: Bootstrapped },
+  authorize: { request: AuthorizeRequest, response: Empty },
+  connect: { request: ConnectRequest, response: ConnectResult },
+  restartAgent: { request: Empty, response: Empty },
+  backup: { request: Empty, response: GatewayBackup },
+} as const
+
+/** The name of one of `GATEWAY_METHODS`. */
+export type GatewayMethod = keyof typeof GATEWAY_METHODS
+/** The input of a method. */
+export type GatewayRequest<M extends GatewayMethod> = Static<(typeof GATEWAY_METHODS)[M]['request']>
+/** The output of a method. */
+export type GatewayResponse<M extends GatewayMethod> = Static<(typeof GATEWAY_METHODS)[M]['response']>
 
 /** Maximum length of a request or a response. The largest is a backup. */
 export const MAX_GATEWAY_MESSAGE_CHARS = 32 * 1024 * 1024
@@ -199,3 +233,17 @@ export const MAX_GATEWAY_MESSAGE_CHARS = 32 * 1024 * 1024
 export const GatewayFailure = Type.Object({
   error: Type.Object({ code: Text, message: Type.String(), hint: Type.Optional(Type.String()) }),
 })
+
+/** Splits a stream of text into messages, one per line. It ends at one that is incomplete or too long. */
+export async function* readMessages(chunks: AsyncIterable<string>): AsyncGenerator<string, undefined> {
+  let pending = ''
+  for await (const chunk of chunks) {
+    const [first = '', ...later] = chunk.split('\n')
+    pending += first
+    if (pending.length > MAX_GATEWAY_MESSAGE_CHARS) return
+    for (const next of later) {
+      yield pending
+      pending = next
+    }
+  }
+}

@@ -1,12 +1,11 @@
 import { type AuthorizeRequest, gatewayUserCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { formatKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
-import { Type } from 'typebox'
-import type { Computer, GatewayDeps } from '../deps.ts'
+import type { Computer, GatewayDeps, SshTarget } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
-import { callGateway, exclusively, INSTALLED_AGENT, requireSuccess } from './gateway-commands.ts'
+import { callGateway, exclusively, requireSuccess } from './gateway-commands.ts'
 import { listGatewaysOf } from './gateway-records.ts'
-import { ensureLoginKey, runOnGateway, type SshTarget } from './gateway-ssh.ts'
+import { ensureLoginKey, runOnGateway } from './gateway-ssh.ts'
 
 /**
  * Lets this computer sign in to a gateway, and revokes the ssh keys of clients that are no longer linked.
@@ -20,11 +19,19 @@ export async function authorizeClients(
   client: OwnerClient,
   others: AuthorizeRequest['added'] = [],
 ): Promise<void> {
-  const request: AuthorizeRequest = {
+  await callGateway(deps, gateway, 'authorize', await authorizeRequest(deps, client, others))
+}
+
+/** The request that `authorizeClients` makes. */
+export async function authorizeRequest(
+  deps: Computer,
+  client: OwnerClient,
+  others: AuthorizeRequest['added'] = [],
+): Promise<AuthorizeRequest> {
+  return {
     clients: client.requireAdmitted().clients.map(({ signing }) => signing),
     added: [{ client: client.party.keys.signing, key: await ensureLoginKey(deps) }, ...others],
   }
-  await callGateway(deps, gateway, [INSTALLED_AGENT, 'gateway', 'authorize'], Type.Object({}), request)
 }
 
 /** Revokes the ssh keys of removed clients on the account's gateways, and warns about each gateway that fails. */

@@ -6,26 +6,24 @@ import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
-import type { Computer } from '../deps.ts'
+import type { Computer, GatewayLogins, SshTarget, Tunnel } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { listGatewayRecords } from './gateway-records.ts'
-import { openTunnel, type SshTarget } from './gateway-ssh.ts'
+import { createGatewayLogins, openLogin } from './gateway-ssh.ts'
 
 /**
  * Opens a `fetch` for coordinators. One on a gateway of this computer is reached through ssh, with one login for all
- * requests. Disposing of it ends those connections.
+ * requests, which commands on that gateway can share. Disposing of it ends those logins.
  *
  * @param unsaved - gateways that this computer has no record of yet
  */
 export function openCoordinatorRoutes(
-  computer: Computer,
+  deps: Computer,
   unsaved: readonly SshTarget[] = [],
-): { readonly fetch: Fetch } & Disposable {
-  const closed = new AbortController()
-  // Not the caller's signal: a command may still send requests after Ctrl-C.
-  const deps = { ...computer, signal: closed.signal }
+): { readonly fetch: Fetch; readonly logins: GatewayLogins } & Disposable {
+  const logins = createGatewayLogins(deps)
   const usual = createFetch({ proxies: deps.environment.variables })
-  const routes = new Map<string, Fetch>()
+  const routes = new WeakMap<Tunnel, Fetch>()
 
   async function findGateway({ hostname, port }: URL): Promise<SshTarget | undefined> {
     // The commands that need a damaged record report it.
@@ -40,10 +38,10 @@ export function openCoordinatorRoutes(
     async fetch(url, init) {
       const gateway = splitPinnedUrl(url) && (await findGateway(new URL(url)))
       if (gateway === undefined) return await usual(url, init)
-      // A rebuild changes the record, and leaves the earlier connection hanging.
-      const key = JSON.stringify({ ...gateway, server: undefined, version: undefined })
-      const route = routes.get(key) ?? createFetch({ dial: dialThrough(deps, gateway) })
-      routes.set(key, route)
+      const tunnel = await openLogin(logins, gateway, init.signal)
+      const port = (gateway.addresses?.ports ?? GATEWAY_PORTS).coordinator
+      const route = routes.get(tunnel) ?? createFetch({ dial: dialThrough(tunnel, port) })
+      routes.set(tunnel, route)
       return await route(url, init).catch((cause: unknown) => {
         // ssh closes a forwarded connection if nothing listens at its other end.
         if (!['ECONNRESET', 'EPIPE'].includes(systemCode(cause) ?? '')) throw cause
@@ -53,34 +51,23 @@ export function openCoordinatorRoutes(
         })
       })
     },
-    [Symbol.dispose]: () => closed.abort(),
+    logins,
+    [Symbol.dispose]: () => logins[Symbol.dispose](),
   }
 }
 
-/** Returns a function that connects to a gateway's coordinator. It logs in again if the last login has ended. */
-function dialThrough(deps: Computer, gateway: SshTarget): () => Promise<Socket> {
-  let current: Promise<string> | undefined
-
-  async function listen(): Promise<string> {
-    const tunnel = await openTunnel(deps, gateway)
-    const path = join(tunnel.folder, 'api')
-    await tunnel.forward(path, (gateway.addresses?.ports ?? GATEWAY_PORTS).coordinator)
-    return path
-  }
-
-  return async function dial(): Promise<Socket> {
-    const isReused = current !== undefined
-    const attempt = current ?? listen()
-    current = attempt
-    let socket: Socket | undefined
-    try {
-      socket = connect(await attempt)
-      await once(socket, 'connect')
-      return socket
-    } catch (error) {
-      if (current === attempt) current = undefined
-      if (isReused && socket !== undefined) return await dial()
-      throw error
-    }
+/** Returns a function that connects to a port on a gateway's loopback. */
+function dialThrough(tunnel: Tunnel, port: number): () => Promise<Socket> {
+  const path = join(tunnel.folder, 'api')
+  let forwarded: Promise<boolean> | undefined
+  return async () => {
+    forwarded ??= tunnel.forward(path, port)
+    await forwarded
+    const socket = connect(path)
+    await once(socket, 'connect').catch((cause: unknown) => {
+      // The login has just ended. A lost connection is retried, with a new login.
+      throw Object.assign(new Error('the ssh connection has ended', { cause }), { code: 'ECONNRESET' })
+    })
+    return socket
   }
 }

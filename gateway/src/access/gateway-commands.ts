@@ -1,18 +1,28 @@
-import { GatewayFailure, GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
+import { PassThrough } from 'node:stream'
+import {
+  GATEWAY_LOCK,
+  GATEWAY_METHODS,
+  GatewayFailure,
+  type GatewayMethod,
+  type GatewayRequest,
+  type GatewayResponse,
+  GatewayStatus,
+  readMessages,
+} from '@muster/clouds/cloud/gateway-setup.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import type { Static, TSchema } from 'typebox'
-import type { Computer } from '../deps.ts'
+import type { TSchema } from 'typebox'
+import type { Computer, SshTarget } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
-import { type RemoteResult, runOnGateway, type SshTarget } from './gateway-ssh.ts'
+import { type RemoteResult, retryIfRefused, runOnGateway, startOnGateway } from './gateway-ssh.ts'
 
 /** The installed cloud agent. */
-export const INSTALLED_AGENT = '/usr/bin/muster-cloud-agent'
+const INSTALLED_AGENT = '/usr/bin/muster-cloud-agent'
 const MAX_REASON_CHARS = 1000
 
 /** A shell command that first waits for any that a killed `muster up` has left running. */
 export function exclusively(argv: readonly string[]): string {
-  return ['flock', '--close', '/run/muster-gateway.lock', ...argv].map(quoteShell).join(' ')
+  return ['flock', '--close', GATEWAY_LOCK, ...argv].map(quoteShell).join(' ')
 }
 
 /** Returns the output of a command that must have succeeded. @throws {GatewayError} gateway-failed */
@@ -36,21 +46,66 @@ function likelyCause(exitCode: number, text: string): string {
   return 'Run the same command again.'
 }
 
-/** Runs a command that reads a request as JSON and prints one line of JSON. @throws {GatewayError} */
-export async function callGateway<S extends TSchema>(
+/** Requests to one process on a gateway. It starts with the first request, and ends when this is disposed. */
+export interface GatewayClient extends Disposable {
+  /** Requests must not overlap. @throws {GatewayError} */
+  call<M extends GatewayMethod>(method: M, request: GatewayRequest<M>): Promise<GatewayResponse<M>>
+}
+
+/** Creates a client. @param program - path of the cloud agent that handles the requests */
+export function createGatewayClient(deps: Computer, target: () => SshTarget, program = INSTALLED_AGENT): GatewayClient {
+  let server: Awaited<ReturnType<typeof start>> | undefined
+
+  async function start() {
+    const { stdin, stdout, ended } = await startOnGateway(deps, target(), `${quoteShell(program)} gateway serve`)
+    const output = stdout.pipe(new PassThrough({ encoding: 'utf8' }))
+    // The request that gets no response reports why.
+    stdin.on('error', () => undefined)
+    ended.finally(() => output.end()).catch(() => undefined)
+    return { stdin, stdout, ended, lines: readMessages(output) }
+  }
+
+  async function exchange(request: string): Promise<string> {
+    server ??= await start()
+    const { stdin, ended, lines } = server
+    stdin.write(`${request}\n`)
+    for (let line = await lines.next(); !line.done; line = await lines.next()) {
+      // Root's profile may print other lines.
+      if (line.value.startsWith('{')) return line.value
+    }
+    stop()
+    requireSuccess(await ended)
+    return ''
+  }
+
+  function stop(): void {
+    server?.stdin.end()
+    server?.stdout.unpipe().resume()
+    server = undefined
+  }
+
+  return {
+    async call<M extends GatewayMethod>(method: M, request: GatewayRequest<M>) {
+      const line = await retryIfRefused(deps, () => exchange(`${method} ${JSON.stringify(request)}`))
+      const response = decodeJson<TSchema>(GATEWAY_METHODS[method].response, line)
+      if (response !== undefined) return response as GatewayResponse<M>
+      throw new GatewayError('gateway-failed', 'The gateway sent a response that this CLI does not understand', {
+        hint: 'Upgrade Muster on this computer.',
+      })
+    },
+    [Symbol.dispose]: stop,
+  }
+}
+
+/** Makes a single request. @throws {GatewayError} */
+export async function callGateway<M extends GatewayMethod>(
   deps: Computer,
   target: SshTarget,
-  argv: readonly string[],
-  schema: S,
-  request?: object,
-): Promise<Static<S>> {
-  const input = request === undefined ? '' : JSON.stringify(request)
-  const output = requireSuccess(await runOnGateway(deps, target, exclusively(argv), input))
-  const response = decodeJson(schema, output.trim().split('\n').at(-1) ?? '')
-  if (response !== undefined) return response
-  throw new GatewayError('gateway-failed', 'The gateway sent a response that this CLI does not understand', {
-    hint: 'Upgrade Muster on this computer.',
-  })
+  method: M,
+  request: GatewayRequest<M>,
+): Promise<GatewayResponse<M>> {
+  using client = createGatewayClient(deps, () => target)
+  return await client.call(method, request)
 }
 
 /**

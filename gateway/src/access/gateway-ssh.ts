@@ -12,15 +12,9 @@ import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { crowdedAddressHint, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
-import type { Computer } from '../deps.ts'
+import type { Computer, GatewayLogins, SshTarget, Tunnel } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
-import { type GatewayRecord, gatewaysFolder } from './gateway-records.ts'
-
-/** A gateway to connect to. A `GatewayRecord` is one. */
-export interface SshTarget extends Pick<GatewayRecord, 'id' | 'addresses' | 'hostKeys'> {
-  /** A private key to use instead of this computer's. */
-  readonly identityFile?: string
-}
+import { gatewaysFolder } from './gateway-records.ts'
 
 /** How a command on a gateway ended. */
 export interface RemoteResult {
@@ -107,33 +101,36 @@ export async function runOnGateway(
   command: string,
   input: string | (() => Iterable<Uint8Array>) = '',
 ): Promise<RemoteResult> {
-  const { timeoutFactor } = deps.clock
-  const prefix = timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${timeoutFactor}; `
-  const socket = deps.sharedLogins?.[target.id]
-  // If that login has ended, ssh makes one of its own.
-  const sharing = socket === undefined ? [] : [`-oControlPath=${socket}`, '-oControlMaster=no']
-  const args = [...sharing, ...(await gatewaySshArguments(deps, target)), prefix + command]
-  for (let attempt = 1; ; attempt++) {
-    const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  return await retryIfRefused(deps, async () => {
+    const { stdin, ended } = await startOnGateway(deps, target, command)
     // A command that ends without reading its input breaks the pipe, and its exit code says why.
-    pipeline(Readable.from(typeof input === 'string' ? [input] : input()), child.stdin).catch(() => undefined)
+    pipeline(Readable.from(typeof input === 'string' ? [input] : input()), stdin).catch(() => undefined)
+    return await ended
+  })
+}
+
+/** Repeats `work` while sshd refuses the connection, for about a second. */
+export async function retryIfRefused<T>({ clock, signal }: Computer, work: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
     try {
-      return await resultOf(deps, target, child)
+      return await work()
     } catch (error) {
       if (attempt === CONNECT_ATTEMPTS || !(error instanceof GatewayError && error.details['isRefused'])) throw error
     }
-    await deps.clock.sleep(stretched(deps.clock, RECONNECT_DELAY_MS), deps.signal)
+    await clock.sleep(stretched(clock, RECONNECT_DELAY_MS), signal)
   }
 }
 
-/** A login to a gateway that carries connections to its loopback. */
-export interface Tunnel {
-  /** A private folder for sockets, which is deleted with the login. */
-  readonly folder: string
-  /** Rejects with the reason why the login has ended. */
-  readonly closed: Promise<never>
-  /** Listens on a socket's path, or on `HOST:PORT`. @returns false if that is in use */
-  forward(local: string, remotePort: number): Promise<boolean>
+/** Starts a shell command on a gateway as root. It throws, and `ended` rejects, as `runOnGateway` does. */
+export async function startOnGateway(deps: Computer, target: SshTarget, command: string) {
+  const { environment, clock, signal, logins } = deps
+  const prefix = clock.timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${clock.timeoutFactor}; `
+  const login = logins && (await openLogin(logins, target, signal))
+  // If that login has just ended, ssh makes one of its own.
+  const sharing = login ? [`-oControlPath=${join(login.folder, CONTROL_SOCKET)}`, '-oControlMaster=no'] : []
+  const args = [...sharing, ...(await gatewaySshArguments(deps, target)), prefix + command]
+  const child = spawn('ssh', args, { env: environment.childEnv, signal })
+  return { stdin: child.stdin, stdout: child.stdout, ended: resultOf(deps, target, child) }
 }
 
 /** Logs in to a gateway until `deps.signal` aborts. @throws {GatewayError} gateway-unreachable, gateway-intercepted */
@@ -164,14 +161,46 @@ export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tun
   }
 }
 
-/**
- * Returns `deps` with which all commands on a gateway share one login, until its signal aborts. Each login takes many
- * round trips, and a jump host may allow only a few per minute.
- */
-export async function shareLogin<Deps extends Computer>(deps: Deps, target: SshTarget): Promise<Deps> {
-  // The first command reports why a login fails.
-  const tunnel = await openTunnel(deps, target).catch(() => undefined)
-  return tunnel === undefined ? deps : { ...deps, sharedLogins: { [target.id]: join(tunnel.folder, CONTROL_SOCKET) } }
+/** Creates the logins of one CLI command. They outlast its signal, because it may still send requests after Ctrl-C. */
+export function createGatewayLogins(computer: Computer): GatewayLogins & Disposable {
+  const logins = new Map<string, { route: string; tunnel: Promise<Tunnel>; ended: AbortController }>()
+
+  function end(gateway: string): void {
+    logins.get(gateway)?.ended.abort()
+    logins.delete(gateway)
+  }
+
+  return {
+    open(target) {
+      const { id, addresses, identityFile } = target
+      // Host keys are left out, because the setup replaces the first one during its login.
+      const route = JSON.stringify([addresses?.public, addresses?.ports?.ssh, identityFile])
+      const known = logins.get(id)
+      if (known?.route === route) return known.tunnel
+      end(id)
+      const ended = new AbortController()
+      const tunnel = openTunnel({ ...computer, signal: ended.signal }, target)
+      logins.set(id, { route, tunnel, ended })
+      tunnel
+        .then(({ closed }) => closed)
+        .catch(() => {
+          if (logins.get(id)?.tunnel === tunnel) logins.delete(id)
+        })
+      return tunnel
+    },
+    end,
+    [Symbol.dispose]() {
+      for (const id of logins.keys()) end(id)
+    },
+  }
+}
+
+/** Waits for a shared login. The signal ends only the wait, because others may need that login. */
+export async function openLogin(logins: GatewayLogins, target: SshTarget, signal?: AbortSignal): Promise<Tunnel> {
+  signal?.throwIfAborted()
+  const { promise, reject } = Promise.withResolvers<never>()
+  using _listener = signal && addAbortListener(signal, () => reject(signal.reason))
+  return await Promise.race([logins.open(target), promise])
 }
 
 async function resultOf(

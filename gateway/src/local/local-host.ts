@@ -98,15 +98,11 @@ export async function openLocalHost(deps: GatewayDeps, job: LocalGatewayJob): Pr
       await saveServer(url)
       return url
     },
-    async enrollAgent(url, token) {
-      await stopProcess(deps, AGENT)
-      await runLocally(deps, AGENT, ['enroll', '--coordinator', url], token)
+    async connectAgent(coordinatorUrl, token) {
+      if (token !== undefined) await stopProcess(deps, AGENT)
+      const request = JSON.stringify({ coordinatorUrl, token })
+      return decodeOutput(ConnectResult, await runLocally(deps, AGENT, ['gateway', 'connect'], request))
     },
-    connectAgent: async (coordinatorUrl) =>
-      decodeOutput(
-        ConnectResult,
-        await runLocally(deps, AGENT, ['gateway', 'connect'], JSON.stringify({ coordinatorUrl })),
-      ),
     // Every change has already stopped it.
     startAgent: () => ensureRunning(deps, AGENT, [record.ports.agent]),
     async isOwnReport() {

@@ -49,12 +49,13 @@ command -v socat >/dev/null || echo lacks socat`
 type Findings = Partial<Record<'unresolved' | 'unreachable' | 'mirror' | 'resolvers' | 'lacks', string>>
 
 /**
- * Checks from a new gateway, before anything is uploaded, that names resolve and that the cloud's API and the package
- * mirror respond. If DNS fails in Muster's own network, it tries the next servers.
+ * Checks from a new gateway that names resolve, and that the cloud's API and the package mirror respond.
+ * If DNS fails in Muster's own network, it tries the next servers.
  *
+ * @returns whether it has rebooted the gateway
  * @throws {CloudError} invalid
  */
-export async function checkSite(run: GatewayRun, site: Site, bootTimeoutMs: number): Promise<void> {
+export async function checkSite(run: GatewayRun, site: Site, bootTimeoutMs: number): Promise<boolean> {
   const { deps, job } = run
   run.step("Checking the gateway's network")
   const first = await probe(run, site)
@@ -79,7 +80,7 @@ export async function checkSite(run: GatewayRun, site: Site, bootTimeoutMs: numb
       hint: "It needs that to start workers, and Muster cannot set up a proxy for it. Ask the cloud's operators to allow it from this network, and run the same command again.",
     })
   }
-  if (mirror === undefined) return
+  if (mirror === undefined) return servers !== undefined
   const message = `gateway cannot reach its package mirror: ${mirror}`
   const hint = lacksDns(found)
     ? dnsHint
@@ -89,6 +90,7 @@ export async function checkSite(run: GatewayRun, site: Site, bootTimeoutMs: numb
     type: 'warning',
     message: `the ${message}. Machines will fail unless their image has all their software. ${hint}`,
   })
+  return servers !== undefined
 }
 
 function lacksDns({ unresolved, mirror = '' }: Findings): boolean {
@@ -116,7 +118,7 @@ async function probe({ deps, record }: GatewayRun, { apiUrls, agentSettings }: S
 /** Images renew a DHCP lease in many ways, but all of them do so when they boot. */
 async function reboot({ deps, record }: GatewayRun, timeoutMs: number): Promise<void> {
   const attempt = (command: string) =>
-    runOnGateway(deps, record(), command).catch((error: unknown) => {
+    runOnGateway({ ...deps, logins: undefined }, record(), command).catch((error: unknown) => {
       if (!(error instanceof GatewayError && error.code === 'gateway-unreachable')) throw error
       return undefined
     })
@@ -126,4 +128,5 @@ async function reboot({ deps, record }: GatewayRun, timeoutMs: number): Promise<
     const now = await attempt(BOOT_ID)
     return (now?.exitCode === 0 && now.output !== before) || undefined
   })
+  deps.logins?.end(record().id)
 }

@@ -13,7 +13,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
-import { callGateway, INSTALLED_AGENT } from '../access/gateway-commands.ts'
+import { callGateway } from '../access/gateway-commands.ts'
 import { backupPaths, type GatewayRecord, listGatewayRecords } from '../access/gateway-records.ts'
 import type { GatewayDeps } from '../deps.ts'
 import type { GatewayJob } from '../gateway-job.ts'
@@ -53,7 +53,7 @@ async function refreshBackup(deps: GatewayDeps, record: GatewayRecord, isForced:
   const seen = hash('sha256', JSON.stringify([client.keyring.version, lists]))
   if (!isForced && (await readIfPresent(paths.attempt)) === seen) return
   try {
-    const backup = await callGateway(deps, record, [INSTALLED_AGENT, 'gateway', 'backup'], GatewayBackup)
+    const backup = await callGateway(deps, record, 'backup', {})
     const recipients = client.keyring.clients.map(({ sealing }) => sealing)
     await replaceFile(paths.sealed, await sealFor(recipients, encodeJson(backup), 2 * MAX_GATEWAY_MESSAGE_CHARS))
   } finally {

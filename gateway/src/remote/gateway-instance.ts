@@ -10,6 +10,7 @@ import { ensureLoginKey } from '../access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { GATEWAY_MINIMUM, type GatewayJob, STATE_VOLUME_GIB } from '../gateway-job.ts'
 import { waitFor } from '../retries.ts'
+import { prefetchScript } from './gateway-programs.ts'
 import type { GatewayRun } from './gateway-run.ts'
 import { lastingHostKeys } from './survey.ts'
 import { gatewayUserData } from './user-data.ts'
@@ -152,7 +153,8 @@ async function requestInstance(
   await run.save({ launch, hostKeys: [...lastingHostKeys(run.record()), hostKey.publicKey] })
 
   const tags = gatewayInstanceTags(gateway, launch.generation)
-  const userData = gatewayUserData(await ensureLoginKey(deps), hostKey, site)
+  const [loginKey, prefetch] = await Promise.all([ensureLoginKey(deps), prefetchScript(deps, job.architecture)])
+  const userData = gatewayUserData(loginKey, hostKey, site, prefetch)
   let mayExist = canResume
   const id = await waitFor(deps, "the gateway's instance", REQUEST_TIMEOUT_MS, async () => {
     let reservation = run.record().launch?.reservation

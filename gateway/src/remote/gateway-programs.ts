@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { createGzip } from 'node:zlib'
 import {
+  GATEWAY_NODE_TARBALL,
   GATEWAY_PROGRAMS_FOLDER,
   type GatewayPrograms,
   type GatewayStatus,
@@ -35,6 +36,14 @@ interface LocalProgram {
   /** Of the executable, or of its delta file. */
   readonly path: string
   readonly sha256: string
+}
+
+/** The rest of a setup, which runs during `copyPrograms`. */
+export interface ConcurrentSetup {
+  /** Resolves once the gateway's network has been checked, with whether that took a reboot. */
+  readonly hasRebooted?: Promise<boolean>
+  /** Called when an executable is on the gateway, possibly more than once. */
+  onStored?(name: keyof GatewayPrograms): void
 }
 
 type Run = Pick<GatewayRun, 'deps' | 'record' | 'step'>
@@ -81,41 +90,101 @@ export function isNewerThanCli(status: Pick<GatewayStatus, 'version'> | undefine
  * Copies the executables that the gateway lacks, as deltas against a Node.js that it downloads. If that fails, one
  * executable is uploaded whole, and the other deltas are applied to it.
  */
-export async function copyPrograms(run: Run, { files }: LocalPrograms): Promise<void> {
-  const { deps } = run
-  const listing = await runOnGateway(deps, run.record(), `ls ${GATEWAY_PROGRAMS_FOLDER} ${NODE_FOLDER}`)
-  const present = new Set(listing.output.split('\n'))
-  for (const { name, architecture, path, sha256 } of files.filter((file) => !present.has(file.sha256))) {
-    const delta = await readDelta(path)
-    if (delta !== undefined) {
-      const hasNode = present.has(baseName(delta.node)) || (await downloadNode(run, delta.node))
-      // If not now, then after the upload below.
-      present.add(baseName(delta.node))
-      if (hasNode && (await upload(run, name, delta.content, deltaScript(delta))).exitCode === 0) continue
-    }
-    const whole = await buffer(createReadStream(await deps.findProgram(name, architecture)).compose(createGzip()))
-    const script = `${IN_DRAFT}\n${storeCommand('gzip -dc', sha256)}\n${delta ? keepCommand(delta.node, 'program') : ''}`
-    requireSuccess(await upload(run, `${name} with Node.js`, whole, script))
+export async function copyPrograms(run: Run, { files }: LocalPrograms, setup: ConcurrentSetup = {}): Promise<void> {
+  // A broken network is the better explanation, and a reboot makes the first attempt fail.
+  const first = copyDeltas(run, files, setup)
+  first.catch(() => undefined)
+  const missing = (await setup.hasRebooted)
+    ? await Promise.allSettled([first]).then(() => copyDeltas(run, files, setup))
+    : await first
+  const uploadedBases = new Set<Architecture>()
+  for (const { file, delta } of missing) {
+    const isStored = delta !== undefined && uploadedBases.has(file.architecture) && (await assemble(run, delta))
+    if (!isStored) await uploadWhole(run, file, delta)
+    uploadedBases.add(file.architecture)
+    setup.onStored?.(file.name)
   }
 }
 
-/** @returns whether the gateway has downloaded and verified it */
-async function downloadNode({ deps, record, step }: Run, node: NodePin): Promise<boolean> {
-  const url = await nodePackageUrl(node, { env: npmEnvironment(deps.environment), signal: deps.signal })
-  if (url === undefined) return false
-  step(`Downloading Node.js on the gateway (${baseName(node)})`)
-  const limits = `--connect-timeout ${stretched(deps.clock, 10)} --speed-limit 10000 --speed-time ${stretched(deps.clock, 30)}`
+/** Uploads all deltas while the gateway downloads Node.js. @returns the executables that are still missing */
+async function copyDeltas(run: Run, files: readonly LocalProgram[], { onStored }: ConcurrentSetup) {
+  const listing = await runOnGateway(run.deps, run.record(), `ls ${GATEWAY_PROGRAMS_FOLDER} ${NODE_FOLDER}`)
+  const present = new Set(listing.output.split('\n'))
+  const downloads = new Map<Architecture, Promise<boolean>>()
+
+  async function copyDelta(file: LocalProgram, delta: Delta): Promise<boolean> {
+    if (!present.has(baseName(delta.node)) && !downloads.has(file.architecture))
+      downloads.set(file.architecture, downloadNode(run, delta.node, isForGateway(file)))
+    const script = `${IN_DRAFT}\ngzip -dc >delta; mv delta ${deltaPath(delta)}`
+    const [hasNode = true] = await Promise.all([
+      downloads.get(file.architecture),
+      upload(run, file.name, delta.content, script).then(requireSuccess),
+    ])
+    return hasNode && (await assemble(run, delta))
+  }
+
+  const copies = files.map(async (file) => {
+    if (!present.has(file.sha256)) {
+      const delta = await readDelta(file.path)
+      if (delta === undefined || !(await copyDelta(file, delta))) return [{ file, delta }]
+    }
+    onStored?.(file.name)
+    return []
+  })
+  return (await Promise.all(copies)).flat()
+}
+
+/** Whether an executable has the gateway's own architecture. */
+function isForGateway({ name }: LocalProgram): boolean {
+  return name !== 'muster-agent'
+}
+
+/** Applies an uploaded delta. @returns whether that has yielded its executable */
+async function assemble({ deps, record }: Run, delta: Delta): Promise<boolean> {
+  const producer = applyDeltaCommand(delta, `${NODE_FOLDER}/${baseName(delta.node)}`, deltaPath(delta))
+  return (await runOnGateway(deps, record(), `${IN_DRAFT}\n${storeCommand(producer, delta.sha256)}`)).exitCode === 0
+}
+
+async function uploadWhole(run: Run, { name, architecture, sha256 }: LocalProgram, delta: Delta | undefined) {
+  const whole = await buffer(createReadStream(await run.deps.findProgram(name, architecture)).compose(createGzip()))
+  const script = `${IN_DRAFT}\n${storeCommand('gzip -dc', sha256)}\n${delta ? keepCommand(delta.node, 'program') : ''}`
+  requireSuccess(await upload(run, `${name} with Node.js`, whole, script))
+}
+
+/** A script with which a new gateway downloads its Node.js while it boots. Undefined if it cannot. */
+export async function prefetchScript(deps: GatewayDeps, architecture: Architecture): Promise<string | undefined> {
+  const delta = await readDelta(await deps.findShipped('muster-cloud-agent', architecture))
+  return delta && (await planDownload(deps, delta.node, true))?.script
+}
+
+/** The script first waits for another run of itself, which may leave nothing to do. Undefined without npm. */
+async function planDownload({ environment, clock, signal }: GatewayDeps, node: NodePin, keepsTarball: boolean) {
+  const url = await nodePackageUrl(node, { env: npmEnvironment(environment), signal })
+  if (url === undefined) return undefined
+  const limits = `--connect-timeout ${stretched(clock, 10)} --speed-limit 10000 --speed-time ${stretched(clock, 30)}`
   const sha512 = Buffer.from(node.integrity.replace('sha512-', ''), 'base64').toString('hex')
   const script = `${IN_DRAFT}
+exec 9<${NODE_FOLDER}; flock 9
+[ ! -e ${NODE_FOLDER}/${baseName(node)} ] || exit 0
+${keepsTarball ? `rm -f ${GATEWAY_NODE_TARBALL}` : ''}
 curl -gfsSL ${limits} ${quoteShell(url)} | head -c ${MAX_DOWNLOAD_BYTES} >tarball
 echo '${sha512}  tarball' | sha512sum --check --status || { echo 'it does not match its pinned hash' >&2; exit 1; }
 tar --occurrence -xzOf tarball ${NODE_IN_TARBALL} >node
+${keepsTarball ? `mv tarball ${GATEWAY_NODE_TARBALL}` : ''}
 ${keepCommand(node, 'node')}`
-  const { exitCode, errors } = await runOnGateway(deps, record(), script)
+  return { url, script }
+}
+
+/** @returns whether the gateway has downloaded and verified it */
+async function downloadNode({ deps, record, step }: Run, node: NodePin, keepsTarball: boolean): Promise<boolean> {
+  const download = await planDownload(deps, node, keepsTarball)
+  if (download === undefined) return false
+  step(`Downloading Node.js on the gateway (${baseName(node)})`)
+  const { exitCode, errors } = await runOnGateway(deps, record(), download.script)
   if (exitCode === 0) return true
   // A jump host's banner comes first.
   const reason = (/curl: .*/.exec(errors)?.[0] ?? errors.trim().split('\n').at(-1))?.slice(0, 200)
-  deps.emit({ type: 'note', message: `The gateway could not download ${url} (${reason}), so this computer sends it.` })
+  deps.emit({ type: 'note', message: `The gateway could not download ${download.url} (${reason}).` })
   return false
 }
 
@@ -147,9 +216,9 @@ function keepCommand(node: NodePin, file: string): string {
   return `rm -f ${NODE_FOLDER}/${node.name}-*; ln ${file} ${NODE_FOLDER}/${baseName(node)}`
 }
 
-function deltaScript(delta: Delta): string {
-  const producer = applyDeltaCommand(delta, `${NODE_FOLDER}/${baseName(delta.node)}`, 'delta')
-  return `${IN_DRAFT}\ngzip -dc >delta\n${storeCommand(producer, delta.sha256)}`
+/** Where an unzipped delta stays until the installation is complete. */
+function deltaPath({ sha256 }: Delta): string {
+  return `${GATEWAY_PROGRAMS_FOLDER}/${sha256}.delta`
 }
 
 /** Writes the output of a command to `program`, and stores it as an executable, but only if it has the digest. */

@@ -1,19 +1,13 @@
 import { hash } from 'node:crypto'
-import {
-  ConnectResult,
-  GATEWAY_COORDINATOR_PORT,
-  type GatewayStatus,
-  gatewayCoordinatorCommand,
-  gatewayUserCommand,
-} from '@muster/clouds/cloud/gateway-setup.ts'
+import { GATEWAY_COORDINATOR_PORT, type GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
+import type { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
-import { callGateway, requireSuccess } from '../access/gateway-commands.ts'
+import { callGateway, createGatewayClient } from '../access/gateway-commands.ts'
 import { listGatewayRecords, saveGatewayRecord } from '../access/gateway-records.ts'
-import { ensureLoginKey, runOnGateway, type SshTarget } from '../access/gateway-ssh.ts'
-import type { GatewayDeps } from '../deps.ts'
+import { ensureLoginKey } from '../access/gateway-ssh.ts'
+import type { GatewayDeps, SshTarget } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayRun } from './gateway-run.ts'
 
@@ -37,16 +31,16 @@ export function requireSameCoordinator({ enrollment }: GatewayStatus, server: st
   })
 }
 
-/**
- * Issues this computer's token at a gateway's coordinator, and revokes its previous one.
- *
- * @param login - the name of the owner's account, if that is new
- */
-export async function bootstrapOwner(deps: GatewayDeps, gateway: SshTarget, login = 'owner'): Promise<Bootstrapped> {
+/** Issues this computer's token at a gateway's coordinator, and revokes its previous one. */
+export async function bootstrapOwner(deps: GatewayDeps, gateway: SshTarget): Promise<Bootstrapped> {
+  const request = { gateway: gateway.id, login: 'owner', tokenName: await tokenNameOf(deps) }
+  return await callGateway(deps, gateway, 'bootstrap', request)
+}
+
+/** The name of this computer's token at a gateway's coordinator. */
+export async function tokenNameOf(deps: GatewayDeps): Promise<string> {
   // Two computers can have the same host name.
-  const name = `${deps.device.name.slice(0, 90)} (${hash('sha256', await ensureLoginKey(deps)).slice(0, 6)})`
-  const args = ['bootstrap', '--gateway', gateway.id, '--login', login, '--token-name', name]
-  return await callGateway(deps, gateway, gatewayCoordinatorCommand(args), Bootstrapped)
+  return `${deps.device.name.slice(0, 90)} (${hash('sha256', await ensureLoginKey(deps)).slice(0, 6)})`
 }
 
 /** Points the agents of other gateways to the new address of this gateway's coordinator, as far as they are reachable. */
@@ -57,8 +51,9 @@ export async function redirectGateways(run: GatewayRun, server: string): Promise
     if (coordinatorIdentity(record.server) !== coordinatorIdentity(server)) continue
     run.step(`Pointing the gateway of ${record.cloudName} to the coordinator's new address`)
     try {
-      await connectAgent(deps, record, server)
-      await restartAgent(deps, record)
+      using client = createGatewayClient(deps, () => record)
+      await client.call('connect', { coordinatorUrl: server })
+      await client.call('restartAgent', {})
       await saveGatewayRecord(deps, { ...record, server })
     } catch (error) {
       if (!(error instanceof GatewayError)) throw error
@@ -70,18 +65,5 @@ export async function redirectGateways(run: GatewayRun, server: string): Promise
   }
 }
 
-/** Points an agent to its coordinator. @returns its public keys */
-export function connectAgent(deps: GatewayDeps, target: SshTarget, coordinatorUrl: string) {
-  const argv = gatewayUserCommand('muster-cloud-agent', ['gateway', 'connect'])
-  return callGateway(deps, target, argv, ConnectResult, { coordinatorUrl })
-}
-
 /** The command that prints the end of the agent's log. */
 export const AGENT_LOG = 'journalctl --unit muster-cloud-agent --lines=4 --output=cat --no-pager'
-
-/** Restarts an agent. @throws {GatewayError} with the end of its log */
-export async function restartAgent(deps: GatewayDeps, target: SshTarget): Promise<void> {
-  requireSuccess(
-    await runOnGateway(deps, target, `systemctl restart muster-cloud-agent || { ${AGENT_LOG} >&2; false; }`),
-  )
-}

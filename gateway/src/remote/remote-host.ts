@@ -6,10 +6,8 @@ import { GATEWAY_FORMAT, gatewayInstanceTags } from '@muster/clouds/cloud/gatewa
 import {
   GATEWAY_PROGRAMS_FOLDER,
   type GatewaySetup,
-  GatewayStatus,
-  gatewayUserCommand,
+  type GatewayStatus,
   type InstallRequest,
-  InstallResult,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import {
   type AgentCredential,
@@ -27,10 +25,10 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CloudGateway } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
-import { authorizeClients } from '../access/authorize-clients.ts'
-import { callGateway, exclusively, probeGateway, requireSuccess } from '../access/gateway-commands.ts'
+import { authorizeRequest } from '../access/authorize-clients.ts'
+import { createGatewayClient, type GatewayClient, probeGateway } from '../access/gateway-commands.ts'
 import { backupPaths, type GatewayRecord, readGatewayRecord } from '../access/gateway-records.ts'
-import { isLoginDenied, runOnGateway, shareLogin } from '../access/gateway-ssh.ts'
+import { isLoginDenied, runOnGateway } from '../access/gateway-ssh.ts'
 import type { GatewayDeps } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayJob } from '../gateway-job.ts'
@@ -54,15 +52,7 @@ import {
   type LocalPrograms,
 } from './gateway-programs.ts'
 import { type GatewayRun, startRun } from './gateway-run.ts'
-import {
-  AGENT_LOG,
-  bootstrapOwner,
-  connectAgent,
-  LOCAL_COORDINATOR,
-  redirectGateways,
-  requireSameCoordinator,
-  restartAgent,
-} from './remote-agent.ts'
+import { AGENT_LOG, LOCAL_COORDINATOR, redirectGateways, requireSameCoordinator, tokenNameOf } from './remote-agent.ts'
 import { decideInstance, isRecordCurrent, lastingHostKeys, NO_ACCESS, type Survey, surveyGateway } from './survey.ts'
 
 /** How long an instance may take from running to accepting ssh. It may have to install an ssh server first. */
@@ -105,11 +95,8 @@ export async function withRemoteHost<T>(deps: GatewayDeps, job: GatewayJob, work
   try {
     const reached = await reachGateway(run, survey)
     hasLoggedIn = true
-    if (reached.status?.setup !== undefined) return await work(run.deps, createHost(run, reached))
-    await checkSite(run, reached.site, BOOT_TIMEOUT_MS)
-    // Not earlier, because the check may reboot the gateway.
-    const shared = await shareLogin(run.deps, run.record())
-    return await work(shared, createHost({ ...run, deps: shared }, reached))
+    using host = createHost(run, reached)
+    return await work(run.deps, host)
   } catch (error) {
     throw error instanceof GatewayError ? await explain(run, cloud, error, hasLoggedIn) : error
   } finally {
@@ -153,6 +140,7 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   const connectTo = async (instance: string, isBooting: boolean): Promise<Reached> => {
     if (isBooting) {
       run.step('Waiting for the gateway to boot')
+      deps.logins?.end(spec.gateway)
       await waitUntilRunning(run, cloud, instance)
     }
     const addresses = await waitFor(deps, "the gateway's address", RECONNECT_TIMEOUT_MS, () =>
@@ -228,7 +216,7 @@ function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof prob
   })
 }
 
-function createHost(run: GatewayRun, reached: Reached): GatewayHost {
+function createHost(run: GatewayRun, reached: Reached): GatewayHost & Disposable {
   const { deps, job } = run
   const { addresses, site, status: found } = reached
   const server = job.spec.hasCoordinator || job.coordinator.type === 'own' ? undefined : job.coordinator.server
@@ -252,11 +240,17 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     found.isCredentialExpiring !== true &&
     found.enrollment?.coordinatorUrl === coordinatorUrl &&
     isDeepStrictEqual(found.setup, JSON.parse(JSON.stringify(setup)))
+  const remote = createGatewayClient(
+    deps,
+    run.record,
+    `${GATEWAY_PROGRAMS_FOLDER}/${setup.programs['muster-cloud-agent']}`,
+  )
   return {
+    [Symbol.dispose]: () => remote[Symbol.dispose](),
     cloudName: job.cloudName,
-    coordinator: server ?? ownCoordinator(run, `https://${addresses.public}:${setup.ports.coordinator}`),
+    coordinator: server ?? ownCoordinator(run, remote, `https://${addresses.public}:${setup.ports.coordinator}`),
     currentEnrollment: isCurrent ? found.enrollment : undefined,
-    install: async () => (await install(run, reached, setup, server)).enrollment,
+    install: async () => (await install(run, remote, reached, setup, server)).enrollment,
     async useCoordinator(signedIn) {
       const earlier = run.record().server
       if (server === undefined && earlier !== undefined && earlier !== signedIn) await deps.device.signOut(earlier)
@@ -264,17 +258,15 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
       if (server === undefined) await redirectGateways(run, signedIn)
       return coordinatorUrl
     },
-    authorize: (client) => authorizeClients(deps, run.record(), client),
-    async enrollAgent(url, token) {
-      const enroll = gatewayUserCommand('muster-cloud-agent', ['enroll', '--coordinator', url])
-      requireSuccess(await runOnGateway(deps, run.record(), exclusively(enroll), token))
+    async authorize(client) {
+      await remote.call('authorize', await authorizeRequest(deps, client))
     },
-    connectAgent: (url) => connectAgent(deps, run.record(), url),
+    connectAgent: (url, token) => remote.call('connect', { coordinatorUrl: url, ...withoutUndefined({ token }) }),
     async startAgent(mustRestart) {
       // `install` has started an agent that was enrolled.
       if (!mustRestart) return false
       run.step('Starting the cloud agent')
-      await restartAgent(deps, run.record())
+      await remote.call('restartAgent', {})
       return true
     },
     // After a rebuild, the coordinator still has the report of the previous instance, and a deployment would sign its address.
@@ -315,7 +307,7 @@ function describeGateway(
   }
 }
 
-function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnCoordinator {
+function ownCoordinator({ deps, job, record }: GatewayRun, remote: GatewayClient, origin: string): OwnCoordinator {
   return {
     knownServer() {
       const { server } = record()
@@ -323,7 +315,8 @@ function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnC
     },
     async bootstrap() {
       const login = job.coordinator.type === 'own' ? job.coordinator.login : job.owner
-      const { pin, token } = await bootstrapOwner(deps, record(), login)
+      const request = { gateway: job.spec.gateway, login, tokenName: await tokenNameOf(deps) }
+      const { pin, token } = await remote.call('bootstrap', request)
       return { server: pinnedUrl(origin, pin), token }
     },
   }
@@ -332,7 +325,8 @@ function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnC
 /** @returns the status before the services were started */
 async function install(
   run: GatewayRun,
-  { cloud, volume, instance, programs, status: found }: Reached,
+  remote: GatewayClient,
+  { cloud, site, volume, instance, programs, status: found }: Reached,
   setup: GatewaySetup,
   server: string | undefined,
 ): Promise<GatewayStatus> {
@@ -354,26 +348,30 @@ async function install(
     })
   const { launch } = run.record()
   const isOwnBuild = setup.programs === programs.digests
-  const prepareInCloud = async () => {
-    const access = await attachVolume(run, cloud, volume.id, instance)
-    if (launch?.hostKey === undefined) return { access, credential: undefined }
-    // A new instance gets a new credential. If that is denied, the stored one may do.
-    return { access, credential: await issueIfAllowed() }
+  const hasRebooted = found?.setup === undefined ? checkSite(run, site, BOOT_TIMEOUT_MS) : Promise.resolve(false)
+  const agent = Promise.withResolvers<void>()
+  const onStored = (name: string) => name === 'muster-cloud-agent' && agent.resolve()
+  const mount = async () => {
+    const [access] = await Promise.all([attachVolume(run, cloud, volume.id, instance), hasRebooted, agent.promise])
+    return await remote.call('mount', { access, sizeGiB: volume.sizeGiB })
   }
-  const [{ access, credential }] = await Promise.all([prepareInCloud(), isOwnBuild && copyPrograms(run, programs)])
+  // Everything else fits into the time that the coordinator's upload takes.
+  const [mounted, credential] = await Promise.all([
+    mount(),
+    // A new instance gets a new credential. If that is denied, the stored one may do.
+    launch?.hostKey === undefined ? undefined : issueIfAllowed(),
+    isOwnBuild ? copyPrograms(run, programs, { hasRebooted, onStored }) : agent.resolve(),
+  ])
 
   run.step(found?.setup === undefined ? 'Installing the gateway' : 'Updating the gateway')
-  const agent = `${GATEWAY_PROGRAMS_FOLDER}/${setup.programs['muster-cloud-agent']}`
-  const mountRequest = { access, sizeGiB: volume.sizeGiB }
-  let status = await callGateway(deps, run.record(), [agent, 'gateway', 'mount'], GatewayStatus, mountRequest)
+  let status = mounted
   const backup = status.version === undefined ? await readBackup(deps, setup.gateway) : undefined
   if (backup !== undefined) {
     run.step("Restoring the gateway from this computer's backup")
     if (server === undefined) deps.emit({ type: 'warning', message: await formatRestoreWarning(deps, setup.gateway) })
-    status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, backup)
+    status = await remote.call('restore', backup)
   } else if (status.version === undefined && job.hostKeyFiles !== undefined) {
-    const request = { format: GATEWAY_FORMAT, files: job.hostKeyFiles }
-    status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, request)
+    status = await remote.call('restore', { format: GATEWAY_FORMAT, files: job.hostKeyFiles })
   }
   // Saved before sshd switches to it.
   const lasting = status.hostKey === undefined ? lastingHostKeys(run.record()) : [status.hostKey]
@@ -389,12 +387,10 @@ async function install(
   }
   requireSameCoordinator(status, server)
 
-  const send = (request: InstallRequest) =>
-    callGateway(deps, run.record(), [agent, 'gateway', 'install'], InstallResult, request)
   const issued = credential ?? (isExpiring ? await issueIfAllowed() : undefined)
-  if ((await send({ setup, ...withoutUndefined({ credential: issued }) })).needsCredential) {
+  if ((await remote.call('install', { setup, ...withoutUndefined({ credential: issued }) })).needsCredential) {
     run.step('Issuing a credential for the gateway')
-    await send({ setup, credential: await issueCredential() })
+    await remote.call('install', { setup, credential: await issueCredential() })
   }
   // Only now, so that a failure above leaves an agent that can still delete its workers.
   await withRetries(deps, async (signal) => await newest?.revokeEarlier?.(signal))

@@ -17,11 +17,14 @@ const RELOAD_SSHD =
   'for unit in ssh sshd; do systemctl --no-block try-reload-or-restart $unit.service 2>/dev/null && break; done; true'
 
 /**
- * The user-data of a gateway. It only makes ssh work. Its one secret is a host key that is replaced during the setup,
+ * The user-data of a gateway, which makes ssh work. Its one secret is a host key that is replaced during the setup,
  * because user-data stays readable through the cloud's API and its metadata service.
+ *
+ * @param prefetch - a script to start in the background, as early in the first boot as possible. It may fail
  */
-export function gatewayUserData(loginKey: string, hostKey: SshKeyPair, { mayLackCloudInit }: Site): Secret {
-  if (mayLackCloudInit === true) return new Secret(BOOTHOOK + startScript(loginKey, hostKey))
+export function gatewayUserData(loginKey: string, hostKey: SshKeyPair, site: Site, prefetch = ':'): Secret {
+  const startPrefetch = `setsid sh -c ${quoteShell(prefetch)} </dev/null >/dev/null 2>&1 &\n`
+  if (site.mayLackCloudInit === true) return new Secret(BOOTHOOK + startScript(loginKey, hostKey) + startPrefetch)
   const startSshd = 'systemctl enable --now ssh 2>/dev/null || systemctl enable --now sshd'
   const config = {
     // Without the image's default user. An empty list would violate cloud-init's schema.
@@ -40,8 +43,13 @@ export function gatewayUserData(loginKey: string, hostKey: SshKeyPair, { mayLack
       ['sh', '-c', installCommandsScript(['socat'])],
     ],
   }
+  const parts = [
+    // `bootcmd` would replace that of the site's vendor-data, and `runcmd` starts later than sshd.
+    { type: 'text/cloud-boothook', content: `#!/bin/sh\n[ ! -s ${GATEWAY_SSHD_CONFIG} ] || exit 0\n${startPrefetch}` },
+    { type: 'text/cloud-config', content: `#cloud-config\n${JSON.stringify(config)}\n` },
+  ]
   // JSON is YAML.
-  return new Secret(`#cloud-config\n${JSON.stringify(config)}\n`)
+  return new Secret(`#cloud-config-archive\n${JSON.stringify(parts)}\n`)
 }
 
 /**

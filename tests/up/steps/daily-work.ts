@@ -2,7 +2,7 @@ import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
 import { expect } from 'vitest'
 import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
-import { inCloud } from '../instances.ts'
+import { inCloud, runOn } from '../instances.ts'
 import { type ClusterRig, hostKey, LONG, ssh, waitFor } from './cluster-rig.ts'
 import { NEAR_PORT } from './strict-rig.ts'
 
@@ -37,8 +37,10 @@ export const STEPS: Steps<ClusterRig> = {
     async run(rig) {
       const { laptop } = rig
       const progress = await laptop.run(`muster up --cloud cloud-a --set host_port=${NEAR_PORT} --yes 2>&1`)
-      expect(progress).toMatch(/Downloading Node.js on the gateway.*lab is up/s)
+      expect(progress).toMatch(/head-0: starting.*head-0: ready.*lab is up/s)
       expect(progress).not.toContain('with Node.js')
+      const rootLogins = "journalctl --unit ssh | grep -c 'Accepted publickey for root'"
+      expect(Number(await runOn(rig, 'gateway', rootLogins))).toBe(1)
       expect(progress).toContain('The volume home has no backups')
       expect(await laptop.run('muster status')).toMatch(/backups:? +none of the volume home/)
       expect(
