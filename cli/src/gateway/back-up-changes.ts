@@ -9,6 +9,23 @@ import { gatewayDeps } from './gateway-deps.ts'
 
 const INTERVAL_MS = 15_000
 const LAST_BACKUP_TIMEOUT_MS = 20_000
+/** Delay before the backup of a deployment, during which the gateway is busy launching its machines. */
+const LAUNCH_MS = 5000
+
+/** Renews the backups while a deployment is followed, instead of at the end of the command. Disposing of it waits for that. */
+export function startBackup(deps: CliDeps): AsyncDisposable {
+  const due = new AbortController()
+  const finished = deps.clock
+    .sleep(LAUNCH_MS, due.signal)
+    .catch(() => undefined)
+    .then(() => refreshBackups(gatewayDeps(deps)))
+  return {
+    async [Symbol.asyncDispose]() {
+      due.abort()
+      await finished
+    },
+  }
+}
 
 /**
  * Backs a gateway up after each change that the pages sign, and once more when `deps.signal` aborts. Otherwise a restore

@@ -13,7 +13,7 @@ import { findWakeNotice } from './wake.ts'
 const LOGIN_TIMEOUT_MS = 120_000
 const EMULATED_LOGIN_TIMEOUT_MS = 1_200_000
 const ATTEMPT_TIMEOUT_MS = 40_000
-const RETRY_INTERVAL_MS = 2000
+const RETRY_INTERVAL_MS = 1000
 
 /** Where `muster up` creates a key for a user who has none. */
 export function newKeyPath({ environment }: CliDeps): string {

@@ -13,7 +13,8 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { isAbort } from '../cli-error.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { CliError, isAbort } from '../cli-error.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { reportStarted, type StartedDeployment, signDraft } from '../clusters/deploy.ts'
@@ -21,8 +22,10 @@ import { draftJson } from '../clusters/format-deployment.ts'
 import type { CliDeps } from '../deps.ts'
 import { exitCodeOf } from '../exit-codes.ts'
 import { updateSavedCluster, withUpLock } from '../files/up-state.ts'
+import { startBackup } from '../gateway/back-up-changes.ts'
 import { htcondor } from '../jobs/cluster/htcondor.ts'
 import { slurm } from '../jobs/cluster/slurm.ts'
+import { openSshConnection } from '../jobs/cluster/ssh-connection.ts'
 import { isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 import { verifyLogin } from '../ssh/ssh-login.ts'
@@ -36,9 +39,11 @@ import { createPlanner, type Planner, type UpPlan } from './plan.ts'
 import { printRole } from './print-role.ts'
 import { type Proposal, propose, readyServer, type UpFlags } from './propose.ts'
 import { coordinatorError } from './reach-coordinator.ts'
-import { setUpGateways } from './set-up-gateways.ts'
+import { areGatewaysReady, setUpGateways } from './set-up-gateways.ts'
 import { formatGateways, showPlan } from './show-plan.ts'
 import { removeUnusedGateways } from './take-down.ts'
+
+const KEPT_LOGIN_TIMEOUT_MS = 20_000
 
 /** One run of `muster up`. */
 interface UpRun {
@@ -68,6 +73,7 @@ export async function bringUp(deps: CliDeps, argument: string | undefined, flags
   })
   if (typeof run === 'number') return run
   if (!flags.wait) return reportStarted(deps, run.started)
+  await using _backup = startBackup(deps)
   return await waitAndLogIn(run).catch((error: unknown) => handleFailure(run, run.draft, error))
 }
 
@@ -144,8 +150,12 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
     approval = await approvePlan(outer, proposal, plan, flags)
   }
   try {
-    const deps = { ...outer, server: await setUpGateways(outer, proposal, plan.draft.machines, flags, step) }
-    if (proposal.clouds.length > 0) await planAgain(deps.server, false)
+    const setUp = () => setUpGateways(outer, proposal, plan.draft.machines, flags, step)
+    // Gateways that seem fine are checked while a new cluster boots.
+    const signsFirst =
+      plan.draft.running === undefined && (await areGatewaysReady(outer, proposal, plan.draft.machines))
+    const deps = { ...outer, server: signsFirst ? readyServer(proposal) : await setUp() }
+    if (proposal.clouds.length > 0 && !signsFirst) await planAgain(deps.server, false)
     for (;;) {
       const { client, draft, contents, hasChanges, invitedRoute } = plan
       if (client === undefined) throw new Error('no gateway has set up a coordinator')
@@ -157,6 +167,7 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
           ({ target }) => [target.choices.gateway, !hasRemovable(target.inventory)] as const,
         )
         await recordHostKeys(deps, client, draft, new Map(gateways))
+        if (signsFirst) await setUp()
         return { deps, proposal, flags, step, draft, started, invitedRoute }
       } catch (error) {
         // Nobody would look at the new plan of a script, so it must not undo the other change.
@@ -225,10 +236,15 @@ async function waitAndLogIn(run: SignedRun): Promise<ExitCode> {
   const user = await installSshConfig(asStep(deps), referenceOf(draft), flags.user)
   const sources = definition.services.map(({ demand }) => demand?.source)
   const batch = sources.includes('slurm') ? slurm : sources.includes('htcondor') ? htcondor : undefined
-  const isLoginVerified = await verifyLogin(deps, name, batch?.statusCommand ?? 'true', {
-    isKeyForeign: flags.sshKey.length > 0,
-    isEmulated: proposal.clouds.some(({ survey }) => survey.isEmulated),
-  })
+  const probe = batch?.statusCommand ?? 'true'
+  // A running cluster may have a kept login already, which would prove nothing about the next one.
+  const isLoginKept = draft.running === undefined && (await tryKeptLogin(deps, name, probe))
+  const isLoginVerified =
+    isLoginKept ||
+    (await verifyLogin(deps, name, probe, {
+      isKeyForeign: flags.sshKey.length > 0,
+      isEmulated: proposal.clouds.some(({ survey }) => survey.isEmulated),
+    }))
   if (!isLoginVerified)
     terminal.warn(
       `ssh responds, but logging in was not tested, because your key is locked or elsewhere. Try "ssh-add".`,
@@ -249,6 +265,26 @@ async function waitAndLogIn(run: SignedRun): Promise<ExitCode> {
   if (draft.running === undefined && (users.roster?.users.length ?? 0) > 1) await noteInvitations(run)
   terminal.printJson({ ...result, user, isLoginVerified })
   return EXIT.done
+}
+
+/** Runs a command over a login that the first `muster run` can reuse. @returns whether that has worked */
+async function tryKeptLogin(deps: CliDeps, host: string, command: string): Promise<boolean> {
+  const limit = timeoutSignal(deps.clock, KEPT_LOGIN_TIMEOUT_MS, deps.signal)
+  try {
+    await using connection = await openSshConnection(
+      { ...deps, terminal: { ...deps.terminal, isInteractive: false } },
+      host,
+      false,
+    )
+    await connection.execute(command, { signal: limit.signal })
+    return true
+  } catch (error) {
+    deps.signal.throwIfAborted()
+    if (error instanceof CliError || limit.signal.aborted) return false
+    throw error
+  } finally {
+    limit.cancel()
+  }
 }
 
 async function noteInvitations({ deps, draft: { name, definition }, invitedRoute }: SignedRun): Promise<void> {

@@ -1,7 +1,8 @@
 import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
-import { gatewayPrice, planGateway } from '@muster/clusters/planning/plan-gateways.ts'
+import { gatewayPrice, needsSetup, planGateway } from '@muster/clusters/planning/plan-gateways.ts'
 import { ensureGateway } from '@muster/gateway/ensure-gateway.ts'
 import type { GatewayCoordinator } from '@muster/gateway/gateway-job.ts'
+import { RENEW_WITHIN_MS } from '@muster/gateway/renew-token.ts'
 import { hostOf } from '@muster/local-vm/vm/host.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CliDeps } from '../deps.ts'
@@ -13,6 +14,29 @@ import { findGatewayHostKey } from './kept-host-keys.ts'
 import { restartMachines } from './local-cloud.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { architectureOf, specOf } from './survey.ts'
+
+/** Whether the gateways can launch these machines as they are, so that `setUpGateways` need not come first. */
+export async function areGatewaysReady(
+  deps: CliDeps,
+  { coordinator, clouds }: Proposal,
+  machines: readonly DeployedMachines[],
+): Promise<boolean> {
+  // The setup passes the factor on to the agents.
+  if (coordinator.state !== 'ready' || deps.clock.timeoutFactor !== undefined) return false
+  // It also replaces an expiring token, with which the deployment would be followed.
+  const signIn = await gatewayDeps(deps).device.findSignIn(coordinator.server)
+  if (signIn === undefined || Date.parse(signIn.expiresAt) - deps.clock.now() < 2 * RENEW_WITHIN_MS) return false
+  return clouds.every(({ target: { cloud, listed }, survey }) => {
+    const { gateway, hasAgent } = survey
+    if (gateway?.action !== 'keep' || 'refusal' in gateway.choice || needsSetup(planGateway(survey))) return false
+    const architecture = architectureOf(gateway.choice.image)
+    const isMixed = machines.some(
+      (one) => one.cloud === cloud && architectureOf(one.resolvedImage ?? {}) !== architecture,
+    )
+    return hasAgent && !isMixed && listed?.report?.problems.length === 0
+  })
+}
+
 /**
  * Creates or repairs the gateways of a proposal that `approveGateways` has returned.
  *

@@ -4,6 +4,7 @@ import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { CLUSTER_DISTRIBUTIONS } from '@muster/contexts/distributions/distribution.ts'
 import { type GatewayRecord, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import type { Architecture } from '@muster/gateway/deps.ts'
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
 import { inspectGateway } from '@muster/gateway/remote/inspect-gateway.ts'
@@ -58,11 +59,17 @@ export async function surveyCloud(
       isEmulated: emulation !== undefined,
     }
   }
-  const [available, storage, infrastructure] = await Promise.all([
+  const hasInstance = inventory.instances.length > 0
+  const record = hasInstance ? await readGatewayRecord(deps, choices.gateway) : undefined
+  const launch = record?.launch
+  const inspect = (architecture: Architecture) =>
+    withRetries(deps, () => inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture }))
+  const [available, storage, infrastructure, inspected] = await Promise.all([
     withRetries(deps, (signal) => api.catalog(signal)),
     withRetries(deps, (signal) => api.volumes.catalog(signal)),
     // The plan says if the user's own credential is needed, and the user is asked afterwards.
     withRetries(deps, (signal) => account.infrastructure.plan({ ...specOf(target), mayCopyCredential: true }, signal)),
+    launch && inspect(launch.architecture),
   ])
   const { resources, problems, credential, cpuQuotas = [], isAlwaysPublic } = infrastructure
   const isNeeded = needsTestedImage(definition, cloud, flags)
@@ -80,9 +87,6 @@ export async function surveyCloud(
       }),
     },
   })
-  const hasInstance = inventory.instances.length > 0
-  const record = hasInstance ? await readGatewayRecord(deps, choices.gateway) : undefined
-  const launch = record?.launch
   // Until its setup is complete, a gateway is replaced if the user chooses another flavor, image or setting.
   const stage = stageOf(record)
   const isSetUp = stage === 'set-up'
@@ -92,10 +96,7 @@ export async function surveyCloud(
   const chosen = chooseGatewayMachine({ cloud, catalog }, { ...pinSharedImage(flags, catalog), ...keptImage })
   // A gateway that exists keeps its flavor, and so its price.
   const choice = 'refusal' in chosen || !flavor || flags.gatewayFlavor !== undefined ? chosen : { ...chosen, flavor }
-  const architecture = architectureOf('refusal' in choice ? {} : choice.image)
-  const inspection = await withRetries(deps, () =>
-    inspectGateway(gatewayDeps(deps), { ...specOf(target), cloud: api, architecture }),
-  )
+  const inspection = inspected ?? (await inspect(architectureOf('refusal' in choice ? {} : choice.image)))
   const isKept = isSetUp && !['rebuild', 'locked-out'].includes(inspection.action)
   const settings = planSettings(cloud, target.changedSettings, stage)
   const isResized =

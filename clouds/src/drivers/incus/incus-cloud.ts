@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { TESTED_DISTRIBUTION } from '@muster/contexts/distributions/distribution.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -48,10 +49,18 @@ export async function openIncusCloud(
   { environment, isRetrying }: Pick<CloudHttpOptions, 'environment' | 'isRetrying'> = {},
 ): Promise<Cloud> {
   const { image_servers: urls, image_type: type = 'container' } = settings
-  const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment, isRetrying }), clock)
+  const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment }), clock)
+  const patientServers = isRetrying
+    ? createImageServers(urls, type, createCloudHttp({ clock, environment, isRetrying }), clock)
+    : undefined
   const own = await readClientCertificate(settings)
   return {
-    ...createIncusCloud(await connectIncus(settings, { clock, environment, isRetrying }), settings, imageServers),
+    ...createIncusCloud(
+      await connectIncus(settings, { clock, environment, isRetrying }),
+      settings,
+      imageServers,
+      patientServers,
+    ),
     credentialExpiry: async () => own && new X509Certificate(own.certificate).validToDate.getTime(),
   }
 }
@@ -91,6 +100,8 @@ export async function readClientCertificate(settings: IncusSettings) {
 /**
  * Creates the driver. Instance names are unique per project, so creates are idempotent. An instance is created and then
  * started, so a retry may only have to start it.
+ *
+ * @param patientServers - the image servers with retries, which are worth their time only if the default image is missing
  */
 export function createIncusCloud(
   client: IncusClient,
@@ -99,6 +110,7 @@ export function createIncusCloud(
     'endpoint' | 'credentials' | 'client_certificate' | 'check_permissions' | 'fingerprint' | 'certificates'
   >,
   imageServers: ImageServers,
+  patientServers?: ImageServers,
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */
   const creating = new Set<string>()
@@ -175,9 +187,15 @@ export function createIncusCloud(
       return { id: settings.project, region: isCluster ? undefined : name }
     },
     async catalog(signal) {
-      const remote = await listRemoteImages(client, imageServers, signal)
-      remoteImages = remote.images
-      return await readCatalog(client, settings, remote, signal)
+      const readWith = async (servers: ImageServers) => {
+        const remote = await listRemoteImages(client, servers, signal)
+        remoteImages = remote.images
+        return await readCatalog(client, settings, remote, signal)
+      }
+      const catalog = await readWith(imageServers)
+      const hasImage = catalog.images.some(({ os, stockRank }) => os === TESTED_DISTRIBUTION && stockRank !== undefined)
+      if (hasImage || patientServers === undefined || imageServers.errors().length === 0) return catalog
+      return await readWith(patientServers)
     },
     async checkSettings(signal) {
       const problems = await checkSettings(client, settings, signal)
