@@ -14,7 +14,9 @@ export function startSteps({ terminal, clock }: CliDeps): (text: string) => void
 /** Runs another command as a step: its progress is indented below the step, and its result is left to our summary. */
 export function asStep(deps: CliDeps): CliDeps {
   const { terminal } = deps
-  const note = (text: string) => terminal.note(text.replaceAll(/^(?=.)/gm, ' '.repeat('[0:00]   '.length)))
+  const indent = (text: string) => text.replaceAll(/^(?=.)/gm, ' '.repeat('[0:00]   '.length))
+  const note = (text: string) => terminal.note(indent(text))
+  const redraw = (text: string) => terminal.redraw(indent(text))
   const omit = () => undefined
-  return { ...deps, terminal: { ...terminal, note, print: omit, printText: omit, printJson: omit } }
+  return { ...deps, terminal: { ...terminal, note, redraw, print: omit, printText: omit, printJson: omit } }
 }

@@ -2,17 +2,25 @@ import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type {
+  ClusterMachine,
+  ClusterStatus,
+  DeploymentWithStatus,
+} from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { State, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { countsLine, countsTable, nextStepLines, statusText } from './format-status.ts'
+import { formatLiveMachines, formatLoggedMachines } from './machine-progress.ts'
 
-/** Minimum and maximum poll interval. Polling backs off while nothing changes. */
+/** Minimum and maximum poll interval. Polling backs off while nothing changes, and no machine is about to finish. */
 const MIN_POLL_INTERVAL_MS = 250
 const MAX_POLL_INTERVAL_MS = 1000
+/** The status of a larger cluster is too expensive to be polled at the minimum interval for long. */
+const SMALL_CLUSTER_MACHINES = 20
 
 const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unreachable', 'stopped'])
 
@@ -66,33 +74,67 @@ export function formatEvent({ cloud, machine, text, details, isProblem }: Cluste
 /**
  * Prints a deployment's progress and problems until its status has settled, or until a cluster that is being deleted
  * has no machines left.
+ *
+ * @param isEnough - ends the wait earlier
  */
-export async function watchDeployment(deps: CliDeps, source: DeploymentSource): Promise<DeploymentWithStatus> {
+export async function watchDeployment(
+  deps: CliDeps,
+  source: DeploymentSource,
+  isEnough?: (deployment: DeploymentWithStatus) => boolean,
+): Promise<DeploymentWithStatus> {
   const { terminal, clock, signal } = deps
   let printed: ReadonlySet<string> = new Set()
   let pauseMs = MIN_POLL_INTERVAL_MS
+  let eventsDueAt = clock.monotonic()
+  using _table = { [Symbol.dispose]: () => terminal.redraw('') }
   for (;;) {
     const deployment = await repeatIfLost(() => source.deployment())
-    for (const entry of await repeatIfLost(() => source.newEvents())) terminal.note(formatEvent(entry))
-    const { state, status } = deployment
-    const isOver = state === 'running' ? status.isSettled : state === 'ended'
+    const { status } = deployment
+    const isOver = hasSettled(deployment) || isEnough?.(deployment) === true
+    const progress = [...formatLoggedMachines(status.machines), countsLine(status)]
     // Whoever waits for the result prints the final status.
-    const isProblem = PROBLEM_STATES.has(status.state) || (status.state === 'deleting' && status.nextSteps.length > 0)
-    const problems = isOver ? [] : [...(isProblem ? [status] : []), ...status.otherProblems]
-    const texts = [
-      countsLine(status),
-      ...(!isOver && status.machines.some((one) => isSlowToDrain(one, clock.now())) ? [DRAINING_NOTE] : []),
-      ...problems.map(({ reason, nextSteps }) => [`! ${printable(reason)}`, ...nextStepLines(nextSteps)].join('\n')),
-    ]
-    for (const text of texts.filter((one) => !printed.has(one))) {
-      terminal.note(text)
-      pauseMs = MIN_POLL_INTERVAL_MS
+    const notes = isOver ? [] : formatProblems(status, clock.now())
+    const changed = [...progress, ...notes].filter((text) => !printed.has(text))
+    printed = new Set([...progress, ...notes])
+    if (isOver || changed.length > 0 || clock.monotonic() >= eventsDueAt) {
+      eventsDueAt = clock.monotonic() + MAX_POLL_INTERVAL_MS
+      for (const entry of await repeatIfLost(() => source.newEvents())) terminal.note(formatEvent(entry))
     }
-    printed = new Set(texts)
+    const logged = terminal.canRedraw ? changed.filter((text) => notes.includes(text)) : changed
+    if (logged.length > 0) terminal.note(logged.join('\n'))
+    drawMachines(deps, status, isOver)
     if (isOver) return deployment
+    const isChanging = changed.length > 0 || isAboutToFinish(status, clock.now())
+    pauseMs = isChanging ? MIN_POLL_INTERVAL_MS : Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)
     await clock.sleep(pauseMs, signal)
-    pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)
   }
+}
+
+function hasSettled({ state, status }: DeploymentWithStatus): boolean {
+  return state === 'running' ? status.isSettled : state === 'ended'
+}
+
+/** The final table stays on the screen. */
+function drawMachines({ terminal, clock }: CliDeps, status: ClusterStatus, isFinal: boolean): void {
+  if (!terminal.canRedraw) return
+  const table = ['', ...formatLiveMachines(status.machines, clock.now()), countsLine(status)].join('\n')
+  if (isFinal) terminal.note(table)
+  else terminal.redraw(table)
+}
+
+function formatProblems(status: ClusterStatus, now: number): readonly string[] {
+  const isProblem = PROBLEM_STATES.has(status.state) || (status.state === 'deleting' && status.nextSteps.length > 0)
+  const problems = [...(isProblem ? [status] : []), ...status.otherProblems]
+  return [
+    ...(status.machines.some((one) => isSlowToDrain(one, now)) ? [DRAINING_NOTE] : []),
+    ...problems.map(({ reason, nextSteps }) => [`! ${printable(reason)}`, ...nextStepLines(nextSteps)].join('\n')),
+  ]
+}
+
+function isAboutToFinish({ machines }: ClusterStatus, now: number): boolean {
+  const isInstalling = ({ state, peer, since }: ClusterMachine) =>
+    state === 'starting' && peer !== undefined && now - Date.parse(since) < MINUTE_MS
+  return machines.length <= SMALL_CLUSTER_MACHINES && machines.some(isInstalling)
 }
 
 function isSlowToDrain({ state, since }: Status, now: number): boolean {

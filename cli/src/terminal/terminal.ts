@@ -11,7 +11,12 @@ import { wrapText } from './wrap.ts'
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
 
 /** An output stream. `isTTY` and `columns` are set for terminals. */
-export type ScreenOrFile = Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly fd?: number }
+export type ScreenOrFile = Writable & {
+  readonly isTTY?: boolean
+  readonly columns?: number
+  readonly rows?: number
+  readonly fd?: number
+}
 
 /** Streams of the process. */
 export interface TerminalStreams {
@@ -39,7 +44,7 @@ export interface Terminal {
   readonly input: TerminalStreams['input']
   /** Whether standard error is a terminal that shows text. */
   readonly canRedraw: boolean
-  /** Shows a line of progress there, until anything else is printed. Silent like `note`. */
+  /** Shows lines of progress there, until anything else is printed. Silent like `note`. */
   redraw(text: string): void
   /** Prints a line of human-readable output. Does nothing with --json. */
   print(text: string): void
@@ -92,7 +97,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   const decoders = { stdout: new TextDecoder(), stderr: new TextDecoder() }
   const filters = { stdout: createEscapeFilter(), stderr: createEscapeFilter() }
   const canRedraw = errors.isTTY === true && !options.isJson
-  let isDrawn = false
+  let drawnLines = 0
   /** Whether relayed output has left a line unfinished where messages go. */
   let isMidLine = false
 
@@ -102,10 +107,13 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   }
 
   function redraw(text: string): void {
-    if (!canRedraw || isSilent || (text === '' && !isDrawn)) return
+    if (!canRedraw || isSilent || (text === '' && drawnLines === 0)) return
     finishLine()
-    errors.write(`\r${text.slice(0, (errors.columns || 80) - 1)}\u001b[K`)
-    isDrawn = text !== ''
+    // A line that wraps, or that scrolls off the screen, could not be erased again.
+    const lines = text.split('\n', errors.rows || 24).map((line) => line.slice(0, (errors.columns || 80) - 1))
+    const eraseEarlier = drawnLines > 1 ? `\u001b[${drawnLines - 1}A\u001b[J` : ''
+    errors.write(`\r${eraseEarlier}${lines.join('\u001b[K\n')}\u001b[K`)
+    drawnLines = text === '' ? 0 : lines.length
   }
 
   function write(stream: Writable, data: string | Uint8Array): void {
@@ -130,6 +138,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
       })
     }
     if (input.readableEnded) throw new DOMException('the input ended', 'AbortError')
+    redraw('')
     const screen = isHidden ? new Writable({ write: (_chunk, _encoding, done) => done() }) : errors
     const lines = createInterface({ input, output: screen, terminal: true, prompt: '' })
     // Print the prompt only after readline has disabled echo, so that fast typing stays hidden.
