@@ -1,6 +1,7 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { clusterTag, instanceName, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { hasRemovable, type Inventory, nameOfVolume } from '@muster/gateway/inventory.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { CliError } from '../cli-error.ts'
 import type { SavedCluster } from '../files/up-state.ts'
 
@@ -149,4 +150,23 @@ export function findStayingGateways(
 function hasOtherMachines({ machines }: Inventory, deletedTags: readonly string[] | undefined): boolean {
   const tags = new Set(machines.map(clusterTagOf))
   return deletedTags === undefined ? tags.size > 1 : [...tags].some((tag) => !deletedTags.includes(tag))
+}
+
+/**
+ * Whether all that is left of a cluster can be deleted without its agents. An agent begins to delete a machine only
+ * after its drain, which for a head includes flushing and backing up the home.
+ *
+ * @param removed - the clouds whose machines the caller deletes by their tags
+ */
+export function isDrained({ state, revision, clouds }: Deployment, removed: readonly string[]): boolean {
+  const remaining = clouds.filter(({ ending }) => ending !== 'gone' && ending !== 'written-off')
+  return (
+    state === 'ending' &&
+    remaining.every(
+      (cloud) =>
+        removed.includes(cloud.name) &&
+        cloud.revision === revision &&
+        cloud.machines.every(({ phase }) => phase === 'deleting'),
+    )
+  )
 }

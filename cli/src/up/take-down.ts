@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
 import { formatMoney } from '@muster/clusters/costs/format-costs.ts'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
@@ -22,9 +23,9 @@ import { loadUpState, type SavedCloud, updateUpState, withUpLock } from '../file
 import { isInvited } from '../ssh/invitation.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
-import { confirmDown } from './confirm-down.ts'
+import { type ConfirmedDown, confirmDown } from './confirm-down.ts'
 import { terminateMachines } from './delete-cluster.ts'
-import { findStayingGateways, type KnownCluster } from './down-scope.ts'
+import { clusterTagOf, findStayingGateways, type KnownCluster } from './down-scope.ts'
 import { keepCosts } from './kept-costs.ts'
 import { keepHostKeys } from './kept-host-keys.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
@@ -50,35 +51,11 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   const hasWork = stored.length > 0 || removed.some(({ inventory }) => hasRemovable(inventory))
   const confirmed = hasWork ? await confirmDown(deps, plan, flags) : undefined
   const step = startSteps(deps)
-  const kept: Kept[] = []
-  const costs = new Map<string, CostSum>()
   if (hasWork) await keepHostKeys(deps, plan)
   const lastClusters = deleted.map(({ name }) => name)
   for (const { inventory } of removed) await updateGateway(deps, inventory.gateway, { lastClusters })
-  for (const { control, deployment: before } of stored) {
-    const reference = referenceOf(control.cluster)
-    step(`Deleting the cluster ${reference}`)
-    if (before !== undefined) {
-      const ending = {
-        before,
-        deleteData: confirmed?.deleteData.get(control.cluster.id) ?? [],
-        lost: await findLostClouds(deps, before, removed),
-        // Only for these has the prompt mentioned the jobs.
-        cancelsJobs: deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp),
-      }
-      const volumes = await terminateMachines(asStep(deps), control, ending, flags)
-      kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
-    }
-    // Gateways that several clusters share are counted once.
-    const cost = await keepCosts(
-      deps,
-      control,
-      costs.size === 0 ? removed.map(({ inventory }) => inventory.gateway) : [],
-    )
-    if (cost !== undefined) costs.set(reference, cost)
-    if (flags.keepDefinition !== true) await control.deleteDefinition()
-  }
-  kept.push(...(await removeGateways(deps, coordinator, removed, step)))
+  const { kept, costs, drained } = await deleteClusters(deps, plan, confirmed, flags, step)
+  kept.push(...(await removeGateways(deps, coordinator, removed, step, drained)))
   for (const { account, inventory } of gateways.filter(({ cloud }) => staying.has(cloud))) {
     const { volumes } = inventoryOf(await listInventories(deps, account), inventory.gateway)
     const detached = volumes.filter(({ attachments }) => attachments.length === 0)
@@ -92,6 +69,47 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
       removed.map(({ cloud }) => cloud),
     )
   return EXIT.done
+}
+
+/** Deletes the clusters that the coordinator has, through their agents. */
+async function deleteClusters(
+  deps: CliDeps,
+  { deleted, stored, gateways, removed }: DownPlan,
+  confirmed: ConfirmedDown | undefined,
+  flags: DownFlags,
+  step: (text: string) => void,
+) {
+  const kept: Kept[] = []
+  const costs = new Map<string, CostSum>()
+  // A coordinator that stays needs the agents' confirmation that the machines are gone.
+  const isCoordinatorRemoved = removed.some(({ hasCoordinator }) => hasCoordinator)
+  const drained: string[] = []
+  for (const { control, deployment: before } of stored) {
+    const reference = referenceOf(control.cluster)
+    step(`Deleting the cluster ${reference}`)
+    if (before !== undefined) {
+      const ending = {
+        before,
+        deleteData: confirmed?.deleteData.get(control.cluster.id) ?? [],
+        lost: await findLostClouds(deps, before, removed),
+        takenOver: isCoordinatorRemoved ? removed.map(({ cloud }) => cloud) : [],
+        // Only for these has the prompt mentioned the jobs.
+        cancelsJobs: deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp),
+      }
+      const volumes = await terminateMachines(asStep(deps), control, ending, flags)
+      if (ending.lost.length + flags.forget.length === 0) drained.push(clusterTag(control.cluster.id))
+      kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
+    }
+    // Gateways that several clusters share are counted once.
+    const cost = await keepCosts(
+      deps,
+      control,
+      costs.size === 0 ? removed.map(({ inventory }) => inventory.gateway) : [],
+    )
+    if (cost !== undefined) costs.set(reference, cost)
+    if (flags.keepDefinition !== true && !isCoordinatorRemoved) await control.deleteDefinition()
+  }
+  return { kept, costs, drained }
 }
 
 interface DownResult {
@@ -184,18 +202,30 @@ async function isGatewayRunning(deps: CliDeps, { account, inventory }: OpenGatew
   return inventory.instances.some(({ state }) => state === 'running')
 }
 
-/** The gateway with the coordinator goes last. @returns the volumes that are kept */
+/**
+ * The gateway with the coordinator goes last.
+ *
+ * @param drained - the tags of the clusters that their agents have drained
+ * @returns the volumes that are kept
+ */
 async function removeGateways(
   deps: CliDeps,
   coordinator: Coordinator,
   gateways: readonly OpenGateway[],
   step: (text: string) => void,
+  drained: readonly string[] = [],
 ) {
   const kept: KeptVolume[] = []
   const remove = async ({ cloud, account, inventory: { gateway } }: OpenGateway) => {
     // The agent would replace the machines.
     if (account.isLocal) await stopProcess(deps, 'muster-cloud-agent')
-    const volumes = await removeGateway(deps, account, gateway, (text) => step(`${cloud}: ${text}`))
+    const volumes = await removeGateway(
+      deps,
+      account,
+      gateway,
+      (text) => step(`${cloud}: ${text}`),
+      (machine) => drained.includes(clusterTagOf(machine)),
+    )
     const record = await readGatewayRecord(deps, gateway)
     if (record?.hasCoordinator === true && record.server !== undefined)
       await removeSignIn(deps.environment.configFolder, record.server)

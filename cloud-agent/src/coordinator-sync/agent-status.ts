@@ -124,7 +124,10 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     ].slice(0, MAX_AGENT_CLUSTERS),
     costs: deployments.flatMap((deployment) => {
       const { cluster } = deployment
-      const days = clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now))
+      const own = byCluster.get(cluster) ?? []
+      // `muster down` saves the costs once the last deletion has begun.
+      const changes = deployment.isTerminating ? own.map(({ since }) => since) : []
+      const days = clusterCosts(state, cluster, own, Math.max(reportedUntil(now), ...changes))
       return withEarlierCosts(days, deployment, now).map((day) => ({ cluster, ...day }))
     }),
     events: [...sources.events.pending()],

@@ -360,16 +360,17 @@ function hasJoined({ phase }: InstanceRecord): boolean {
 
 /** Whether dependents are left in any cloud. A terminating cluster needs its head until its workers are done. */
 function hasDependents(
-  { services, neededElsewhere }: DesiredInstances,
+  { services, neededElsewhere, isTerminating }: DesiredInstances,
   { service, dependents: known }: ServiceSpec,
   records: readonly InstanceRecord[],
 ): boolean {
   if (neededElsewhere?.has(service) === true) return true
   const dependents =
     known ?? services.filter(({ dependsOn }) => dependsOn.includes(service)).map((item) => item.service)
-  return records.some(
-    ({ slot, phase, stop }) => phase !== 'gone' && stop === undefined && dependents.includes(slot.service),
-  )
+  // A deletion takes a while, and the machine does no more work.
+  const isDone = ({ phase, stop }: InstanceRecord) =>
+    phase === 'gone' || stop !== undefined || (isTerminating === true && phase === 'deleting')
+  return records.some((record) => !isDone(record) && dependents.includes(record.slot.service))
 }
 
 /**

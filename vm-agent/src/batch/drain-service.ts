@@ -24,15 +24,18 @@ export interface BatchJobsDeps {
    * @returns whether that is complete. A drain is complete when no job is running and none can start.
    */
   step(isDraining: boolean, signal: AbortSignal): Promise<boolean>
+  /** Whether the next step should not wait for its interval. It is called often, so it must be cheap. */
+  isDue?(): boolean
 }
 
 /** Delay between steps while a drain or resume is incomplete. */
 const POLL_INTERVAL_MS = 3_000
+const DUE_CHECK_INTERVAL_MS = 200
 /** Timeout of a drain command. It exceeds the time that the tools wait for an unreachable head. */
 const TOOL_TIMEOUT_MS = 30_000
 
 /** Repeats `step` until the batch system has drained or resumed this machine, as `isDraining` requires. */
-export function createBatchJobs({ name, clock, isDraining, changed, step }: BatchJobsDeps): BatchJobs {
+export function createBatchJobs({ name, clock, isDraining, changed, step, isDue }: BatchJobsDeps): BatchJobs {
   const listeners = new Set<() => void>()
   /** The last value of `isDraining` that was fully reconciled; undefined while that is in progress. */
   let settled: boolean | undefined
@@ -44,6 +47,14 @@ export function createBatchJobs({ name, clock, isDraining, changed, step }: Batc
     if (!(await step(desired, signal))) return
     settled = desired
     for (const listener of listeners) listener()
+  }
+
+  const pause = async (signal: AbortSignal) => {
+    const sliceMs = isDue === undefined ? POLL_INTERVAL_MS : DUE_CHECK_INTERVAL_MS
+    for (let waitedMs = 0; waitedMs < POLL_INTERVAL_MS; waitedMs += sliceMs) {
+      await clock.sleep(sliceMs, signal)
+      if (isDue?.() === true) return
+    }
   }
 
   return {
@@ -61,7 +72,7 @@ export function createBatchJobs({ name, clock, isDraining, changed, step }: Batc
             if (settled === isDraining()) await changed.next(signal)
             else {
               await poll(signal)
-              if (settled !== isDraining()) await clock.sleep(POLL_INTERVAL_MS, signal)
+              if (settled !== isDraining()) await pause(signal)
             }
           }
         } catch (error) {

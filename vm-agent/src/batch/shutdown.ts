@@ -94,6 +94,7 @@ export function createShutdown(deps: ShutdownDeps): BatchJobs {
     clock,
     changed,
     isDraining: () => isLeaving() || isCanceling(),
+    isDue: () => isLeaving() && !isStopped && !deps.after.some((one) => one.isPending()),
     step: (isEnding, signal) => (isEnding ? shutDown(signal) : resume(signal)),
   })
   return { ...work, problem: () => problem }
