@@ -63,7 +63,7 @@ function isInterruption(error: unknown): boolean {
 async function setUp(deps: GatewayDeps, host: GatewayHost): Promise<ReadyGateway> {
   const finish = async ({ api }: Session, id: string, stale?: Cloud['report']): Promise<ReadyGateway> => {
     const cloud = await waitForCatalog(deps, host, api, id, stale)
-    await host.finish?.(cloud, api)
+    await host.finish(cloud, api)
     return { server: api.baseUrl, cloud: { id, name: cloud.name } }
   }
   const current = host.currentEnrollment && (await openSession(deps, host, host.currentEnrollment))

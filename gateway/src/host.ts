@@ -29,7 +29,7 @@ export interface GatewayHost {
   isOwnReport(report: Cloud['report']): Promise<boolean>
   readAgentLog(): Promise<string>
   /** Records that the setup is complete, here and at the coordinator. */
-  finish?(cloud: Cloud, api: ApiClient): Promise<void>
+  finish(cloud: Cloud, api: ApiClient): Promise<void>
 }
 
 /** A coordinator that runs on the gateway. */

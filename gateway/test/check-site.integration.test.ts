@@ -48,7 +48,14 @@ async function createGateway(lease: string) {
       return nextDns
     }
     const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
-    const record = { id: 'gw0123456789', cloudName: 'site', hasCoordinator: true, hostKeys: ['key'], addresses }
+    const record = {
+      id: 'gw0123456789',
+      cloudName: 'site',
+      phase: 'ready' as const,
+      hasCoordinator: true,
+      hostKeys: ['key'],
+      addresses,
+    }
     const run = startRun(
       deps as unknown as GatewayDeps,
       { infrastructure: { switchDns } } as unknown as GatewayJob,

@@ -70,6 +70,7 @@ function createGateway(sshError = 'Permission denied (publickey).') {
       saveGatewayRecord(deps, {
         id: ID,
         cloudName: 'site',
+        phase: 'ready',
         hasCoordinator: true,
         hostKeys: ['key'],
         addresses: ADDRESSES,
@@ -140,7 +141,7 @@ test('an instance that never came up is replaced once the user adds the setting 
   cloud.console = async () => 'Used fallback datasource\n'
   const hostKey = { privateKey: '', publicKey: 'key' }
   const launch = { id: 'vm', generation: 1, flavor: 'small', image: 'debian', architecture: 'x64', hostKey }
-  await remember(await addVolume(), { launch })
+  await remember(await addVolume(), { launch, phase: 'launching' })
   await expect(ensure()).rejects.toMatchObject({ hint: expect.stringContaining('--set config_drive=true') })
   await expect(ensure(false, { config_drive: 'true' })).rejects.toBe(DELETED)
 })

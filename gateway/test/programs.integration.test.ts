@@ -22,7 +22,14 @@ type Fault = 'blocked' | 'cut off' | 'altered'
 
 const LAYOUT = { fuseOffset: 50_000, nodeBytes: 200_000 }
 const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
-const record = () => ({ id: 'gw0123456789', cloudName: 'site', hasCoordinator: true, hostKeys: [], addresses })
+const record = () => ({
+  id: 'gw0123456789',
+  cloudName: 'site',
+  phase: 'ready' as const,
+  hasCoordinator: true,
+  hostKeys: [],
+  addresses,
+})
 
 /** An npm package with random bytes in place of Node.js. */
 function createNode(folder: string, name: string) {

@@ -2,7 +2,17 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline/promises'
@@ -92,8 +102,10 @@ function readState(file: string) {
 
 /** The cloud's name and the gateway's ID. `up` saves them before it creates anything. */
 function findGateway(): readonly [cloud: string, { readonly gateway: string }] | undefined {
-  if (!existsSync(join(own.XDG_CONFIG_HOME, 'muster/clusters.json'))) return undefined
-  return Object.entries<{ gateway: string }>(readState('clusters.json').clouds)[0]
+  const [file] = globSync('gateways/*.json', { cwd: join(own.XDG_CONFIG_HOME, 'muster') })
+  if (file === undefined) return undefined
+  const { cloudName, id } = readState(file)
+  return [cloudName, { gateway: id }]
 }
 
 function runExample(example: string, args: string): Promise<string> {

@@ -1,5 +1,6 @@
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
+import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
+import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
@@ -126,15 +127,9 @@ describe('a command that needs a coordinator', () => {
   })
 
   test.each(['up', 'down'])('status says how to finish an interrupted %s', async (command) => {
-    const north = {
-      ...{ gateway: 'gw0123456789', identity: 'a', overrides: {}, sshFrom: [], mayCopyCredential: false },
-      ...{ hasCoordinator: true, isUp: true, isRemoving: command === 'down' },
-    }
-    const folder = join(cli.folder, 'config', 'muster')
-    mkdirSync(folder, { recursive: true, mode: 0o700 })
-    writeFileSync(join(folder, 'clusters.json'), JSON.stringify({ version: 1, clouds: { north }, clusters: {} }), {
-      mode: 0o600,
-    })
+    const phase = command === 'down' ? 'removing' : 'planned'
+    const record = { id: 'gw0123456789', cloudName: 'north', phase, hasCoordinator: true, hostKeys: [] }
+    await writePrivateFile(join(cli.folder, `config/muster/gateways/${record.id}.json`), record)
     for (const args of [['status'], ['status', 'lab']])
       expect((await cli.run(args)).stderr).toContain(`Run "muster ${command}" again`)
   })

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { SQLITE_FILE } from '@muster/coordinator/store/store.ts'
-import { filesOf, saveLocalGateway } from '@muster/gateway/local/layout.ts'
+import { saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { filesOf } from '@muster/gateway/local/layout.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { outputOf, runMuster, startMuster } from '../program.ts'
@@ -36,11 +37,14 @@ test("a command renews its gateway's expired token, and warns once of another th
   const coordinator = startMuster('muster-coordinator', ['serve', '--config', config])
   onTestFinished(async () => void (await coordinator.stop()))
   await Promise.race([once(coordinator.child.stdout ?? coordinator.child, 'data'), outputOf(coordinator)])
-  await saveLocalGateway(computer, {
+  await saveGatewayRecord(computer, {
     id,
     server,
     hasCoordinator: true,
-    ports: { agent: 0, pages: 0, api: port, mesh: 0 },
+    cloudName: 'local',
+    phase: 'ready',
+    hostKeys: [],
+    localPorts: { agent: 0, pages: 0, api: port, mesh: 0 },
   })
   const credentials = join(folder.path, 'muster/credentials.json')
   const signIns = { [server]: { token: 'expired', login: 'ada', expiresAt: '2020-01-01T00:00:00Z' } }

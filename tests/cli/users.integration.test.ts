@@ -347,7 +347,7 @@ test('while the pages are open, a user who is removed elsewhere is removed from 
     hasCoordinator: true,
     hostKeys: [],
     server: deps.server,
-    version: '1',
+    phase: 'ready',
   })
   const backedUp = async () => (await readBackup(gatewayDeps(deps), id))?.files['state']
   setState('with emmy')

@@ -55,6 +55,7 @@ test("a gateway's coordinator is reached the way that ssh goes", { tags: ['names
     await saveGatewayRecord(computer, {
       id: 'gw0123456789',
       cloudName: 'site',
+      phase: 'ready',
       hasCoordinator: true,
       hostKeys,
       addresses,

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
@@ -11,7 +11,7 @@ import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack
 import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
-import { saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { planGatewayRecord, readGatewaysByCloud, updateGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
@@ -54,7 +54,9 @@ async function startProject() {
   const addVolume = (tags: VolumeTags) => cloud.volumes.create({ ...MACHINE, sizeGiB: 1, tags }, signal)
   const addInstance = (tags: InstanceTags) => cloud.create({ ...newOrder(MACHINE), tags }, signal)
   const label = formatVolumeLabel({ owner: `acc_${'0'.repeat(26)}`, name: 'lab.home', login: 'ada' })
+  const laptop = { environment: { configFolder: join(cli.folder, 'config/muster') } } as Computer
   return {
+    laptop,
     server,
     cli,
     home: await addVolume({ name: volumeName('home'), agent: GATEWAY, label }),
@@ -70,20 +72,18 @@ async function startProject() {
     async rememberGateway(coordinator = '') {
       const { id, region } = await cloud.account(signal)
       const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
-      const site = {
-        gateway: GATEWAY,
+      const settings = {
         identity: `${id} in ${region}`,
         endpoint,
         overrides: {},
         sshFrom: [],
         mayCopyCredential: false,
-        hasCoordinator: true,
-        isUp: true,
+        isOpen: false,
       }
+      await planGatewayRecord(laptop, { id: GATEWAY, cloudName: 'site', hasCoordinator: true, settings })
       const deployed = { id: CLUSTER, coordinator, digest: '', users: [], stateless: { worker: 2 } }
       const state = {
         version: 1,
-        clouds: { site },
         clusters: { lab: { file: 'lab.yaml', clouds: ['site'], deployed } },
       }
       await writePrivateFile(join(cli.folder, 'config/muster/clusters.json'), state)
@@ -191,22 +191,27 @@ test("a community's image can be named by a user who reads the plan, and otherwi
 })
 
 test("a gateway's changed setting is in the plan, or refused", { tags: ['ssh'] }, async () => {
-  const { cli, muster, addGateway, rememberGateway } = await startProject()
+  const { laptop, muster, addGateway, rememberGateway } = await startProject()
   await addGateway()
   await rememberGateway()
   const launch = { flavor: 'tiny', image: OPENSTACK_IMAGE, architecture: 'x64', generation: 1 } as const
-  const laptop = { environment: { configFolder: join(cli.folder, 'config/muster') } } as Computer
-  await saveGatewayRecord(laptop, { id: GATEWAY, cloudName: 'site', hasCoordinator: true, hostKeys: [], launch })
+  await updateGatewayRecord(laptop, GATEWAY, { phase: 'ready', launch })
   expect((await muster('up --dry-run --set disk_gib=30')).stdout).toMatch(/update +setting +disk_gib +30/)
   expect((await muster('up --dry-run --set public_network=none')).stderr).toContain('"public_network" cannot change')
   expect(await muster('up --dry-run --set public_network=')).toMatchObject({ code: 0 })
   const unfinished = { ...launch, hostKey: { privateKey: '', publicKey: '' } }
-  await saveGatewayRecord(laptop, {
-    id: GATEWAY,
-    cloudName: 'site',
-    hasCoordinator: true,
-    hostKeys: [],
-    launch: unfinished,
-  })
+  await updateGatewayRecord(laptop, GATEWAY, { phase: 'launching', launch: unfinished })
   expect((await muster('up --dry-run --set config_drive=true')).stdout).toMatch(/config_drive .*instance is replaced/)
+})
+
+test('a linked computer finishes a down that has deleted the coordinator before the last worker', async () => {
+  const { cli, laptop, muster, addMachine, rememberGateway } = await startProject()
+  await addMachine('worker')
+  await rememberGateway()
+  rmSync(join(cli.folder, 'config/muster/clusters.json'))
+  await updateGatewayRecord(laptop, GATEWAY, { lastClusters: [{ name: 'lab', id: CLUSTER }] })
+  expect((await muster('down --yes')).stderr).toContain('has to stay')
+  await updateGatewayRecord(laptop, GATEWAY, { phase: 'removing' })
+  expect(await muster('down --yes')).toMatchObject({ code: 0, stdout: expect.stringContaining('is gone') })
+  expect(await readGatewaysByCloud(laptop)).toMatchObject({ site: { id: GATEWAY, phase: 'removed' } })
 })

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isActive } from '@muster/gateway/access/gateway-records.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -108,17 +109,17 @@ async function findOnlyCluster(
 }
 
 function coordinatorError(coordinator: Exclude<Coordinator, { state: 'ready' }>, { clouds }: UpState): Error {
-  const begun = Object.entries(clouds).flatMap(([name, cloud]) => (cloud.isUp ? { name, ...cloud } : []))
+  const begun = Object.values(clouds).filter(isActive)
   const gateway = begun.find(({ hasCoordinator }) => hasCoordinator) ?? begun[0]
-  if (coordinator.state === 'none' && gateway?.isRemoving === true) {
-    return new CliError('no-server', `"muster down" has not finished removing the gateway in ${gateway.name}`, {
+  if (coordinator.state === 'none' && gateway?.phase === 'removing') {
+    return new CliError('no-server', `"muster down" has not finished removing the gateway in ${gateway.cloudName}`, {
       hint: 'Run "muster down" again.',
     })
   }
   if (coordinator.state === 'none' && gateway !== undefined) {
     return new CliError(
       'no-server',
-      `"muster up" began a gateway in ${gateway.name}, but this computer is not signed in to its coordinator`,
+      `"muster up" began a gateway in ${gateway.cloudName}, but this computer is not signed in to its coordinator`,
       {
         hint: 'Run "muster up" again to finish, or "muster down" to remove what it has created.',
       },

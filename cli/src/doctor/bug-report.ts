@@ -38,7 +38,7 @@ export async function collectReport(outer: CliDeps, subject: Subject, checks: st
     ['Checks', async () => checks],
     ['The latest plans, and the time of each step', readTranscript],
     ...clusterSections(subject),
-    ...subject.clouds.flatMap((cloud) => gatewaySections(entryOf(subject.state.clouds, cloud ?? '')?.gateway)),
+    ...subject.clouds.flatMap((cloud) => gatewaySections(entryOf(subject.state.clouds, cloud ?? '')?.id)),
     ...subject.accounts.flatMap(consoleSections),
   ]
   const texts = await Promise.all(
@@ -87,7 +87,7 @@ function gatewaySections(id: string | undefined): readonly Section[] {
   if (id === undefined) return []
   const read = async (deps: CliDeps) => {
     const record = await readGatewayRecord(deps, id)
-    return record && (await runOnGateway(deps, record, `exec 2>&1; ${DESCRIBE_MACHINE}`)).output
+    return record?.addresses && (await runOnGateway(deps, record, `exec 2>&1; ${DESCRIBE_MACHINE}`)).output
   }
   return [[`Gateway ${id}`, read]]
 }

@@ -1,5 +1,5 @@
 import { probeGateway } from '@muster/gateway/access/gateway-commands.ts'
-import { readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { isActive, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { inventoryOf } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -71,7 +71,7 @@ export function planSteps(subject: Subject, yes: boolean): readonly Step[] {
   const step = (name: string, run: Step['run']): Step => ({ name, run, timeoutMs: TIMEOUT_MS.step })
   const gateways = clouds.flatMap((cloud = LOCAL) => {
     const saved = cloud === LOCAL ? undefined : entryOf(state.clouds, cloud)
-    return saved?.isUp === true ? step('gateway', (deps) => checkGateway(deps, subject, saved.gateway)) : []
+    return saved && isActive(saved) ? step('gateway', (deps) => checkGateway(deps, subject, saved.id)) : []
   })
   const first = [
     step('computer', (deps) => checkComputer(deps, host)),
@@ -153,7 +153,7 @@ async function checkGateway(deps: CliDeps, { accounts }: Subject, id: string): P
   if (!instances.some(({ state }) => state === 'running'))
     return failed(`The cloud reports ${id} as ${instances[0]?.state ?? 'missing'}`, REPAIR)
   const record = await readGatewayRecord(deps, id)
-  const status = record && (await probeGateway(deps, record)).status
+  const status = record?.addresses && (await probeGateway(deps, record)).status
   if (status?.setup === undefined) return failed(`The setup of ${id} has not finished`, 'Run "muster up" to carry on.')
   if (!status.isRunning) return failed(`${id} accepts ssh, but not all of its services are running`, REPAIR)
   return ok(`${id} accepts ssh at ${status.setup.addresses.public}, and runs Muster ${status.version}`)

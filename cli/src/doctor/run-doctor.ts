@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isActive } from '@muster/gateway/access/gateway-records.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
@@ -62,8 +63,8 @@ async function findSubject(
   if (cluster !== undefined && cloud === undefined && (await isInvited(deps.environment.home, cluster)))
     return { state, cluster, host: cluster, isInvited: true, clouds: [], credentials, accounts: [] }
   const used = entryOf(state.clusters, cluster ?? '')?.clouds
-  const own = Object.entries(state.clouds).flatMap(([name, { isUp, hasCoordinator }]) =>
-    isUp && (hasCoordinator || used?.includes(name) !== false) ? name : [],
+  const own = Object.entries(state.clouds).flatMap(([name, gateway]) =>
+    isActive(gateway) && (gateway.hasCoordinator || used?.includes(name) !== false) ? name : [],
   )
   const isFirstUse = cluster === undefined && own.length === 0
   const host = cluster === undefined ? undefined : await findSshHost(deps, cluster)

@@ -49,7 +49,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
   const { account } = await api.accounts.session({ signal: deps.signal })
-  const port = 'local' in gateway ? gateway.local.ports.pages : (options.port ?? defaultPort(api.baseUrl))
+  const port = 'local' in gateway ? gateway.local.localPorts.pages : (options.port ?? defaultPort(api.baseUrl))
   // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
   const origin = `http://localhost:${port}`
   const page = await pathForBrowser(deps.environment, join(gatewaysFolder(deps), `open-${port}.html`))

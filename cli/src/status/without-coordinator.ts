@@ -1,4 +1,5 @@
 import { clusterTag, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
+import { isActive } from '@muster/gateway/access/gateway-records.ts'
 import { type Inventory, inventoryOf } from '@muster/gateway/inventory.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -45,7 +46,7 @@ export async function readWithoutCoordinator(
   { name, host }: { readonly name: string; readonly host: string | undefined },
 ): Promise<Omit<Screen, 'fingerprint'> | undefined> {
   const saved = entryOf(state.clusters, name)
-  const own = saved?.clouds.filter((cloud) => entryOf(state.clouds, cloud)?.isUp === true) ?? []
+  const own = saved?.clouds.filter((cloud) => isActive(entryOf(state.clouds, cloud))) ?? []
   if (host === undefined && own.length === 0) return undefined
   const queue = host === undefined ? undefined : await readQueuedJobs(deps, host)
   const clouds = []

@@ -9,6 +9,7 @@ import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes
 import {
   GatewayRecord,
   gatewaysFolder,
+  isActive,
   listGatewaysOf,
   saveGatewayRecord,
 } from '@muster/gateway/access/gateway-records.ts'
@@ -35,7 +36,7 @@ import { installSshConfig } from '../clusters/configure-ssh.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { readBytes } from '../files/text-file.ts'
-import { entryOf, loadUpState, SavedCloud, updateUpState } from '../files/up-state.ts'
+import { entryOf, loadUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
@@ -50,7 +51,6 @@ const AccessFile = Type.Object({
   clientKey: Type.String(),
   sshKey: Type.String(),
   gateways: Type.Array(GatewayRecord),
-  clouds: Type.Record(Type.String(), SavedCloud),
 })
 type AccessFile = Static<typeof AccessFile>
 
@@ -72,16 +72,12 @@ export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCod
   const { signing } = (await openParty(decodeClientKey(key).party)).keys
   const { privateKey, publicKey } = await generateSshKey(deps)
   for (const gateway of gateways) await authorizeClients(deps, gateway, client, [{ client: signing, key: publicKey }])
-  const clouds = Object.entries((await loadUpState(deps)).clouds)
-    .filter(([, { gateway }]) => gateways.some(({ id }) => id === gateway))
-    .map(([cloud, { credentials: _localPath, endpoint: _endpoint, ...choices }]) => [cloud, choices] as const)
   const access: AccessFile = {
     format: 'muster-access/1',
     server,
     clientKey: key.reveal(),
     sshKey: privateKey,
-    gateways: [...gateways],
-    clouds: Object.fromEntries(clouds),
+    gateways: gateways.map(withoutLocalSettings),
   }
   await writeNewFile(file, `${JSON.stringify(access)}\n`)
   deps.terminal.print(`Wrote ${file}. Keep it secret: it gives full access to your clusters and gateways.
@@ -89,6 +85,13 @@ On the other computer:  muster device import FILE
 To revoke the file:     muster device remove ${name}`)
   deps.terminal.printJson({ file, name, ...report })
   return EXIT.done
+}
+
+/** The other computer has its own credentials. */
+function withoutLocalSettings(gateway: GatewayRecord): GatewayRecord {
+  if (gateway.settings === undefined) return gateway
+  const { credentials: _path, endpoint: _endpoint, ...settings } = gateway.settings
+  return { ...gateway, settings }
 }
 
 /** `muster device import`. It can be repeated. @throws {CliError} bad-file, usage, not-signed-in; {GatewayError} */
@@ -121,10 +124,10 @@ export async function importAccess(outer: CliDeps, file: string): Promise<ExitCo
 /** `down` would lose track of a gateway whose entry is overwritten. */
 async function requireFreeNames(deps: CliDeps, access: AccessFile): Promise<void> {
   const { clouds } = await loadUpState(deps)
-  for (const [cloud, { gateway }] of Object.entries(access.clouds)) {
+  for (const { id, cloudName: cloud } of access.gateways) {
     const own = entryOf(clouds, cloud)
-    if (own?.isUp !== true || own.gateway === gateway) continue
-    throw new CliError('usage', `This computer already has another gateway in ${cloud}: ${own.gateway}`, {
+    if (own === undefined || !isActive(own) || own.id === id) continue
+    throw new CliError('usage', `This computer already has another gateway in ${cloud}: ${own.id}`, {
       hint: 'Remove it with "muster down" first, or use another XDG_CONFIG_HOME.',
     })
   }
@@ -155,7 +158,6 @@ async function linkComputer(outer: CliDeps, access: AccessFile): Promise<void> {
       await authorizeClients(deps, { ...gateway, identityFile }, client)
       await saveGatewayRecord(deps, gateway)
     }
-    await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...access.clouds } }))
   } finally {
     await rm(identityFile, { force: true })
   }

@@ -1,16 +1,16 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
+import type { GatewaySettings } from '@muster/gateway/access/gateway-records.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '../cli-error.ts'
-import type { SavedCloud } from '../files/up-state.ts'
 import type { NamedAccount } from './accounts.ts'
 /** Where an account's credentials would be sent now. It sends no request. */
 export async function readEndpoint(
   { local }: NamedAccount,
   overrides: DriverSettings,
-): Promise<NonNullable<SavedCloud['endpoint']>> {
+): Promise<NonNullable<GatewaySettings['endpoint']>> {
   const { endpoint = 'default', certificates, fingerprint } = { ...local.settings, ...overrides }
   const { url, trust } = local.endpoint ?? {
     url: endpoint,
@@ -28,8 +28,8 @@ export async function readEndpoint(
  */
 export function requireBoundEndpoint(
   { cloud, local }: NamedAccount,
-  bound: SavedCloud['endpoint'],
-  now: NonNullable<SavedCloud['endpoint']>,
+  bound: GatewaySettings['endpoint'],
+  now: NonNullable<GatewaySettings['endpoint']>,
   accepted: string | undefined,
 ): void {
   if (bound === undefined || local.problem !== undefined || isDeepStrictEqual(bound, now) || accepted === now.url)

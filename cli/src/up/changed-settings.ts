@@ -1,8 +1,8 @@
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
+import type { GatewaySettings } from '@muster/gateway/access/gateway-records.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
-import type { SavedCloud } from '../files/up-state.ts'
 
 /** Settings of any driver that determine where a gateway is, or how it signs in. They apply when it is set up. */
 const FIXED_SETTINGS: ReadonlySet<string> = new Set([
@@ -22,8 +22,8 @@ export function mergeSettings(saved: DriverSettings | undefined, given: DriverSe
 }
 
 /** The values of `--set` that differ from those of an existing gateway. */
-export function findChangedSettings(saved: SavedCloud | undefined, given: DriverSettings = {}): DriverSettings {
-  if (saved?.isUp !== true) return {}
+export function findChangedSettings(saved: GatewaySettings | undefined, given: DriverSettings = {}): DriverSettings {
+  if (saved === undefined) return {}
   return Object.fromEntries(Object.entries(given).filter(([key, value]) => value !== (saved.overrides[key] ?? '')))
 }
 

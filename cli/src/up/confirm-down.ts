@@ -10,7 +10,6 @@ import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf } from '../files/up-state.ts'
 import { requireYes } from './approve-plan.ts'
 import { saveDefinition } from './definition.ts'
 import { confirmDeletion } from './delete-cluster.ts'
@@ -126,13 +125,13 @@ async function describePlan(
 /** Finds the data that goes with the gateways, as far as no agent has reported on it. What is unknown counts as lost. */
 async function findLosses(
   deps: CliDeps,
-  { state, coordinator, deleted, stored, removed }: DownPlan,
+  { coordinator, deleted, stored, removed }: DownPlan,
 ): Promise<readonly string[]> {
   const losses: string[] = []
   for (const gateway of removed) {
     const { cloud, inventory } = gateway
-    const saved = entryOf(state.clouds, cloud)
-    if (saved?.gateway === inventory.gateway && saved.isRemoving === true) continue
+    const record = await readGatewayRecord(deps, inventory.gateway)
+    if (record?.phase === 'removing') continue
     const reported = stored
       .filter(({ deployment }) => deployment?.clouds.some(({ name, isOnline }) => name === cloud && isOnline))
       .map(({ control }) => clusterTag(control.cluster.id))
@@ -141,7 +140,6 @@ async function findLosses(
       losses.push(
         `any files on the disks of ${formatCount(unknown.length, 'machine')} in ${cloud} that no agent reports on`,
       )
-    const record = await readGatewayRecord(deps, inventory.gateway)
     const hasStore = inventory.instances.length > 0 && record?.hasCoordinator === true && record.server !== undefined
     if (hasStore && (coordinator.state !== 'ready' || !gateway.hasCoordinator))
       losses.push(`any users and contexts that exist only on the gateway in ${cloud}`)

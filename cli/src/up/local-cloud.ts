@@ -4,7 +4,8 @@ import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { Infrastructure, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { findQemu } from '@muster/clouds/drivers/local/machines.ts'
 import { SMALLEST_MACHINE } from '@muster/clouds/drivers/local/sizes.ts'
-import { filesOf, readLocalGateway, recordPath } from '@muster/gateway/local/layout.ts'
+import { updateGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { filesOf, readLocalGateway, readLocalTag } from '@muster/gateway/local/layout.ts'
 import { findExecutable, findProcess, isCurrent, stopProcess } from '@muster/gateway/local/processes.ts'
 import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -71,20 +72,22 @@ export function localInfrastructure(deps: CliDeps): Pick<Infrastructure, 'list' 
   return {
     async list() {
       const record = await readLocalGateway(deps)
-      if (record === undefined) return []
-      const name = record.hasCoordinator ? '(cloud agent, and coordinator with its database)' : '(cloud agent)'
-      return [{ kind: 'background processes', id: record.id, name, gateway: record.id }]
+      const id = record?.id ?? (await readLocalTag(deps))
+      if (id === undefined) return []
+      const name =
+        record?.hasCoordinator === false ? '(cloud agent)' : '(cloud agent, and coordinator with its database)'
+      return [{ kind: 'background processes', id, name, gateway: id }]
     },
     async delete() {
       const record = await readLocalGateway(deps)
-      if (record === undefined) return
-      for (const program of programsOf(record.hasCoordinator)) {
+      for (const program of programsOf(record?.hasCoordinator ?? true)) {
         await stopProcess(deps, program)
         for (const path of Object.values(filesOf(deps, program))) await rm(path, { recursive: true, force: true })
       }
+      if (record === undefined) return
       if (record.hasCoordinator && record.server !== undefined)
         await removeSignIn(deps.environment.configFolder, record.server)
-      await rm(recordPath(deps))
+      await updateGatewayRecord(deps, record.id, { localPorts: undefined, server: undefined })
     },
   }
 }

@@ -1,7 +1,6 @@
 import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { listGatewayRecords } from '@muster/gateway/access/gateway-records.ts'
-import { LOCAL, readLocalGateway } from '@muster/gateway/local/layout.ts'
+import { isActive } from '@muster/gateway/access/gateway-records.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
@@ -51,11 +50,11 @@ export interface DownPlan {
 /** Decides which clusters and gateways `down` removes. @throws {CliError}; {CloudError} */
 export async function planDown(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<DownPlan> {
   const state = await loadUpState(deps)
-  const namedCloud = Object.keys(state.clouds).find((cloud) => state.clouds[cloud]?.gateway === flags.gateway)
+  const namedCloud = Object.keys(state.clouds).find((cloud) => state.clouds[cloud]?.id === flags.gateway)
   // A gateway that this computer does not know has nothing to do with its clusters, or with its coordinator.
   const isForeign = flags.gateway !== undefined && namedCloud === undefined
   const coordinator: Coordinator = isForeign ? { state: 'none' } : await reachCoordinator(deps)
-  const own = isForeign ? new Map<string, boolean>() : await listOwnClouds(deps, state, coordinator)
+  const own = isForeign ? new Map<string, boolean>() : listOwnClouds(state, coordinator)
   const cloud = flags.cloud ?? namedCloud
   const isNamed = namesAccount(flags)
   if (coordinator.state === 'failed' && own.size === 0 && !isNamed) throw coordinatorError(coordinator)
@@ -85,7 +84,8 @@ export async function planDown(deps: CliDeps, name: string | undefined, flags: D
       : findStayingGateways(gateways, {
           clusters: clusters.filter((one) => !deleted.includes(one)),
           gateways: [...own.keys()].filter((other) => !gateways.some((one) => one.cloud === other)),
-          deletedTags: isForeign && name === undefined ? undefined : tagsOf(deleted, name, gateways),
+          deletedTags:
+            isForeign && name === undefined ? undefined : [...tagsOf(deleted, name, gateways), ...tagsInRemoval(state)],
         })
   requireAgents(coordinator, gateways, staying, deleted, state)
   const stored: DownPlan['stored'][number][] = []
@@ -127,6 +127,13 @@ function accountsToOpen(
   return earlier.length === 0 ? [{}] : earlier.map(toFlags)
 }
 
+/** An interrupted `down` may have deleted the coordinator before the last machines of these clusters. */
+function tagsInRemoval({ clouds }: UpState): readonly string[] {
+  return Object.values(clouds)
+    .flatMap(({ phase, lastClusters = [] }) => (phase === 'removing' ? lastClusters : []))
+    .flatMap(({ id }) => (id === undefined ? [] : clusterTag(id)))
+}
+
 function tagsOf(
   deleted: readonly KnownCluster[],
   name: string | undefined,
@@ -163,7 +170,9 @@ async function listClusters(
       .map(([name, saved]) => [name, { name, clouds: saved.clouds, isFromUp: true, saved }]),
   )
   if (named !== undefined && !clusters.has(named)) {
-    const clouds = [...own.keys()].filter((cloud) => entryOf(state.clouds, cloud)?.lastClusters?.includes(named))
+    const clouds = [...own.keys()].filter((cloud) =>
+      entryOf(state.clouds, cloud)?.lastClusters?.some(({ name }) => name === named),
+    )
     if (clouds.length > 0) clusters.set(named, { name: named, clouds, isFromUp: true })
   }
   if (coordinator.state !== 'ready') return [...clusters.values()]
@@ -200,25 +209,11 @@ function belongsTo(coordinator: Coordinator, identity: string | undefined): bool
 }
 
 /** The clouds in which this computer has a gateway for this coordinator, and whether that gateway runs it. */
-export async function listOwnClouds(
-  deps: CliDeps,
-  { clouds }: UpState,
-  coordinator: Coordinator,
-): Promise<ReadonlyMap<string, boolean>> {
-  const own = new Map(
-    Object.entries(clouds).flatMap(([cloud, { isUp, hasCoordinator }]) =>
-      isUp ? [[cloud, hasCoordinator] as const] : [],
-    ),
-  )
-  const local = await readLocalGateway(deps)
-  for (const { cloudName, hasCoordinator, server } of [
-    ...(await listGatewayRecords(deps)),
-    ...(local ? [{ ...local, cloudName: LOCAL }] : []),
-  ]) {
-    if (belongsTo(coordinator, server && coordinatorIdentity(server))) own.set(cloudName, hasCoordinator)
-    else own.delete(cloudName)
-  }
-  return own
+export function listOwnClouds({ clouds }: UpState, coordinator: Coordinator): ReadonlyMap<string, boolean> {
+  const own = Object.values(clouds)
+    .filter(isActive)
+    .filter(({ server }) => belongsTo(coordinator, server && coordinatorIdentity(server)))
+  return new Map(own.map(({ cloudName, hasCoordinator }) => [cloudName, hasCoordinator]))
 }
 
 async function openGateways(

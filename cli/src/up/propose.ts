@@ -180,7 +180,7 @@ async function openTargets(deps: CliDeps, known: Known, found: DefinitionText, f
     flags.cloud !== undefined && flags.addCloud === undefined && !isDeployed && !listed.includes(flags.cloud)
   const names: (string | undefined)[] = listed.length === 0 || isReplaced ? [flags.cloud] : listed
   const focusName = flags.addCloud ?? flags.cloud ?? names[0]
-  const home = Object.keys(state.clouds).find((name) => state.clouds[name]?.isUp && state.clouds[name].hasCoordinator)
+  const home = Object.keys(state.clouds).find((name) => state.clouds[name]?.hasCoordinator)
   const targets: Target[] = []
   const open = async (name: string | undefined, isFocus: boolean) => {
     const isFirst = coordinator.state === 'none' && home === undefined && targets.length === 0
@@ -205,7 +205,7 @@ async function openTargets(deps: CliDeps, known: Known, found: DefinitionText, f
       hint: `Extend it with --add-cloud ${focusName}, or start another cluster: muster up NAME --cloud ${focusName}`,
     })
   }
-  if (home !== undefined && (coordinator.state !== 'ready' || state.clouds[home]?.isOpen !== true))
+  if (home !== undefined && (coordinator.state !== 'ready' || state.clouds[home]?.settings?.isOpen !== true))
     await open(home, false)
   const kept = isReplaced ? [] : entries.map(({ name }) => name)
   const added = [...own, focus].map(({ cloud }) => cloud).filter((cloud) => isReplaced || !listed.includes(cloud))
@@ -223,7 +223,7 @@ function requireCoordinator({ state, coordinator }: Known, targets: readonly Tar
   const saved = entryOf(state.clouds, LOCAL)
   const isOnThisComputer =
     targets.some((target) => target.cloud === LOCAL && hasCoordinator(target)) ||
-    (saved?.isUp === true && saved.hasCoordinator && coordinator.state === 'ready' && isLoopback(coordinator.server))
+    (saved?.hasCoordinator === true && coordinator.state === 'ready' && isLoopback(coordinator.server))
   if (hasRemoteGateway && isOnThisComputer) {
     throw new CliError(
       'usage',

@@ -1,12 +1,12 @@
 import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import { gatewayPrice, needsSetup, planGateway } from '@muster/clusters/planning/plan-gateways.ts'
+import { planGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { ensureGateway } from '@muster/gateway/ensure-gateway.ts'
 import type { GatewayCoordinator } from '@muster/gateway/gateway-job.ts'
 import { RENEW_WITHIN_MS } from '@muster/gateway/renew-token.ts'
 import { hostOf } from '@muster/local-vm/vm/host.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CliDeps } from '../deps.ts'
-import { updateUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { ownerOf, userOf } from './deployer.ts'
 import { importImage } from './import-image.ts'
@@ -51,9 +51,10 @@ export async function setUpGateways(
   flags: UpFlags,
   step: (text: string) => void,
 ): Promise<string | undefined> {
-  // The IDs are saved before anything carries them, so that an interrupted run continues with the same ones.
-  const saved = Object.fromEntries(proposal.clouds.map(({ target }) => [target.cloud, target.choices]))
-  await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...saved } }))
+  for (const { target } of proposal.clouds) {
+    const { gateway: id, hasCoordinator, ...settings } = target.choices
+    await planGatewayRecord(deps, { id, cloudName: target.cloud, hasCoordinator, settings })
+  }
   // Before any gateway, so that a site's refusal leaves no machine behind in any cloud.
   await importImages(deps, proposal, step)
   let server = proposal.coordinator.state === 'none' ? undefined : proposal.coordinator.server

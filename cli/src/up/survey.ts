@@ -3,7 +3,7 @@ import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { CLUSTER_DISTRIBUTIONS } from '@muster/contexts/distributions/distribution.ts'
-import { type GatewayRecord, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { type GatewayRecord, readGatewayRecord, setupPhaseOf } from '@muster/gateway/access/gateway-records.ts'
 import type { Architecture } from '@muster/gateway/deps.ts'
 import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { nameOfVolume } from '@muster/gateway/inventory.ts'
@@ -135,8 +135,9 @@ export async function surveyCloud(
 }
 
 function stageOf(record: GatewayRecord | undefined) {
-  if (record === undefined) return 'none'
-  return record.launch?.hostKey === undefined ? 'set-up' : 'unfinished'
+  const phase = setupPhaseOf(record)
+  if (phase === 'planned') return 'none'
+  return phase === 'launching' ? 'unfinished' : 'set-up'
 }
 
 /** The plan's other checks of an image all depend on its distribution. */
@@ -159,7 +160,7 @@ export function toPlanError(cloud: string, { message, hint }: InfrastructurePlan
 
 /** What to set up for a cloud's gateway. */
 export function specOf({
-  choices: { gateway, hasCoordinator, sshFrom, mayCopyCredential, isOpen = false },
+  choices: { gateway, hasCoordinator, sshFrom, mayCopyCredential, isOpen },
 }: GatewayTarget): InfrastructureSpec {
   return { gateway, hasCoordinator, sshFrom, mayCopyCredential, isOpen }
 }

@@ -3,7 +3,12 @@ import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
 import { formatMoney } from '@muster/clusters/costs/format-costs.ts'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
-import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import {
+  listGatewayRecords,
+  readGatewayRecord,
+  recordRemoval,
+  updateGatewayRecord,
+} from '@muster/gateway/access/gateway-records.ts'
 import { hasRemovable, inventoryOf, listInventories } from '@muster/gateway/inventory.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { findProcess, stopProcess } from '@muster/gateway/local/processes.ts'
@@ -12,6 +17,7 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { removeSshFiles, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
@@ -19,7 +25,7 @@ import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { loadUpState, type SavedCloud, updateUpState, withUpLock } from '../files/up-state.ts'
+import { loadUpState, updateSavedClusters, withUpLock } from '../files/up-state.ts'
 import { isInvited } from '../ssh/invitation.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
@@ -52,8 +58,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   const confirmed = hasWork ? await confirmDown(deps, plan, flags) : undefined
   const step = startSteps(deps)
   if (hasWork) await keepHostKeys(deps, plan)
-  const lastClusters = deleted.map(({ name }) => name)
-  for (const { inventory } of removed) await updateGateway(deps, inventory.gateway, { lastClusters })
+  for (const { inventory } of removed) await recordLastClusters(deps, inventory.gateway, deleted)
   const { kept, costs, drained } = await deleteClusters(deps, plan, confirmed, flags, step)
   kept.push(...(await removeGateways(deps, coordinator, removed, step, drained)))
   for (const { account, inventory } of gateways.filter(({ cloud }) => staying.has(cloud))) {
@@ -173,7 +178,7 @@ export async function removeUnusedGateways(deps: CliDeps, targets: readonly Gate
     const inventory = inventoryOf(await listInventories(deps, account), choices.gateway)
     gateways.push({ cloud, account, inventory, hasCoordinator: choices.hasCoordinator })
   }
-  const own = await listOwnClouds(deps, await loadUpState(deps), { state: 'none' })
+  const own = listOwnClouds(await loadUpState(deps), { state: 'none' })
   const others = [...own.keys()].filter((cloud) => !gateways.some((one) => one.cloud === cloud))
   const staying = findStayingGateways(gateways, { clusters: [], gateways: others, deletedTags: [] })
   for (const [cloud, reason] of staying) deps.terminal.note(`The gateway in ${cloud} stays, because ${reason}.`)
@@ -230,24 +235,20 @@ async function removeGateways(
     if (record?.hasCoordinator === true && record.server !== undefined)
       await removeSignIn(deps.environment.configFolder, record.server)
     else if (!gateways.some(({ hasCoordinator }) => hasCoordinator)) await removeCloud(deps, coordinator, cloud)
-    await removeGatewayRecord(deps, gateway)
-    await updateGateway(deps, gateway, { isUp: false, lastClusters: [] })
+    await recordRemoval(deps, gateway)
     kept.push(...(await describeVolumes(deps, account, gateway, volumes)))
   }
-  for (const { inventory } of gateways) await updateGateway(deps, inventory.gateway, { isRemoving: true })
+  for (const { inventory } of gateways) await updateGatewayRecord(deps, inventory.gateway, { phase: 'removing' })
   for (const gateway of gateways.toSorted((left, right) => Number(left.hasCoordinator) - Number(right.hasCoordinator)))
     await remove(gateway)
   return kept
 }
 
-function updateGateway(deps: CliDeps, gateway: string, change: Partial<SavedCloud>): Promise<void> {
-  return updateUpState(deps, (state) => {
-    const clouds = Object.entries(state.clouds).map(([name, one]) => [
-      name,
-      one.gateway === gateway ? { ...one, ...change } : one,
-    ])
-    return { ...state, clouds: Object.fromEntries(clouds) }
-  })
+async function recordLastClusters(deps: CliDeps, gateway: string, clusters: readonly KnownCluster[]): Promise<void> {
+  // A repeated command may know less than the first one did.
+  if ((await readGatewayRecord(deps, gateway))?.phase === 'removing') return
+  const lastClusters = clusters.map(({ name, id }) => ({ name, ...withoutUndefined({ id }) }))
+  await updateGatewayRecord(deps, gateway, { lastClusters })
 }
 
 /** Removing a cloud needs a password on most coordinators. It costs nothing, so a failure is only reported. */
@@ -275,10 +276,9 @@ async function forgetClusters(deps: CliDeps, clusters: readonly KnownCluster[]):
   const { home } = deps.environment
   for (const name of names)
     if (!(await isInvited(home, name))) await removeSshFiles(sshFilesOf(join(home, '.ssh', 'config'), name))
-  await updateUpState(deps, (state) => ({
-    ...state,
-    clusters: Object.fromEntries(Object.entries(state.clusters).filter(([name]) => !names.includes(name))),
-  }))
+  await updateSavedClusters(deps, (saved) =>
+    Object.fromEntries(Object.entries(saved).filter(([name]) => !names.includes(name))),
+  )
 }
 
 /** @param flag - what later commands need to find the volumes */

@@ -1,9 +1,15 @@
 import { resolve } from 'node:path'
 import { gatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
-import { listGatewayRecords, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import {
+  type GatewayRecord,
+  type GatewaySettings,
+  isActive,
+  listGatewayRecords,
+  readGatewayRecord,
+} from '@muster/gateway/access/gateway-records.ts'
 import { formatGateway, type Inventory, inventoryOf, listInventories } from '@muster/gateway/inventory.ts'
-import { LOCAL, readLocalGateway } from '@muster/gateway/local/layout.ts'
+import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -12,7 +18,7 @@ import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
-import { entryOf, type SavedCloud, type UpState } from '../files/up-state.ts'
+import { entryOf, type UpState } from '../files/up-state.ts'
 import { type AccountList, accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
 import { findChangedSettings, mergeSettings } from './changed-settings.ts'
@@ -33,8 +39,8 @@ export interface ListedAccount {
   readonly inventories: readonly Inventory[]
   /** The user's gateway there, if this computer holds its ID or the user has named it. */
   readonly gateway: string | undefined
-  readonly saved: SavedCloud | undefined
-  readonly endpoint: NonNullable<SavedCloud['endpoint']>
+  readonly saved: GatewaySettings | undefined
+  readonly endpoint: NonNullable<GatewaySettings['endpoint']>
 }
 
 /** A cloud in which `up` keeps a gateway. */
@@ -42,7 +48,8 @@ export interface GatewayTarget extends Pick<ListedAccount, 'account' | 'inventor
   readonly type: 'gateway'
   readonly cloud: string
   readonly inventory: Inventory
-  readonly choices: SavedCloud
+  /** What its record gets, once the user has accepted the plan. */
+  readonly choices: GatewaySettings & { readonly gateway: string; readonly hasCoordinator: boolean }
   /** The values of `--set` that differ from those of the last run, if the gateway has not been removed since. */
   readonly changedSettings: DriverSettings
   /** Set if the coordinator has this cloud already. */
@@ -89,7 +96,11 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   const enrolled = (name: string | undefined) => clouds.find((one) => referenceOf(one) === name && one.isEnrolled)
   const connected = (listed: Cloud): Target => ({ type: 'connected', cloud: referenceOf(listed), listed })
   const name = flags.cloud ?? (flags.credentials === undefined ? defaultCloud(state, clouds) : undefined)
-  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, name ?? '')?.credentials, name)
+  const list = await findAccounts(
+    deps,
+    flags.credentials ?? entryOf(state.clouds, name ?? '')?.settings?.credentials,
+    name,
+  )
   const named = enrolled(name)
   if (
     name !== undefined &&
@@ -106,9 +117,9 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     return connected(listed)
   }
   const gateway = found.gateway ?? gatewayId(deps.random.bytes(5))
-  const record = await (account.isLocal ? readLocalGateway(deps) : readGatewayRecord(deps, gateway))
-  const running = saved?.isUp === true ? saved : undefined
-  const choices: SavedCloud = {
+  const record = await readGatewayRecord(deps, gateway)
+  const running = record && saved
+  const choices: GatewayTarget['choices'] = {
     gateway,
     identity: account.identity,
     endpoint,
@@ -120,11 +131,10 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     // Another of the user's computers may have changed it.
     isOpen: flags.openPorts ?? listed?.gateway?.isOpen ?? running?.isOpen ?? false,
     mayCopyCredential: flags.copyCredentials ?? running?.mayCopyCredential ?? false,
-    hasCoordinator: record?.hasCoordinator ?? running?.hasCoordinator ?? isFirst,
-    isUp: true,
+    hasCoordinator: record?.hasCoordinator ?? isFirst,
   }
   const inventory = inventoryOf(inventories, gateway)
-  const changedSettings = findChangedSettings(saved, flags.set)
+  const changedSettings = findChangedSettings(running, flags.set)
   return { type: 'gateway', cloud: account.cloud, changedSettings, account, inventories, inventory, choices, listed }
 }
 
@@ -136,7 +146,7 @@ function isConnected(
   hasCredentials: boolean,
 ): boolean {
   const isOwn =
-    entryOf(state.clouds, flags.cloud ?? '')?.isUp === true || flags.gateway !== undefined || flags.cloud === LOCAL
+    isActive(entryOf(state.clouds, flags.cloud ?? '')) || flags.gateway !== undefined || flags.cloud === LOCAL
   // A team's cloud may have the same name as the user's own account there.
   if (enrolled?.isOnline === true) return !isOwn || !hasCredentials
   return (
@@ -155,9 +165,9 @@ function requireChoice(name: string | undefined, { accounts }: AccountList, clou
 }
 
 /** `down` would lose track of a gateway whose entry is overwritten. */
-function requireOneGateway(cloud: string, saved: SavedCloud | undefined, named: string | undefined): void {
-  if (named === undefined || saved?.isUp !== true || saved.gateway === named) return
-  throw new CliError('usage', `This computer already has the gateway ${saved.gateway} in ${cloud}`, {
+function requireOneGateway(cloud: string, saved: GatewayRecord | undefined, named: string | undefined): void {
+  if (named === undefined || saved === undefined || !isActive(saved) || saved.id === named) return
+  throw new CliError('usage', `This computer already has the gateway ${saved.id} in ${cloud}`, {
     hint: `Remove it with "muster down --cloud ${cloud}" first.`,
   })
 }
@@ -175,7 +185,7 @@ function requireUsableAgent({ name, isOnline }: Cloud, { isLocal }: OpenAccount)
 
 /** The only cloud that has a gateway of this computer, or else the only one at the coordinator. */
 function defaultCloud({ clouds }: UpState, connected: readonly Cloud[]): string | undefined {
-  const running = Object.keys(clouds).filter((name) => clouds[name]?.isUp)
+  const running = Object.keys(clouds).filter((name) => isActive(clouds[name]))
   const names = running.length > 0 ? running : connected.filter(({ isOnline }) => isOnline).map(referenceOf)
   return names.length === 1 ? names[0] : undefined
 }
@@ -192,13 +202,14 @@ export async function listAccount(
   chosen: NamedAccount,
   flags: AccountFlags,
 ): Promise<ListedAccount> {
-  const before = entryOf(state.clouds, chosen.cloud)
+  const record = entryOf(state.clouds, chosen.cloud)
+  const before = record?.settings
   if (flags.credentials !== undefined) await rememberSecretFile(deps, flags.credentials)
   const overrides = mergeSettings(before?.overrides, flags.set)
   const endpoint = await readEndpoint(chosen, overrides)
   requireBoundEndpoint(chosen, before?.endpoint, endpoint, flags.acceptEndpoint)
   const account = await openAccount(deps, chosen, overrides)
-  if (before?.isUp === true && before.identity !== account.identity) {
+  if (isActive(record) && before !== undefined && before.identity !== account.identity) {
     throw new CliError(
       'usage',
       `The gateway of ${chosen.cloud} is in ${before.identity}, but its credentials are now for ${account.identity}`,
@@ -207,7 +218,7 @@ export async function listAccount(
       },
     )
   }
-  const saved = before?.identity === account.identity ? before : undefined
+  const saved = before?.identity === account.identity ? record : undefined
   const inventories = await listInventories(deps, account)
   const has = (id: string) => inventories.some(({ gateway }) => gateway === id)
   if (flags.gateway !== undefined && !has(flags.gateway)) {
@@ -217,13 +228,13 @@ export async function listAccount(
   }
   const linked = (await listGatewayRecords(deps)).find(({ id }) => has(id))?.id
   const onThisComputer = account.isLocal ? inventories[0]?.gateway : undefined
-  const gateway = flags.gateway ?? (saved?.isUp === true ? saved.gateway : (linked ?? onThisComputer ?? saved?.gateway))
-  return { account, inventories, gateway, endpoint, saved: saved?.gateway === gateway ? saved : undefined }
+  const gateway = flags.gateway ?? (isActive(saved) ? saved?.id : (linked ?? onThisComputer ?? saved?.id))
+  return { account, inventories, gateway, endpoint, saved: saved?.id === gateway ? saved?.settings : undefined }
 }
 
 /** Finds an account by the flags, and lists it. @throws as `chooseAccount` and `listAccount` */
 export async function findAndListAccount(deps: CliDeps, state: UpState, flags: AccountFlags): Promise<ListedAccount> {
-  const file = flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials
+  const file = flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.settings?.credentials
   const list = await findAccounts(deps, file, flags.cloud)
   return await listAccount(deps, state, await chooseAccount(deps, list, flags.cloud), flags)
 }

@@ -30,7 +30,7 @@ export async function findVolumeSource(
   }
   const { api } = coordinator
   const { clouds } = await loadUpState(deps)
-  const isTakenDown = (name: string) => entryOf(clouds, name)?.isUp === false
+  const isTakenDown = (name: string) => entryOf(clouds, name)?.phase === 'removed'
   if (cloud !== undefined) return isTakenDown(cloud) ? undefined : api
   if (!Object.keys(clouds).some(isTakenDown)) return api
   const listed = await allItems((page) => api.clouds.list(page), { signal: deps.signal })

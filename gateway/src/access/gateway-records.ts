@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { GatewayPortsSchema, GatewaySetup } from '@muster/clouds/cloud/gateway-setup.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
@@ -10,11 +11,45 @@ import type { Computer } from '../deps.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
 
+const GatewaySettings = Type.Object({
+  /** The cloud account's ID and region. */
+  identity: Type.String(),
+  /** Where its credentials are sent, and a digest of how that server is verified. */
+  endpoint: Type.Optional(Type.Object({ url: Type.String(), trust: Type.String() })),
+  /** The file of `--credentials`, and the settings of `--set`. */
+  credentials: Type.Optional(Type.String()),
+  overrides: Settings,
+  sshFrom: Type.Array(Type.String()),
+  isOpen: Type.Boolean(),
+  mayCopyCredential: Type.Boolean(),
+})
+
+/** The cloud account of a gateway, and what the user has chosen for it. */
+export type GatewaySettings = Static<typeof GatewaySettings>
+
 /** Validates a `GatewayRecord`. */
 export const GatewayRecord = Type.Object({
   id: GatewaySetup.properties.gateway,
+  /** The name of its cloud account on this computer. */
   cloudName: Type.String(),
+  /**
+   * How far this computer has got. Each phase is saved before its work begins.
+   * - `planned`: it has an ID, and may have a network and a state volume
+   * - `launching`: an instance is being requested, booted and installed, with the one-time host key. A rebuild returns here
+   * - `enrolling`: it has its lasting host key, and its agent is being enrolled
+   * - `ready`: its cloud has reported a catalog
+   * - `removing`: the user has agreed to its deletion, so a repeated `down` needs no new consent for its data
+   * - `removed`: its cloud has confirmed that it is gone. The ID and the settings remain, to find its clusters' volumes
+   */
+  phase: Type.Enum(['planned', 'launching', 'enrolling', 'ready', 'removing', 'removed']),
   hasCoordinator: Type.Boolean(),
+  settings: Type.Optional(GatewaySettings),
+  /** The clusters that `down` deletes with it. A repeated command finds them here once the coordinator is gone. */
+  lastClusters: Type.Optional(Type.Array(Type.Object({ name: Type.String(), id: Type.Optional(Type.String()) }))),
+  /** The loopback ports of a gateway on this computer. They never change, because machines and sign-ins refer to them. */
+  localPorts: Type.Optional(
+    Type.Object({ agent: Type.Integer(), pages: Type.Integer(), api: Type.Integer(), mesh: Type.Integer() }),
+  ),
   /** The public host keys that the gateway may present. */
   hostKeys: Type.Array(Type.String()),
   addresses: Type.Optional(
@@ -24,8 +59,6 @@ export const GatewayRecord = Type.Object({
   expectedAddress: Type.Optional(Type.String()),
   /** The coordinator that its agent is enrolled with. */
   server: Type.Optional(Type.String()),
-  /** The version of its programs. Undefined until it has been set up completely. */
-  version: Type.Optional(Type.String()),
   /** The state volume that this computer last requested. */
   volume: Type.Optional(Type.Object({ generation: Type.Integer(), id: Type.Optional(Type.String()) })),
   /** The instance that this computer last requested. It is saved first, so that a repeated request is identical. */
@@ -44,24 +77,66 @@ export const GatewayRecord = Type.Object({
   ),
 })
 
-/** What this computer remembers about a gateway. The cloud's tags are the truth about what exists. */
+/** All that this computer remembers about a gateway. The cloud's tags are the truth about what exists. */
 export type GatewayRecord = Static<typeof GatewayRecord>
 
 type Deps = Pick<Computer, 'environment'>
 
-const REMEDY = 'Delete the file and run "muster up", which rebuilds the gateway around its state volume.'
+/** Changes to a record. An undefined value removes its field. */
+export type RecordChange = { readonly [Key in keyof GatewayRecord]?: GatewayRecord[Key] | undefined }
+
+/** Applies changes to a record. */
+export function changeRecord(record: GatewayRecord, change: RecordChange): GatewayRecord {
+  return withoutUndefined({ ...record, ...change }) as GatewayRecord
+}
+
+/** Whether a gateway may have anything in its cloud, besides its clusters' volumes. */
+export function isActive(record: GatewayRecord | undefined): boolean {
+  return record !== undefined && record.phase !== 'removed'
+}
+
+/** The phase from which `up` carries on. After an interrupted `down`, whatever is left is set up again. */
+export function setupPhaseOf(
+  record: GatewayRecord | undefined,
+): Exclude<GatewayRecord['phase'], 'removing' | 'removed'> {
+  if (record === undefined || record.phase === 'removed') return 'planned'
+  if (record.phase !== 'removing') return record.phase
+  if (record.launch === undefined) return 'planned'
+  return record.launch.hostKey === undefined ? 'enrolling' : 'launching'
+}
 
 /** The folder with the records, their host keys and this computer's ssh key for gateways. */
 export function gatewaysFolder({ environment }: Deps): string {
   return join(environment.configFolder, 'gateways')
 }
 
-/** Lists the gateways that this computer has set up, including unfinished ones. @throws {OperationError} bad-credentials-file */
-export async function listGatewayRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
+function pathOf(deps: Deps, id: string): string {
+  return join(gatewaysFolder(deps), `${id}.json`)
+}
+
+function readAnyRecord(deps: Deps, id: string): Promise<GatewayRecord | undefined> {
+  const remedy = `Delete the file and run "muster up --gateway ${id}", which rebuilds the gateway around its state volume.`
+  return readPrivateFile(pathOf(deps, id), GatewayRecord, remedy)
+}
+
+async function listAllRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
   const names = await namesIn(gatewaysFolder(deps))
   const ids = names.flatMap((name) => /^(.+)\.json$/.exec(name)?.[1] ?? []).filter(isGatewayId)
-  const records = await Promise.all(ids.toSorted().map((id) => readGatewayRecord(deps, id)))
+  const records = await Promise.all(ids.toSorted().map((id) => readAnyRecord(deps, id)))
   return records.filter((record) => record !== undefined)
+}
+
+/** Reads each cloud's gateway, or else the one that it last had. @throws {OperationError} bad-credentials-file */
+export async function readGatewaysByCloud(deps: Deps): Promise<Readonly<Record<string, GatewayRecord>>> {
+  const records = (await listAllRecords(deps)).toSorted(
+    (left, right) => left.cloudName.localeCompare(right.cloudName) || Number(isActive(left)) - Number(isActive(right)),
+  )
+  return Object.fromEntries(records.map((record) => [record.cloudName, record]))
+}
+
+/** Lists the active gateways that are reached over ssh. @throws {OperationError} bad-credentials-file */
+export async function listGatewayRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
+  return (await listAllRecords(deps)).filter((record) => isActive(record) && record.localPorts === undefined)
 }
 
 /** Lists the gateways that belong to a coordinator. @throws {OperationError} bad-credentials-file */
@@ -70,14 +145,31 @@ export async function listGatewaysOf(deps: Deps, server: string): Promise<readon
   return records.filter((record) => coordinatorIdentity(record.server ?? '') === coordinatorIdentity(server))
 }
 
-/** Reads one record. @throws {OperationError} bad-credentials-file */
-export function readGatewayRecord(deps: Deps, id: string): Promise<GatewayRecord | undefined> {
-  return readPrivateFile(join(gatewaysFolder(deps), `${id}.json`), GatewayRecord, REMEDY)
+/** Reads the record of an active gateway. @throws {OperationError} bad-credentials-file */
+export async function readGatewayRecord(deps: Deps, id: string): Promise<GatewayRecord | undefined> {
+  const record = await readAnyRecord(deps, id)
+  return isActive(record) ? record : undefined
 }
 
 /** Replaces a record atomically. */
 export async function saveGatewayRecord(deps: Deps, record: GatewayRecord): Promise<void> {
-  await writePrivateFile(join(gatewaysFolder(deps), `${record.id}.json`), record)
+  await writePrivateFile(pathOf(deps, record.id), record)
+}
+
+/** Changes the record of an active gateway, if this computer has one. */
+export async function updateGatewayRecord(deps: Deps, id: string, change: RecordChange): Promise<void> {
+  const record = await readGatewayRecord(deps, id)
+  if (record !== undefined) await saveGatewayRecord(deps, changeRecord(record, change))
+}
+
+/** Saves what a gateway should be. Call it before anything carries its ID, so that an interrupted run finds that. */
+export async function planGatewayRecord(
+  deps: Deps,
+  desired: Required<Pick<GatewayRecord, 'id' | 'cloudName' | 'hasCoordinator' | 'settings'>>,
+): Promise<void> {
+  const known = await readGatewayRecord(deps, desired.id)
+  const record = { hostKeys: [], ...known, ...desired, phase: setupPhaseOf(known) }
+  await saveGatewayRecord(deps, changeRecord(record, { lastClusters: undefined }))
 }
 
 /** The files of a gateway's backup. */
@@ -92,8 +184,22 @@ export function backupPaths(deps: Deps, id: string) {
   }
 }
 
-/** Forgets a gateway, its host keys and its backup. The sign-in to its coordinator is not affected. */
-export async function removeGatewayRecord(deps: Deps, id: string): Promise<void> {
-  for (const path of Object.values(backupPaths(deps, id))) await rm(path, { force: true })
-  for (const suffix of ['known_hosts', 'json']) await rm(join(gatewaysFolder(deps), `${id}.${suffix}`), { force: true })
+/** Records that a gateway is gone, and forgets its host keys and its backup, but not the sign-in to its coordinator. */
+export async function recordRemoval(deps: Deps, id: string): Promise<void> {
+  for (const path of [...Object.values(backupPaths(deps, id)), join(gatewaysFolder(deps), `${id}.known_hosts`)])
+    await rm(path, { force: true })
+  const record = await readGatewayRecord(deps, id)
+  if (record === undefined) return
+  const { cloudName, settings } = record
+  // A cloud remembers only its last gateway.
+  for (const other of await listAllRecords(deps))
+    if (other.cloudName === cloudName && !isActive(other)) await rm(pathOf(deps, other.id), { force: true })
+  await saveGatewayRecord(deps, {
+    id,
+    cloudName,
+    phase: 'removed',
+    hasCoordinator: false,
+    hostKeys: [],
+    ...withoutUndefined({ settings }),
+  })
 }

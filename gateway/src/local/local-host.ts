@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConnectResult, type GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
@@ -13,11 +14,12 @@ import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { Type } from 'typebox'
+import { readGatewayRecord, saveGatewayRecord, updateGatewayRecord } from '../access/gateway-records.ts'
 import type { GatewayDeps } from '../deps.ts'
 import type { GatewayCoordinator } from '../gateway-job.ts'
 import type { GatewayHost, OwnCoordinator } from '../host.ts'
 import { waitFor } from '../retries.ts'
-import { filesOf, LOCAL, type LocalGateway, readLocalGateway, saveLocalGateway } from './layout.ts'
+import { filesOf, LOCAL, type LocalGateway, readLocalGateway } from './layout.ts'
 import {
   decodeOutput,
   findExecutable,
@@ -69,9 +71,11 @@ export async function openLocalHost(deps: GatewayDeps, job: LocalGatewayJob): Pr
     })
   }
   const saveServer = (url: string) =>
-    saveLocalGateway(deps, { ...record, hasCoordinator: server === undefined, server: url })
+    updateGatewayRecord(deps, record.id, { hasCoordinator: server === undefined, server: url })
+  // A coordinator whose folder was deleted gets a new key, and so a new URL.
+  const hasData = existsSync(filesOf(deps, COORDINATOR).state)
   const ownCoordinator = (login: string): OwnCoordinator => ({
-    knownServer: () => record.server,
+    knownServer: () => (hasData ? record.server : undefined),
     async bootstrap() {
       const output = await runLocally(deps, COORDINATOR, ['bootstrap', '--gateway', record.id, '--login', login])
       const { url, token } = decodeOutput(Bootstrapped, output)
@@ -104,32 +108,41 @@ export async function openLocalHost(deps: GatewayDeps, job: LocalGatewayJob): Pr
       return decodeOutput(ConnectResult, await runLocally(deps, AGENT, ['gateway', 'connect'], request))
     },
     // Every change has already stopped it.
-    startAgent: () => ensureRunning(deps, AGENT, [record.ports.agent]),
+    startAgent: () => ensureRunning(deps, AGENT, [record.localPorts.agent]),
     async isOwnReport() {
       await requireRunning(deps, AGENT)
       return true
     },
     readAgentLog: () => readIfPresent(filesOf(deps, AGENT).log),
+    finish: () => updateGatewayRecord(deps, record.id, { phase: 'ready' }),
   }
 }
 
 async function createRecord(deps: GatewayDeps, { id, coordinator }: LocalGatewayJob): Promise<LocalGateway> {
   // Random, because a browser stores its keys by origin, and those of an earlier coordinator would not fit.
   const first = PORTS.first + (Buffer.from(deps.random.bytes(2)).readUInt16BE() % PORTS.count)
-  const ports = {
+  const localPorts = {
     agent: await findFreePort(first),
     pages: await findFreePort(first + 1),
     api: await findFreePort(first + 2),
     mesh: await findFreePort(first + 3),
   }
-  const record = { id, hasCoordinator: coordinator.type === 'own', ports }
-  await saveLocalGateway(deps, record)
+  const record: LocalGateway = {
+    ...(await readGatewayRecord(deps, id)),
+    id,
+    cloudName: LOCAL,
+    phase: 'enrolling',
+    hasCoordinator: coordinator.type === 'own',
+    hostKeys: [],
+    localPorts,
+  }
+  await saveGatewayRecord(deps, record)
   return record
 }
 
 /** The API uses TLS with a pin, because another user could listen on its port while the coordinator is stopped. */
 async function ensureCoordinator(deps: GatewayDeps, record: LocalGateway): Promise<void> {
-  const { pages, api, mesh } = record.ports
+  const { pages, api, mesh } = record.localPorts
   const settings = {
     listen: `127.0.0.1:${pages}`,
     'tls-listen': `127.0.0.1:${api}`,
@@ -154,7 +167,7 @@ async function ensureCoordinator(deps: GatewayDeps, record: LocalGateway): Promi
 
 function agentConfig(
   deps: GatewayDeps,
-  { id, ports }: LocalGateway,
+  { id, localPorts: ports }: LocalGateway,
   { driverSettings, isEmulated }: LocalGatewayJob,
 ): string {
   const settings = {

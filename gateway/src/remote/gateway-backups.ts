@@ -44,7 +44,7 @@ export async function refreshBackups(deps: GatewayDeps, forced?: string): Promis
 }
 
 async function refreshBackup(deps: GatewayDeps, record: GatewayRecord, isForced: boolean): Promise<void> {
-  if (record.server === undefined || record.version === undefined || deps.signal.aborted) return
+  if (record.server === undefined || record.phase !== 'ready' || deps.signal.aborted) return
   // The first account that this computer used at the coordinator.
   const [client] = await deps.device.listClients(record.server)
   if (client === undefined) return

@@ -150,7 +150,7 @@ async function requestInstance(
     launch = { ...launch, ...change }
     return run.save({ launch })
   }
-  await run.save({ launch, hostKeys: [...lastingHostKeys(run.record()), hostKey.publicKey] })
+  await run.save({ phase: 'launching', launch, hostKeys: [...lastingHostKeys(run.record()), hostKey.publicKey] })
 
   const tags = gatewayInstanceTags(gateway, launch.generation)
   const [loginKey, prefetch] = await Promise.all([ensureLoginKey(deps), prefetchScript(deps, job.architecture)])

@@ -1,4 +1,4 @@
-import { type GatewayRecord, saveGatewayRecord } from '../access/gateway-records.ts'
+import { changeRecord, type GatewayRecord, type RecordChange, saveGatewayRecord } from '../access/gateway-records.ts'
 import type { GatewayDeps } from '../deps.ts'
 import type { GatewayJob } from '../gateway-job.ts'
 
@@ -11,8 +11,8 @@ export interface GatewayRun {
   /** The last step that was reported. */
   lastStep(): string
   record(): GatewayRecord
-  /** Changes the record durably. An undefined value removes its field. */
-  save(change: { readonly [Key in keyof GatewayRecord]?: GatewayRecord[Key] | undefined }): Promise<void>
+  /** Changes the record durably. */
+  save(change: RecordChange): Promise<void>
 }
 
 /** Starts a run. The record is not written until it changes. */
@@ -30,8 +30,7 @@ export function startRun(deps: GatewayDeps, job: GatewayJob, initial: GatewayRec
     lastStep: () => last,
     record: () => record,
     async save(change) {
-      const fields = Object.entries({ ...record, ...change }).filter(([, value]) => value !== undefined)
-      record = Object.fromEntries(fields) as GatewayRecord
+      record = changeRecord(record, change)
       await saveGatewayRecord(deps, record)
     },
   }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { probeGateway } from '../access/gateway-commands.ts'
-import { readGatewayRecord } from '../access/gateway-records.ts'
+import { readGatewayRecord, setupPhaseOf } from '../access/gateway-records.ts'
 import { isLoginDenied } from '../access/gateway-ssh.ts'
 import type { Architecture, GatewayDeps } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
@@ -39,11 +39,10 @@ export async function inspectGateway(
   if (decision.action === 'create') return result('create')
   if ('reason' in decision) return result(decision.action, decision.reason)
   if (decision.action === 'start') return result('start', 'its instance is stopped')
-  if (record === undefined || record.launch?.hostKey !== undefined) return result('resume', 'its setup was interrupted')
+  if (record === undefined || setupPhaseOf(record) === 'launching') return result('resume', 'its setup was interrupted')
   try {
     const { status } = await probeGateway(deps, record)
-    if (status?.setup === undefined || record.version === undefined)
-      return result('resume', 'its setup was interrupted')
+    if (status?.setup === undefined || record.phase !== 'ready') return result('resume', 'its setup was interrupted')
     if (status.setup.isOpen !== isOpen) return result('update', PORT_CHANGES[`${isOpen}`])
     if (!isNewerThanCli(status, deps.version)) {
       const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, {

@@ -112,7 +112,7 @@ function recordFor(
   survey: Survey,
 ): GatewayRecord {
   const expectedAddress = survey.hasMachines ? (stored?.expectedAddress ?? stored?.addresses?.private) : undefined
-  const given = { id: spec.gateway, cloudName, ...withoutUndefined({ expectedAddress }) }
+  const given = { id: spec.gateway, cloudName, ...withoutUndefined({ expectedAddress, settings: stored?.settings }) }
   const hasCoordinator = coordinator.type === 'own'
   const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
   if (stored !== undefined && isRecordCurrent(stored, survey)) {
@@ -120,13 +120,13 @@ function recordFor(
     const isOwn = stored.hasCoordinator && coordinator.type === 'signed-in' && coordinator.server === stored.server
     return { ...stored, ...given, hasCoordinator: hasCoordinator || isOwn }
   }
-  return { ...given, hasCoordinator, hostKeys: [], ...(requested && { volume: requested }) }
+  return { ...given, phase: 'planned', hasCoordinator, hostKeys: [], ...(requested && { volume: requested }) }
 }
 
 async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   const { deps, job } = run
   const { spec, infrastructure } = job
-  const { launch } = run.record()
+  const { launch, phase } = run.record()
   const existing = findInstanceToKeep(run, survey)
   const architecture = (existing && launch?.architecture) ?? job.architecture
   const findPrograms = (isMixed: boolean) => findGatewayPrograms(deps, architecture, { ...spec, isMixed })
@@ -159,7 +159,7 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
     return { cloud, site, volume, instance, addresses, programs, status }
   }
   if (existing !== undefined) {
-    const isNew = launch?.hostKey !== undefined
+    const isNew = phase === 'launching' && launch !== undefined
     if (isNew && launch.id === undefined) await run.save({ launch: { ...launch, id: existing.id } })
     try {
       const reached = await connectTo(existing.id, isNew || existing.state !== 'running')
@@ -177,9 +177,9 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
 function findInstanceToKeep(run: GatewayRun, survey: Survey) {
   const { job } = run
   const decision = decideInstance(job.spec.gateway, run.record(), survey)
-  const { launch } = run.record()
+  const { launch, phase } = run.record()
   // An instance that never came up is replaced if the user has since chosen another image, flavor or setting.
-  const isSuperseded = launch?.hostKey !== undefined && !isLaunchCurrent(launch, job)
+  const isSuperseded = phase === 'launching' && launch !== undefined && !isLaunchCurrent(launch, job)
   const found = 'instance' in decision ? decision.instance : undefined
   const isOwnLaunch =
     launch !== undefined && found?.tags?.name === gatewayInstanceTags(job.spec.gateway, launch.generation).name
@@ -193,7 +193,7 @@ function lockedOutError({ cloudName }: GatewayJob, reason: string): OperationErr
 }
 
 function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof probeGateway> {
-  const isFirstBoot = run.record().launch?.hostKey !== undefined
+  const isFirstBoot = run.record().phase === 'launching'
   const timeoutMs = isBooting ? BOOT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS
   let wrongKeyAtMs: number | undefined
   const reportWait = () => {
@@ -234,8 +234,7 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost & Disposable
     driverSettings: site.agentSettings,
   }
   const isCurrent =
-    run.record().version !== undefined &&
-    run.record().launch?.hostKey === undefined &&
+    run.record().phase === 'ready' &&
     found?.isRunning === true &&
     found.isCredentialExpiring !== true &&
     found.enrollment?.coordinatorUrl === coordinatorUrl &&
@@ -272,14 +271,10 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost & Disposable
     // After a rebuild, the coordinator still has the report of the previous instance, and a deployment would sign its address.
     isOwnReport: async (report) => report?.addresses.some((one) => one.includes(`/${addresses.private}/`)) === true,
     readAgentLog: async () => (await runOnGateway(deps, run.record(), AGENT_LOG)).output,
-    async finish({ id, name, gateway: known }, api) {
+    async finish({ id, gateway: known }, api) {
       const gateway = describeGateway(run, reached, known)
       if (!isDeepStrictEqual(gateway, known)) await api.clouds.change(id, { gateway }, { signal: deps.signal })
-      await run.save({
-        cloudName: name,
-        expectedAddress: undefined,
-        version: newerPrograms ? found?.version : deps.version,
-      })
+      await run.save({ phase: 'ready', expectedAddress: undefined })
       await rm(backupPaths(deps, setup.gateway).attempt, { force: true })
     },
   }
@@ -346,7 +341,7 @@ async function install(
       if (isExpiring) deps.emit({ type: 'warning', message })
       return undefined
     })
-  const { launch } = run.record()
+  const { launch, phase } = run.record()
   const isOwnBuild = setup.programs === programs.digests
   const hasRebooted = found?.setup === undefined ? checkSite(run, site, BOOT_TIMEOUT_MS) : Promise.resolve(false)
   const agent = Promise.withResolvers<void>()
@@ -359,7 +354,7 @@ async function install(
   const [mounted, credential] = await Promise.all([
     mount(),
     // A new instance gets a new credential. If that is denied, the stored one may do.
-    launch?.hostKey === undefined ? undefined : issueIfAllowed(),
+    phase === 'launching' ? issueIfAllowed() : undefined,
     isOwnBuild ? copyPrograms(run, programs, { hasRebooted, onStored }) : agent.resolve(),
   ])
 
@@ -395,7 +390,11 @@ async function install(
   // Only now, so that a failure above leaves an agent that can still delete its workers.
   await withRetries(deps, async (signal) => await newest?.revokeEarlier?.(signal))
   const { hostKey: _, ...launched } = launch ?? { hostKey: undefined }
-  await run.save({ hostKeys: lasting, launch: 'generation' in launched ? launched : undefined })
+  await run.save({
+    phase: phase === 'ready' ? phase : 'enrolling',
+    hostKeys: lasting,
+    launch: 'generation' in launched ? launched : undefined,
+  })
   return status
 }
 

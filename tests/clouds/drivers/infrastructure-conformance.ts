@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
-import { readGatewayRecord, removeGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { readGatewayRecord, recordRemoval } from '@muster/gateway/access/gateway-records.ts'
 import type { GatewayDeps } from '@muster/gateway/deps.ts'
 import type { GatewayJob } from '@muster/gateway/gateway-job.ts'
 import { inventoryOf, listInventories } from '@muster/gateway/inventory.ts'
@@ -195,7 +195,7 @@ function openLaptop(
     },
     async down(signal = NEVER, gateway = OWN) {
       await removeGateway({ clock, signal }, await openAccount(), gateway, () => undefined)
-      await removeGatewayRecord(deps, gateway)
+      await recordRemoval(deps, gateway)
     },
   }
 }

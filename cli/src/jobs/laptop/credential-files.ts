@@ -31,9 +31,11 @@ export async function openCredentialFinder(deps: CliDeps): Promise<CredentialFin
     ...['openstack', 'incus'].map((name) => join(configFolder, '..', name)),
     ...[...CREDENTIAL_FOLDERS, '.cloudstack.ini'].map((name) => join(home, name)),
     ...VARIABLES.flatMap((name) => variables[name] || []),
-    ...Object.values((await loadUpState(deps)).clouds).flatMap(({ credentials, overrides }) =>
-      [credentials, overrides['credentials'], overrides['secure_file']].flatMap((path) => path || []),
-    ),
+    ...Object.values((await loadUpState(deps)).clouds)
+      .flatMap(({ settings }) => settings ?? [])
+      .flatMap(({ credentials, overrides }) =>
+        [credentials, overrides['credentials'], overrides['secure_file']].flatMap((path) => path || []),
+      ),
     ...(await listSecretFiles(deps)),
   ].map((path) => absolutePath(path, { home, folder }))
   // An entry of such a folder may be a link into the project.
