@@ -166,6 +166,8 @@ export function isDrained({ state, revision, clouds }: Deployment, removed: read
       (cloud) =>
         removed.includes(cloud.name) &&
         cloud.revision === revision &&
+        // An agent that lists none and has not confirmed the end may have machines to adopt.
+        cloud.machines.length > 0 &&
         cloud.machines.every(({ phase }) => phase === 'deleting'),
     )
   )

@@ -1,3 +1,4 @@
+import { type Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
@@ -6,6 +7,7 @@ import { expect, test } from 'vitest'
 import {
   type Candidate,
   findStayingGateways,
+  isDrained,
   type Remainder,
   requireClusterInTags,
   selectClusters,
@@ -78,4 +80,17 @@ test('a gateway stays while anything depends on it', () => {
     b: 'it has machines of another cluster',
   })
   expect(staying([gateway('a', ['lab', 'pool'])], { deletedTags: undefined })).toHaveProperty('a')
+})
+
+test.each([
+  ['every deletion has begun', {}, true],
+  ['the head is still saving the home', { machines: [{ phase: 'deleting' }, { phase: 'draining' }] }, false],
+  ['the report is from before the end', { revision: 1 }, false],
+  ['the agent knows no machine', { machines: [] }, false],
+  ['only its own agent can finish in that cloud', { name: 'site' }, false],
+  ['that agent has finished', { name: 'site', ending: 'gone', machines: [] }, true],
+])('whether down may take over if %s', (_, change, expected) => {
+  const cloud = { name: 'a', revision: 2, ending: 'waiting', machines: [{ phase: 'deleting' }] }
+  const deployment = { state: 'ending', revision: 2, clouds: [cloud, { ...cloud, name: 'b', ...change }] }
+  expect(isDrained(deployment as Deployment, ['a', 'b'])).toBe(expected)
 })

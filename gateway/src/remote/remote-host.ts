@@ -348,7 +348,8 @@ async function install(
   const onStored = (name: string) => name === 'muster-cloud-agent' && agent.resolve()
   const mount = async () => {
     const [access] = await Promise.all([attachVolume(run, cloud, volume.id, instance), hasRebooted, agent.promise])
-    return await remote.call('mount', { access, sizeGiB: volume.sizeGiB })
+    const known = access.type === 'folder' ? access : { ...withoutUndefined(access), type: access.type }
+    return await remote.call('mount', { access: known, sizeGiB: volume.sizeGiB })
   }
   // Everything else fits into the time that the coordinator's upload takes.
   const [mounted, credential] = await Promise.all([

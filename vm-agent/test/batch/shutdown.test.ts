@@ -78,3 +78,10 @@ test('jobs stay unless the owner cancels them, and a backup that hangs is given 
   expect(ended).toMatchObject({ jobs: 2, isBackingUp: true, isPending: false })
   expect(ended.problem).toContain('it did not finish')
 })
+
+test('a head does not wait for its next poll once its turn has come', async () => {
+  const { assign } = startHead()
+  const ending = { cancelsJobs: true }
+  await assign({ ending }, 100)
+  expect(await assign({ ending, requeueAt: 1 }, 500)).toMatchObject({ isFlushed: true })
+})
