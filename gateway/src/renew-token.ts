@@ -1,8 +1,8 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
-import type { CoordinatorGateway } from './access/gateway-session.ts'
 import type { GatewayDeps } from './deps.ts'
+import type { CoordinatorGateway } from './gateway-session.ts'
 import { decodeOutput, runLocally } from './local/processes.ts'
 import { bootstrapOwner } from './remote/remote-agent.ts'
 

@@ -40,13 +40,14 @@ test('a gateway whose instances fail for lack of capacity tries each flavor, and
   const deps = {
     emit: (_: GatewayEvent): void => undefined,
     environment,
+    findShipped: async (_name: string, _architecture: string) => '/dev/null',
     clock: systemClock,
     random: systemRandom,
     signal: new AbortController().signal,
   }
   const fallbackFlavors: GatewayJob['fallbackFlavors'] = [{ id: 'b' }, { id: 'c' }]
   const job = { spec: { gateway: GATEWAY }, flavor: { id: 'a' }, fallbackFlavors, image: { id: 'debian' } }
-  const record = { id: GATEWAY, cloudName: 'site', hasCoordinator: true, hostKeys: [] }
+  const record = { id: GATEWAY, cloudName: 'site', phase: 'planned' as const, hasCoordinator: true, hostKeys: [] }
   const run = startRun(deps as GatewayDeps, job as GatewayJob, record)
   const launch = () => launchInstance(run, cloud, SITE, { id: 'state' } as Volume, [...instances.values()])
 

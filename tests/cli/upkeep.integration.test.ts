@@ -17,7 +17,9 @@ test("a command renews its gateway's expired token, and warns once of another th
   const folder = await mkdtempDisposable(join(tmpdir(), 'muster-upkeep-'))
   onTestFinished(folder.remove)
   const env = { XDG_CONFIG_HOME: folder.path, XDG_STATE_HOME: folder.path }
-  const computer = { environment: { stateFolder: join(folder.path, 'muster') } } as Parameters<typeof filesOf>[0]
+  const computer = {
+    environment: { stateFolder: join(folder.path, 'muster'), configFolder: join(folder.path, 'muster') },
+  } as Parameters<typeof filesOf>[0]
   const { config } = filesOf(computer, 'muster-coordinator')
   const [id, port, data] = ['gw0123456789', await freePort(), join(folder.path, 'data')]
   await mkdir(join(config, '..'), { recursive: true, mode: 0o700 })

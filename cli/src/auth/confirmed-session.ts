@@ -1,4 +1,4 @@
-import { approveOnGateway, findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { approveOnGateway, findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Secret } from '@muster/protocol/secret.ts'

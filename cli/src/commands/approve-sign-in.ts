@@ -1,5 +1,5 @@
 import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
-import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'

@@ -1,4 +1,4 @@
-import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'

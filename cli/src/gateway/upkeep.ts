@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
-import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { RENEW_WITHIN_MS, renewToken } from '@muster/gateway/renew-token.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'

@@ -1,4 +1,4 @@
-import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'

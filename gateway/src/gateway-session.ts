@@ -1,12 +1,12 @@
 import { gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { Computer, SshTarget } from '../deps.ts'
-import { type LocalGateway, readLocalGateway } from '../local/layout.ts'
-import { type ProgramDeps, runLocally } from '../local/processes.ts'
-import { exclusively, requireSuccess } from './gateway-commands.ts'
-import { listGatewaysOf } from './gateway-records.ts'
-import { runOnGateway } from './gateway-ssh.ts'
+import { exclusively, requireSuccess } from './access/gateway-commands.ts'
+import { listGatewaysOf } from './access/gateway-records.ts'
+import { runOnGateway } from './access/gateway-ssh.ts'
+import type { Computer, SshTarget } from './deps.ts'
+import { type LocalGateway, readLocalGateway } from './local/layout.ts'
+import { type ProgramDeps, runLocally } from './local/processes.ts'
 
 /** Where a coordinator that `muster up` has set up runs. */
 export type CoordinatorGateway = SshTarget | { readonly local: LocalGateway }
