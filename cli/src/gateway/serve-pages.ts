@@ -8,8 +8,9 @@ import { join } from 'node:path'
 import { GATEWAY_COORDINATOR_PORT } from '@muster/clouds/cloud/gateway-setup.ts'
 import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
 import { gatewaysFolder } from '@muster/gateway/access/gateway-records.ts'
-import { approveOnGateway, type CoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
-import { openTunnel, type SshTarget, type Tunnel } from '@muster/gateway/access/gateway-ssh.ts'
+import { openTunnel } from '@muster/gateway/access/gateway-ssh.ts'
+import type { SshTarget, Tunnel } from '@muster/gateway/deps.ts'
+import { approveOnGateway, type CoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -48,7 +49,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
   const { account } = await api.accounts.session({ signal: deps.signal })
-  const port = 'local' in gateway ? gateway.local.ports.pages : (options.localPort ?? defaultPort(api.baseUrl))
+  const port = 'local' in gateway ? gateway.local.localPorts.pages : (options.localPort ?? defaultPort(api.baseUrl))
   // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
   const origin = `http://localhost:${port}`
   const page = await pathForBrowser(deps.environment, join(gatewaysFolder(deps), `open-${port}.html`))
