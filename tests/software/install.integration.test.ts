@@ -45,6 +45,20 @@ describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'opens
     expect(await outputOf(account.submit(needs('fit, hello'), 'fit').start())).toBe('fit 2\n')
   })
 
+  test("a worker does not wait for another one's installation, and both end up with the same versions", async () => {
+    const [reached, gate] = [join(account.home, 'reached'), join(account.home, 'gate')]
+    mirror.addConda('slow', '1', {
+      'bin/.slow-post-link.sh': `touch '${reached}'; until [ -e '${gate}' ]; do sleep 0.1; done`,
+    })
+    const job = account.submit(needs('slow'), 'slow')
+    const first = job.start()
+    await expect.poll(() => readdirSync(account.home)).toContain('reached')
+    mirror.addConda('slow', '2')
+    expect(await outputOf(job.start('second'))).toBe('slow 2\n')
+    writeFiles(account.home, { gate: '' })
+    expect(await outputOf(first)).toBe('slow 2\n')
+  })
+
   test("activation scripts and variables apply, and the user's own win", async () => {
     const files = { 'environment.yml': 'dependencies: [hello]\nvariables: {A: "it\'s $x", B: file}' }
     const job = account.submit(files, 'conda activate x; conda run -n x echo $GREETING $A $B', {}, { B: 'flag' })

@@ -1,11 +1,14 @@
 """Builds an environment: conda packages first, and then those of a Python index."""
 
 import os
+import re
 import time
 from pathlib import Path
+from typing import Optional
 
+from muster.encoding import Json
 from muster.errors import ProgramFailure
-from muster.files import read_json, remove, write_file, write_json
+from muster.files import read_json, read_text, remove, write_file, write_json
 from muster.locks import locked
 from muster.manifest import generating_input
 from muster.programs import HOST, say
@@ -24,18 +27,22 @@ def build_environment(tools: Tools, prefix: Path, root: Path) -> None:
     pip = Pip(tools, prefix, root)
     record = tools.run.store / ".resolved" / prefix.name
     record.parent.mkdir(exist_ok=True)
+    # Resolving installs the packages too. So workers do it side by side, and the first result counts for all.
+    own = None
+    if not _may_write_to_project(pip) and _read_record(record) is None:
+        own = _resolve_as_of_commit(pip)
     with locked(Path(f"{record}.lock")):
-        # Changing the folder makes NFS forget that the record was missing.
-        os.utime(record.parent)
-        recorded = read_json(record)
-        resolution = Resolution(recorded)
+        recorded = _read_record(record)
         if recorded is None:
-            tools.cache.check_other_tasks()
-            with generating_input(tools.run):
-                resolution = _resolve_as_of_commit(pip)
-            write_json(record, vars(resolution))
+            if own is None:
+                tools.cache.check_other_tasks()
+                with generating_input(tools.run):
+                    own = _resolve_as_of_commit(pip)
+            recorded = vars(own)
+            write_json(record, recorded)
+    resolution = Resolution(recorded)
     # The folder's own packages were installed only to find their dependencies. Another run must not import them.
-    if recorded is not None or (resolution.projects and not tools.plan.export):
+    if own is None or vars(own) != recorded or (resolution.projects and not tools.plan.export):
         _replay(pip, resolution)
 
     versions = {package["name"]: package["version"] for package in tools.plan.packages}
@@ -48,6 +55,24 @@ def build_environment(tools: Tools, prefix: Path, root: Path) -> None:
     write_file(prefix / ".packages", "".join(line + "\n" for line in packages))
     protect(prefix)
     say(f"Installed {len(packages)} packages, including system libraries, in {time.monotonic() - started_at:.0f} s.")
+
+
+def _read_record(record: Path) -> Optional[Json]:
+    # Changing the folder makes NFS forget that the record was missing.
+    os.utime(record.parent)
+    recorded: Optional[Json] = read_json(record)
+    return recorded
+
+
+def _may_write_to_project(pip: Pip) -> bool:
+    """Finding the dependencies of a local package builds it in the run's folder, which all workers share."""
+    tools = pip.tools
+    manifest = read_text(pip.folder / "pyproject.toml") if "pyproject.toml" in tools.plan.arguments else ""
+    is_static = "[project]" in manifest and not re.search(r"\b(dynamic|sources|workspace)\b|file:|root:uri", manifest)
+    if tools.plan.arguments and not is_static:
+        return True
+    lines = read_text(tools.run.software / "requirements.txt").splitlines()
+    return any(re.search(r"^(-e|--editable|\.)|file:|/|@ *\.", re.sub(r"\S*https?://\S+", "", line)) for line in lines)
 
 
 def _resolve_as_of_commit(pip: Pip) -> Resolution:
