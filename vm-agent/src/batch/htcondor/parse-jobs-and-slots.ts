@@ -2,6 +2,7 @@ import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { CONDOR_ACTIVE, parseCondorJobStatus } from '@muster/clusters/queue/job-states.ts'
 import type { TcpTarget } from '../../probes/connect-tcp.ts'
 import type { JobCommands } from '../job-lister.ts'
+import { SWEEP_DEMAND_SECONDS } from '../sweep-demand.ts'
 import { acceptsJobs, parseSlotState, whyCordoned } from './slot-state.ts'
 
 /** Returns an expression for a job attribute as an integer. A job's user can set most attributes to any value. */
@@ -14,6 +15,8 @@ export function asText(expression: string, length: number): string {
   return `replaceall("[[:cntrl:]]", substr(string(${expression}), 0, ${length}), "?")`
 }
 
+const DEMAND = asInteger(`isInteger(MusterDemand) && time() < QDate + ${SWEEP_DEMAND_SECONDS} ? MusterDemand : 0`)
+
 const JOB_COLUMNS = [
   ...[
     ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
@@ -21,7 +24,7 @@ const JOB_COLUMNS = [
     'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
     'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
   ].map(asInteger),
-  `strcat(${asInteger('RequestMemory ?: 0')}, "/", ${asInteger('RequestGPUs ?: 0')}, "/", size(unparse(Requirements)))`,
+  `strcat(${asInteger('RequestMemory ?: 0')}, "/", ${asInteger('RequestGPUs ?: 0')}, "/", size(unparse(Requirements)), "/", ${DEMAND})`,
   // Only a running parallel job has a list of hosts.
   `JobStatus == 2 && JobUniverse == 11 ? ${asText('RemoteHosts ?: (RemoteHost ?: "-")', 1_000_000)} : ${asText('RemoteHost ?: "-"', 300)}`,
   asText('StartdIpAddr ?: "-"', 64),
@@ -73,6 +76,8 @@ export interface CondorJob {
   readonly isRunning: boolean
   /** The length of its `Requirements`, which shows most edits of them. */
   readonly requirements: number
+  /** How many jobs of its cluster to launch workers for. Infinite unless it is part of a sweep of `muster run`. */
+  readonly demand: number
   readonly universe: number
   /** CPUs per machine. */
   readonly slots: number
@@ -120,7 +125,7 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
       .slice(0, 9)
       .map(Number)
     const [beginsAt = 0, toCome = 0, limit = 0] = times
-    const [memory = 0, gpus = 0, requirements = 0] = (tokens[9] ?? '').split('/').map(Number)
+    const [memory = 0, gpus = 0, requirements = 0, demand = 0] = (tokens[9] ?? '').split('/').map(Number)
     const [hosts = '', contact = '', refusedAt = '0', ...refusal] = tokens.slice(10)
     if (!(cluster >= 1) || !(slots >= 1)) return []
     return [
@@ -130,6 +135,7 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
         status,
         isRunning: parseCondorJobStatus(status) !== 'pending',
         requirements,
+        demand: demand >= 1 ? demand : Number.POSITIVE_INFINITY,
         universe,
         slots: Math.ceil(slots),
         machines: machines || 1,

@@ -70,8 +70,14 @@ function waitingOf(jobs: readonly CondorJob[], now: number): readonly WaitingJob
   const counts = new Map<CondorJob, number>()
   for (const own of Map.groupBy(jobs, ({ cluster }) => cluster).values()) {
     const ready = own.filter((job) => !job.isRunning && job.beginsAt <= now && !limited.has(job.kind))
-    for (const [index, job] of ready.entries())
-      counts.set(job, job.machines + (index === 0 ? unmaterializedJobs(job, own.length) : 0))
+    const demand = own.reduce((most, job) => Math.max(most, job.demand), 0)
+    let remaining = demand - own.filter(({ isRunning }) => isRunning).length
+    for (const [index, job] of ready.entries()) {
+      if (remaining <= 0) break
+      const count = Math.min(remaining, job.machines + (index === 0 ? unmaterializedJobs(job, own.length) : 0))
+      counts.set(job, count)
+      remaining -= count
+    }
   }
   const kinds = Map.groupBy(counts.keys(), (job) => JSON.stringify([job.kind, job.requirements, requestsOf(job)]))
   return [...kinds.values()].flatMap((group) => {

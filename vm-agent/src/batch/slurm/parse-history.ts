@@ -2,7 +2,7 @@ import { countJobs, type EndedByMachine, type EndedRun, IMMEDIATE_FAILURE_SECOND
 import { decodeJobGpus, JOB_GPU_FIELDS } from './gres.ts'
 import { decodeHostlist } from './hostlist.ts'
 
-/** The comment of the jobs that `muster run` submits. */
+/** The comment of the jobs that `muster run` submits. A sweep adds a colon and its demand. */
 const RUN_COMMENT = 'muster-run'
 
 /** Command that lists finished jobs. Slurm keeps them for five minutes. */
@@ -32,7 +32,7 @@ export function decodeSlurmEnded(text: string): EndedByMachine {
 /** Parses a line of `SLURM_ENDED` for `createRunTracker`. */
 export function decodeSlurmRun(line: string): EndedRun | undefined {
   const [, , nodes = '', , , end, gpus = '', comment] = line.split('|')
-  if (comment?.trimEnd() !== RUN_COMMENT) return undefined
+  if (comment?.trimEnd().split(':')[0] !== RUN_COMMENT) return undefined
   const hasGpus = decodeJobGpus(gpus.split(';'), 1) !== undefined
   return { machine: decodeHostlist(nodes)[0], endedAt: Number(end) * 1000, hasGpus }
 }

@@ -29,7 +29,7 @@ export function decodeSlurmQueue(
   jobText: string,
   nodeText: string,
   before: Unexplained = new Map(),
-  { policy = DEFAULT_POLICY, shapes = [], unserved = new Set() }: Partial<QueueContext> = {},
+  { policy = DEFAULT_POLICY, shapes = [], unserved = new Set(), demands = new Map() }: Partial<QueueContext> = {},
 ): SlurmSnapshot {
   const malformed: string[] = []
   const parseLines = <T>(text: string, parse: (line: string) => T | undefined) =>
@@ -50,7 +50,7 @@ export function decodeSlurmQueue(
   const retained = retainedOf(jobs, nodes, new Set([...policy.reservedNodes, ...kept]))
   const notices = noticesOf(jobs, malformed)
   const report = {
-    ...decodePendingJobs(jobs, { policy, shapes, unserved }),
+    ...decodePendingJobs(jobs, { policy, shapes, unserved, demands }),
     machines: [...machines.values()],
     totals: totalsOf(jobs),
     ...(retained.length > 0 && {

@@ -26,6 +26,8 @@ export interface QueueContext {
   readonly shapes: readonly WorkerShape[]
   /** See `BatchQueue.read`. */
   readonly unserved: ReadonlySet<string>
+  /** See `parseSweepDemands`. */
+  readonly demands: ReadonlyMap<number, number>
 }
 
 /** Backfill considers only the first 500 jobs. In a longer queue, a job may stall just because of its position. */
@@ -166,7 +168,7 @@ function createRequestDecoder(started: readonly SlurmJob[], { policy, shapes }: 
 }
 
 /** @returns a function that counts how many of a job's tasks its limits allow, after those of the earlier calls */
-function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserved }: QueueContext) {
+function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserved, demands }: QueueContext) {
   const tracker = createLimitTracker(policy.limits)
   const mostSlots = Math.max(0, ...shapes.map(({ service }) => service.slots)) || Number.POSITIVE_INFINITY
   const submitterOf = ({ user, association, qos, partitions }: SlurmJob): Submitter => ({
@@ -192,7 +194,8 @@ function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserve
     const [submitter, amounts, minutes] = [submitterOf(job), sizeOf(job, machines), minDurationOf(job) / MINUTE_MS]
     // A job without a time limit gets a worker, beside which Slurm gives its own verdict.
     const size = Number.isFinite(minutes) ? { ...amounts, ...toRunMinutes(amounts, minutes) } : amounts
-    const inArray = Math.max(0, limit - (runningTasks.get(mainIdOf(job))?.length ?? 0))
+    const atOnce = Math.min(limit, demands.get(mainIdOf(job)) ?? limit)
+    const inArray = Math.max(0, atOnce - (runningTasks.get(mainIdOf(job))?.length ?? 0))
     const count = Math.min(tasks, inArray, tracker.remaining(submitter, size))
     tracker.add(submitter, size, count)
     return count

@@ -16,6 +16,7 @@ import { decodeSlurmEnded, decodeSlurmRun, SLURM_ENDED, SLURM_ENDED_ENVIRONMENT 
 import { SLURM_JOB_COMMANDS } from './parse-jobs.ts'
 import { SLURM_NODES } from './parse-nodes.ts'
 import { decodeSlurmQueue } from './parse-queue.ts'
+import { parseSweepDemands, SLURM_SWEEPS } from './parse-sweeps.ts'
 import { createCloudNodeReconciler, createPlaceholderReconciler } from './placeholders.ts'
 import { createPolicyReader } from './policy.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
@@ -49,12 +50,15 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
     async read(_demand, signal, unserved = new Set()) {
       // List jobs first, so that the node list includes every node that they run on.
       const { text: jobs, skipped } = await lister.list(signal)
+      const listOptions = { ...ENDED_OPTIONS, environment: SLURM_ENDED_ENVIRONMENT }
+      const sweeps = /^PENDING\|[^|]*\|\d+_/m.test(jobs) ? await run(SLURM_SWEEPS, signal, listOptions) : ''
+      const demands = parseSweepDemands(sweeps, deps.clock.now())
       const nodes = await run(SLURM_NODES, signal)
       const policy = await readPolicy(/^PENDING/m.test(jobs), signal)
-      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained, { policy, shapes: workers.shapes, unserved })
+      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained, { policy, shapes: workers.shapes, unserved, demands })
       unexplained = snapshot.unexplained
       if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
-      const history = await run(SLURM_ENDED, signal, { ...ENDED_OPTIONS, environment: SLURM_ENDED_ENVIRONMENT })
+      const history = await run(SLURM_ENDED, signal, listOptions)
       const ended = decodeEnded(history, snapshot.report)
       const report = await guardNodes(withLastRuns(snapshot.report, history), snapshot.nodes, signal)
       workers = { ...workers, machines: snapshot.report.machines }
