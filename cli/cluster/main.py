@@ -1,7 +1,6 @@
 """Usage: main.py RUN_FOLDER MODE [ARGUMENT...]
 
-The entry point for everything but the CLI's session. Each mode imports only what it needs, because every task of a
-sweep starts this program.
+The entry point for everything but the CLI's session. Each mode imports only what it needs, so that jobs start quickly.
 """
 
 import importlib
@@ -11,7 +10,7 @@ from pathlib import Path
 
 MODES = {
     "job": ("worker.job", "run_job"),
-    "task": ("worker.task", "run_task"),
+    "runner": ("worker.runner", "run_runner"),
     "set-up": ("worker.job", "set_up_only"),
     "join": ("worker.job", "set_up_only"),
     "session": ("worker.job", "run_session"),

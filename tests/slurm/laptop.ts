@@ -78,8 +78,8 @@ export interface Laptop extends AsyncDisposable {
     env?: Readonly<Record<string, string>>,
     options?: ProgramOptions,
   ): RunningProgram
-  /** Requeues a job, or the first task of a sweep, without the two minutes that Slurm would let it wait. */
-  requeue(job: string, isSweep?: boolean): Promise<void>
+  /** Requeues a job, or one runner of a sweep, without the two minutes that Slurm would let it wait. */
+  requeue(job: string, runner?: string): Promise<void>
   /** Drops all of the laptop's packets, or stops doing so. */
   setOffline(isOffline: boolean): void
 }
@@ -209,9 +209,9 @@ export async function startLaptop(batch: Batch = 'Slurm', link?: LinkRule): Prom
       started.defer(async () => void (await program.stop('SIGKILL')))
       return program
     },
-    async requeue(id, isSweep = false) {
-      if (batch === 'HTCondor') return void (await head.run(`condor_vacate_job ${id}.0`))
-      const job = isSweep ? `${id}_1` : id
+    async requeue(id, runner) {
+      if (batch === 'HTCondor') return void (await head.run(`condor_vacate_job ${id}.${runner ?? 0}`))
+      const job = runner === undefined ? id : `${id}_${runner}`
       await head.run(`scontrol requeue ${job}`)
       await until('a requeued job', async () => (await head.run(`squeue -h -j ${job} -o %t`)) === 'PD\n' || undefined)
       await head.run(`scontrol update JobId=${job} StartTime=now+2`)

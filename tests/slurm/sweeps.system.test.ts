@@ -1,9 +1,21 @@
-import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { outputOf } from '../program.ts'
 import { until } from '../until.ts'
-import { awaitGate, BATCH_SYSTEMS, condorQueueOf, type Laptop, needsOf, printed, startLaptop } from './laptop.ts'
+import {
+  awaitGate,
+  BATCH_SYSTEMS,
+  condorQueueOf,
+  type Laptop,
+  needsOf,
+  printed,
+  startLaptop,
+  WORKER,
+} from './laptop.ts'
 
 /** The text of all files below a folder, with job IDs replaced by N. */
 function contentOf(folder: string): Record<string, string> {
@@ -31,8 +43,9 @@ function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
   describe.each(['overlays', 'links'])('with %s', (layout) => {
     beforeAll(async () => {
       if (layout === 'overlays') return undefined
-      await laptop.worker.run('mount --bind /bin/false /usr/bin/unshare')
-      return () => laptop.worker.run('umount /usr/bin/unshare')
+      // An overlay needs extended attributes.
+      await laptop.worker.run('mount -t ramfs -o mode=1777 ramfs /var/tmp')
+      return () => laptop.worker.run('umount --lazy /var/tmp')
     })
 
     test('each task has its own folder, gets its name intact, and loses no result to another', async () => {
@@ -106,7 +119,8 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
     const [, job = ''] = await printed(run, /Job (\d+): 0 of 2 tasks done, 2 running/)
     await reached('1-')
     await run.stop('SIGKILL')
-    await laptop.requeue(job, true)
+    const [claims] = globSync(`${laptop.clusterHome}/muster-runs/*/claims`).toSorted().toReversed()
+    await laptop.requeue(job, readlinkSync(`${claims}/1`))
     await reached('1-1')
     openGate('go')
     await outputOf(laptop.muster(folder, ['logs']))
@@ -136,29 +150,145 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
     const { code, stderr } = await laptop.muster(folder, ['run', '--array', '1-900', '--', 'true']).ended
     expect(code, stderr).toBe(125)
     expect(stderr.split('\n').length, stderr).toBeLessThan(25)
-    expect(globSync(`${laptop.clusterHome}/muster-runs/*/logs/100`)).toEqual([])
+    expect(globSync(`${laptop.clusterHome}/muster-runs/*/runners/100`)).toEqual([])
   })
 
-  if (isSlurm) return
+  /** Runs a script as a sweep, with the task's number as $1. Each start of a task is recorded. */
+  function startSweep(name: string, script: string, ...options: readonly string[]) {
+    const folder = laptop.project({ 'job.sh': `echo $1 >>~/${name}.starts\n${script}\necho $1 >out-$1` })
+    const run = laptop.muster(folder, ['run', ...options, '--', 'sh', 'job.sh', '{}'])
+    const sorted = (text: string) => (text.match(/\d+/g) ?? []).map(Number).toSorted((left, right) => left - right)
+    return {
+      folder,
+      run,
+      job: async () => (await printed(run, /Submitted job (\d+)/))[1] ?? '',
+      starts: () => sorted(readFileSync(join(laptop.clusterHome, `${name}.starts`), 'utf8')),
+      results: () => sorted(globSync('**/out-*', { cwd: folder }).join()),
+    }
+  }
+  const upTo = (count: number) => Array.from({ length: count }, (_, at) => at + 1)
+  const listQueue = () => laptop.head.run(isSlurm ? 'squeue -h -r -o %t' : 'condor_q -allusers -af JobStatus')
+  const POLL = { timeout: 90_000, interval: 1000 }
 
-  test.each([
-    ['1-30000', 29_996],
-    ['1-30000%6', 2],
-  ])('the autoscaler sees the tasks of %s that could run, until they are canceled', async (range, count) => {
-    const folder = laptop.project({})
-    const run = laptop.muster(folder, ['run', '--array', range, '--', 'sleep', '600'])
-    const [, job = ''] = await printed(run, /Job (\d+): 0 of 30,?000 tasks done, 4 running/)
-    const demand = async () =>
-      (await condorQueueOf(laptop.head).read({ source: 'htcondor' }, new AbortController().signal)).waiting
-    await expect.poll(demand, { timeout: 20_000, interval: 1000 }).toMatchObject([{ slots: 1, jobs: count }])
-    await outputOf(laptop.muster(folder, ['cancel', job]))
+  /** The number of pending jobs for which the autoscaler would launch workers. */
+  async function readDemand(): Promise<number> {
+    const queue = isSlurm
+      ? createSlurmQueue({
+          clock: systemClock,
+          log: silentLog,
+          connect: async () => undefined,
+          async run(argv, _signal, { environment = {} } = {}) {
+            const variables = Object.entries(environment).map((pair) => pair.join('='))
+            // Its scripts would change the cluster's defaults.
+            return argv[0] === 'sh' ? '' : ((await laptop.head.output(['env', ...variables, ...argv])) ?? '')
+          },
+        })
+      : condorQueueOf(laptop.head)
+    const { waiting } = await queue.read({ source: isSlurm ? 'slurm' : 'htcondor' }, new AbortController().signal)
+    return waiting.reduce((sum, { jobs }) => sum + jobs, 0)
+  }
+
+  /** Ends the two minutes for which Slurm lets requeued jobs wait, until the test is over. */
+  function skipRequeueDelays(): void {
+    let isOver = !isSlurm
+    const find = `SLURM_TIME_FORMAT=%s squeue -h -r -t PD -O JobArrayID,EligibleTime | awk "\\$2 + 0 > $(date +%s) + 9 { print \\$1 }"`
+    const skip = () => laptop.head.run(`for job in $(${find}); do scontrol update JobId=$job StartTime=now+2; done`)
+    const skipping = until('the end of the test', async () => isOver || void (await skip()), {
+      timeoutMs: 300_000,
+      everyMs: 2000,
+    })
+    onTestFinished(async () => {
+      isOver = true
+      await skipping
+    })
+  }
+
+  test('short tasks share a few jobs, run once each, and leave no job behind while the last one runs', async () => {
+    const script = `echo $PPID >>~/runners; [ $1 != 1200 ] || { touch ~/last; ${awaitGate('packed')}; }`
+    const { run, starts, results } = startSweep('packed', script, '--array', '1-1200')
+    await until('the last task', () => existsSync(join(laptop.clusterHome, 'last')) || undefined, {
+      timeoutMs: 200_000,
+    })
+    await expect.poll(listQueue, POLL).toBe(isSlurm ? 'R\n' : '2\n')
+    openGate('packed')
+    await outputOf(run)
+    expect([starts(), results()]).toEqual([upTo(1200), upTo(1200)])
+    expect(new Set(readFileSync(join(laptop.clusterHome, 'runners'), 'utf8').split('\n')).size).toBeLessThan(20)
+    if (!isSlurm) await expect.poll(() => laptop.head.run('condor_q -allusers -factory -af ClusterId'), POLL).toBe('')
+  })
+
+  test('the autoscaler sees one job before any task has run, and all that could run once they prove long', async () => {
+    const blocker = laptop.muster(laptop.project({}), ['run', '--array', '1-4', '--', 'sh', '-c', awaitGate('free')])
+    await printed(blocker, /4 running/)
+    const { run, job, folder } = startSweep('long', 'sleep 600', '--array', '1-30000%50')
+    const id = await job()
+    await expect.poll(readDemand, POLL).toBe(1)
+    openGate('free')
+    await expect.poll(readDemand, POLL).toBe(46)
+    await outputOf(laptop.muster(folder, ['cancel', id]))
     expect((await run.ended).code).toBe(130)
-    expect(await demand()).toEqual([])
+    expect(await readDemand()).toBe(0)
   })
 
-  test('a task that is held at its limit fails with that reason, and the next one starts', async () => {
-    const folder = laptop.project({ 'job.sh': 'sleep $(($1 % 601))' })
-    const run = laptop.muster(folder, ['run', '--time', '1m', '--array', '0,600,601%1', '--', 'sh', 'job.sh', '{}'])
-    expect((await run.ended).stderr).toContain('failed in 1 of 3 tasks.\n  Task 600 reached its time limit')
+  test('a task fails alone if it exceeds its time or memory, or kills its runner, and a late one has its full time', async () => {
+    const script = `case $1 in
+      1) sleep 600 ;;
+      2) python3 -c 'import time; data = b"x" * 300_000_000; time.sleep(600)' ;;
+      3) kill -9 $PPID; sleep 600 ;;
+      4) sleep 15 ;;
+      5) sleep 50 ;;
+    esac`
+    const { run, starts, results } = startSweep(
+      'limits',
+      script,
+      '--array',
+      '1-9%2',
+      '--time',
+      '1m',
+      '--memory',
+      '128M',
+    )
+    expect((await run.ended).stderr).toContain(
+      'failed in 3 of 9 tasks.\n  Task 1 reached its time limit\n  Task 2 ran out of memory\n  Task 3 was killed\n',
+    )
+    expect([starts(), results()]).toEqual([upTo(9), upTo(9).slice(3)])
+  })
+
+  test('after a worker is lost, only the claimed tasks run again, without the laptop or the login node', async () => {
+    skipRequeueDelays()
+    const script = 'case $1 in 5|9) if mkdir ~/lost-$1 2>/dev/null; then touch out-0; sleep 600; fi ;; esac'
+    const { folder, job, starts, results } = startSweep('lost', script, '--detach', '--array', '1-20%2')
+    const id = await job()
+    await Promise.all([reached('lost-5'), reached('lost-9')])
+    // The head has its own PID namespace.
+    await laptop.head.run(`kill -9 $(grep -lzx '[w]atch' /proc/[0-9]*/cmdline | cut -d/ -f3)`)
+    const node = `scontrol update NodeName=${WORKER}`
+    await laptop.head.run(
+      isSlurm ? `${node} State=DOWN Reason=lost; ${node} State=RESUME` : `condor_vacate_job -fast ${id}`,
+    )
+    await expect.poll(() => starts().length, POLL).toBe(22)
+    await outputOf(laptop.muster(folder, ['logs', id]))
+    expect([starts(), results()]).toEqual([
+      upTo(20).flatMap((task) => ([5, 9].includes(task) ? [task, task] : task)),
+      upTo(20),
+    ])
+  })
+
+  if (!isSlurm) return
+
+  test("a sweep exceeds a site's MaxArraySize, and a task that the partition's limit cuts short starts again", async () => {
+    const config = '/etc/slurm/slurm.conf'
+    await laptop.head.run(
+      `sed -i.old 's/^MaxArraySize=.*/MaxArraySize=1/; s/^PartitionName=main/& MaxTime=1/' ${config}; scontrol reconfigure`,
+    )
+    onTestFinished(async () => void (await laptop.head.run(`mv ${config}.old ${config}; scontrol reconfigure`)))
+    skipRequeueDelays()
+    const script = 'case $1 in 1) sleep 22 ;; 2) sleep 40 ;; esac'
+    const { run, starts, results } = startSweep('site', script, '--array', '1-3,5000', '--time', '1m')
+    await outputOf(run)
+    expect([starts(), results()]).toEqual([
+      [1, 2, 2, 3, 5000],
+      [1, 2, 3, 5000],
+    ])
   })
 }

@@ -26,6 +26,8 @@ class Settings(NamedTuple):
     output_file: str = ""
     error_file: str = ""
     task_count: int = 0
+    task_limit: int = 0
+    needs_own_job: bool = False
     cache_names: List[str] = []
     withheld_names: List[str] = []
 
@@ -89,13 +91,7 @@ class Run:
         return ["/bin/bash", str(script), str(self.folder), mode]
 
     def tasks(self) -> List[Task]:
-        return [_parse_task(record) for record in read_text(self.folder / "values").split("\0")[:-1]]
-
-    def task(self, number: int) -> Task:
-        """Finds one task without parsing the others, of which there may be 100,000."""
-        text = "\0" + read_text(self.folder / "values")
-        start = text.index(f"\0{number} ") + 1
-        return _parse_task(text[start : text.index("\0", start)])
+        return [parse_task(record) for record in read_text(self.folder / "values").split("\0")[:-1]]
 
     def task_codes(self) -> Dict[int, int]:
         """Returns the exit code of each task that has one."""
@@ -103,6 +99,6 @@ class Run:
         return {int(number): int(code) for number, _, code in pairs if number.isdigit()}
 
 
-def _parse_task(record: str) -> Task:
+def parse_task(record: str) -> Task:
     number, name, value = record.split(" ", 2)
     return Task(int(number), name, value)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { createRun, RUN, START } from './worker.ts'
+import { createRun, START } from './worker.ts'
 
 describe('the batch script', { tags: ['python3'] }, () => {
   test.each([
@@ -8,9 +8,9 @@ describe('the batch script', { tags: ['python3'] }, () => {
     ['job', 'htcondor', START.htcondor()],
     ['task', 'htcondor', START.htcondor(1)],
   ] as const)('a %s on %s runs although the profile starts another shell', (kind, batch, start) => {
-    const { write, read, shell } = createRun('echo $FIRST $SECOND >out', batch)
+    const { write, read, shell, addTasks } = createRun('echo $FIRST $SECOND >out', batch)
     write({ '.bash_profile': 'export FIRST=1; exec sh -l', '.profile': 'export SECOND=2' })
-    if (kind === 'task') write({ [`${RUN}/values`]: '1 a a\0' })
+    if (kind === 'task') addTasks(['a'])
     expect(shell(start).status).toBe(0)
     expect(read('out')).toBe('1 2\n')
   })

@@ -5,7 +5,6 @@ import { readDirectives, slurm } from '../../src/jobs/cluster/slurm.ts'
 import { explainFileFailure } from '../../src/jobs/results/explain-files.ts'
 import { memoryHint } from '../../src/jobs/results/summary.ts'
 import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
-import { formatIndexes } from '../../src/jobs/submit/sweep.ts'
 import { createLaptop } from './laptop.ts'
 
 function setUp(files: readonly string[] = []) {
@@ -27,9 +26,17 @@ test('tasks get unique and harmless names, and the paths that the job sees', asy
   expect(names).toEqual(['a', 'A-2', 'a_log', '_._', '_.._é', '東京'])
 })
 
-test.each(['1-100000', '0-100:10%3', '1-3,7'])('the array %s reaches Slurm as it is', async (array) => {
-  const { sweep } = await setUp().plan({ array })
-  expect(sweep && formatIndexes(sweep)).toBe(array)
+test('an array has ranges, steps and a limit', async () => {
+  const { sweep } = await setUp().plan({ array: '7,0-20:10,1-2%3' })
+  expect([sweep?.tasks.map(({ index }) => index), sweep?.limit]).toEqual([[0, 1, 2, 7, 10, 20], 3])
+})
+
+test.each([
+  ['fit --seed $SLURM_JOB_ID', [], true],
+  ['fit', ['--output=%j.out'], true],
+  ['fit $SLURM_ARRAY_JOB_ID', ['--output=%j-%a.out'], false],
+])('the tasks of "%s" with %j need jobs of their own: %s', async (script, sbatch, expected) => {
+  expect((await setUp().plan({ array: '1-2', sbatch }, ['sh', '-c', script])).needsOwnJob).toBe(expected)
 })
 
 test.each<[SubmitFlags, string]>([
@@ -97,10 +104,9 @@ test('hints fit the cluster', () => {
     memoryHint({ workers, usage: { seconds: 1, used: undefined, requested: { cpus: 1, memoryMiB } } })
   expect(after(500)).toContain('--memory 850M')
   expect(after(850)).toContain('larger flavor')
-  const choices = new Map(Object.entries({ accounts: 'a b', 'array-size': '1001' }))
+  const choices = new Map(Object.entries({ accounts: 'a b' }))
   const hint = (message: string) => slurm.explainRejection(message, choices, undefined).hint
   expect(hint('Invalid account or account/partition combination specified')).toContain('--account: a, b')
-  expect(hint('Invalid job array specification')).toContain('up to 1000')
 })
 
 test.each([

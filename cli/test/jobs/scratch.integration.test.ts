@@ -8,8 +8,8 @@ const UID = process.getuid?.()
 /** Runs the first task of a sweep, and returns the next worker, whose own choice would be another disk. */
 function startOnFirstWorker(batch: 'slurm' | 'htcondor' = 'slurm') {
   const run = createRun('echo "$MUSTER_CACHE" >out-$MUSTER_TASK', batch)
-  const { root, write, shell } = run
-  write({ [`${RUN}/values`]: ['1 a a\0', '2 b b\0'].join('') })
+  const { root, addTasks, shell } = run
+  addTasks(['a', 'b'], { turn_seconds: 0 })
   const task = START[batch]
   mkdirSync(join(root, 'disk'), 0o755)
   expect(shell(`MUSTER_SCRATCH=~/disk ${task(1)}`).status).toBe(0)

@@ -10,20 +10,21 @@ import shlex
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Dict, List, Optional, Set
 
-from muster.batch.system import CLUSTER_FILE, Allocation, BatchSystem, JobState, OwnJob, QueueCounts
+from muster.batch.system import CLUSTER_FILE, Allocation, BatchSystem, JobState, OwnJob, Runners
 from muster.errors import Failure, ProgramFailure
 from muster.files import read_text, write_file
 from muster.private_folder import user_name
 from muster.programs import capture, query
 from muster.run import Run
+from muster.sweep import TURN_SECONDS, RunnerPlan, to_ranges
 
 MANAGED_CONFIG = Path("/etc/condor/config.d/50-muster")
 # The VM agent lists the workers that can be launched here.
 WORKER_SIZES = Path("/run/muster-worker-sizes")
 # A larger sweep enters the queue gradually, because a schedd limits the jobs of one submission.
-MAX_IDLE_TASKS = 1000
+MAX_IDLE_RUNNERS = 1000
 ATTACH_TIMEOUT_SECONDS = 30
 
 # A hold that HTCondor has imposed, as at a limit. Nobody would release such a job, so it counts as failed.
@@ -36,6 +37,7 @@ TERMINATED, ABORTED, HELD, RELEASED = "005", "009", "012", "013"
 
 class HTCondor(BatchSystem):
     name = "htcondor"
+    has_queue_on_workers = False
 
     def is_managed(self) -> bool:
         return MANAGED_CONFIG.exists()
@@ -112,29 +114,57 @@ class HTCondor(BatchSystem):
         names = [name for name in os.environ if name.isidentifier() and name not in ("PWD", "OLDPWD")]
         write_file(run.secrets / "login", "".join(f"export {name}={shlex.quote(os.environ[name])}\n" for name in names))
         lines = self._describe(run.name, options) + [
-            "arguments = program/shell/start.sh " + ("task $(task)" if run.is_sweep else "job"),
+            "arguments = program/shell/start.sh " + ("runner $(ProcId)" if run.is_sweep else "job"),
             "log = events",
             "initialdir = " + str(run.folder).replace("$", "$(DOLLAR)"),
             f"periodic_remove = ({PERMANENT_HOLD}) || ($(run_once:false) && JobStatus == 1 && NumJobStarts > 0)",
         ]
-        if run.settings.task_count > MAX_IDLE_TASKS:
-            lines.append(f"max_idle = {MAX_IDLE_TASKS}")
-        if run.is_sweep:
-            run.write("indexes", "\n".join(str(task.number) for task in run.tasks()))
-        run.write("job.sub", "\n".join([*lines, "queue task from indexes" if run.is_sweep else "queue"]))
+        if not run.is_sweep:
+            return self._condor_submit(run, [*lines, "queue"], on_warning)
+        lines += self._plan_runners(run, options)
+        queue = f"queue {run.settings.task_count}"
+        if run.settings.task_count <= MAX_IDLE_RUNNERS:
+            try:
+                return self._condor_submit(run, [*lines, queue], on_warning)
+            except ProgramFailure as failure:
+                if "MAX_JOBS_" not in failure.output:
+                    raise
+        return self._condor_submit(run, [*lines, f"max_idle = {MAX_IDLE_RUNNERS}", queue], on_warning)
+
+    def _plan_runners(self, run: Run, options: List[str]) -> List[str]:
+        """Saves the plan, and returns its lines of the submit file."""
+        given = {name: value for name, _, value in (option.partition(" = ") for option in options)}
+        plan = RunnerPlan(
+            runner_count=run.settings.task_count,
+            turn_seconds=TURN_SECONDS,
+            task_seconds=int(given.get("allowed_job_duration", 0)),
+            limits_memory="request_memory" in given,
+            has_demand=self.is_managed(),
+        ).with_extra_time()
+        plan.save(run)
+        commands = {
+            "allowed_job_duration": plan.task_seconds + plan.extra_seconds,
+            "max_materialize": run.settings.task_limit,
+            "+MusterDemand": int(plan.has_demand),
+        }
+        return [f"{name} = {value}" for name, value in commands.items() if value]
+
+    def _condor_submit(self, run: Run, lines: List[str], on_warning: Callable[[str], None]) -> str:
+        run.write("job.sub", "\n".join(lines))
         output = capture(["condor_submit", "-terse", "job.sub"], cwd=run.folder, on_errors=on_warning)
         match = re.search(r"(?m)^(\d+)\.\d+ - ", output)
         if match is None:
             raise ProgramFailure(output or "condor_submit printed no job ID")
         return match[1]
 
-    def _list_tasks(self, run: Run) -> List[JobState]:
+    def _list_processes(self, run: Run) -> Dict[int, JobState]:
         node = 'splitSlotName(RemoteHost ?: "-")[1]'
-        rows = _list_jobs(["-constraint", _owned_by(run)], "JobStatus", PERMANENT_HOLD, node, "LastRejMatchReason")
-        if any(row[1] == "true" for row in rows):
+        columns = ["ProcId", "JobStatus", PERMANENT_HOLD, node, "LastRejMatchReason"]
+        rows = _list_jobs(["-constraint", _owned_by(run)], *columns)
+        if any(row[2] == "true" for row in rows):
             # periodic_remove takes up to a minute.
             query(["condor_rm", "-constraint", f"{_owned_by(run)} && {PERMANENT_HOLD}"])
-        return [self._state_of(*row) for row in rows]
+        return {int(row[0]): self._state_of(*row[1:]) for row in rows}
 
     def _state_of(self, status: str, is_failed: str, node: str, rejection: str) -> JobState:
         state = "COMPLETING" if is_failed == "true" else STATES.get(status, "RUNNING")
@@ -147,30 +177,43 @@ class HTCondor(BatchSystem):
         return JobState(state, reason=rejection if re.search("concurrency|quota", rejection) else "Resources")
 
     def job_state(self, run: Run) -> JobState:
-        for task in self._list_tasks(run):
-            return task
+        for state in self._list_processes(run).values():
+            return state
         return _read_ends(run).get(0, JobState("UNKNOWN"))._replace(node=run.read("started"))
 
-    def count_tasks(self, run: Run) -> QueueCounts:
-        # The tasks that are not in the queue yet are counted first, so that none is missed when it enters.
-        unqueued = 0
-        if re.search("(?m)^max_(idle|materialize)", run.read("job.sub")):
-            count = f"JobMaterializePaused =?= 3 ? 0 : {run.settings.task_count} - (JobMaterializeNextProcId ?: 0)"
-            unqueued = sum(int(row[0]) for row in _list_jobs(["-factory", "-constraint", _owned_by(run)], count))
+    def list_runners(self, run: Run) -> Runners:
+        # Those that are not in the queue yet are listed first, so that none is missed when it enters.
+        unqueued: Set[int] = set()
+        if _has_factory(run):
+            count = run.settings.task_count
+            first = f"JobMaterializePaused =?= 3 ? {count} : (JobMaterializeNextProcId ?: 0)"
+            for row in _list_jobs(["-factory", "-constraint", _owned_by(run)], first):
+                unqueued.update(range(int(row[0]), count))
         if run.has("setup-failed"):
             query(["condor_rm", *([run.job] if unqueued else ["-constraint", _owned_by(run) + " && JobStatus == 1"])])
-        tasks = self._list_tasks(run)
-        if not tasks and not unqueued:
+        states = self._list_processes(run)
+        if not states and not unqueued:
             reasons = (end.reason for end in _read_ends(run).values() if end.reason.startswith("HTCondor: "))
-            return QueueCounts(0, 0, next(reasons, ""))
-        pending = [task for task in tasks if task.state == "PENDING"]
-        leaving = sum(task.state == "COMPLETING" for task in tasks)
-        # Tasks that are leaving the queue keep the sweep from ending, but most of them may never have run.
-        running = len(tasks) - len(pending) - leaving or min(leaving, 1)
-        return QueueCounts(unqueued + len(pending), running, pending[0].reason if pending else "")
+            return Runners(set(), set(), next(reasons, ""))
+        pending = {number: state.reason for number, state in states.items() if state.state == "PENDING"}
+        running = set(states).difference(pending)
+        return Runners(unqueued.union(pending) - running, running, next(iter(pending.values()), ""))
 
-    def logged_state(self, run: Run, task: Optional[int] = None) -> str:
-        end = None if task is None else _read_ends(run).get(run.read("indexes").split().index(str(task)))
+    def cancel_runners(self, run: Run, runners: Set[int], has_ended: bool = False) -> None:
+        if has_ended:
+            query(["condor_rm", run.job])
+            return
+        if _has_factory(run):
+            # It would replace each runner that is removed.
+            query(["condor_qedit", run.job, "JobMaterializeLimit", "0"])
+        ranges = " || ".join(f"(ProcId >= {first} && ProcId <= {last})" for first, last in to_ranges(runners))
+        query(["condor_rm", "-constraint", f"{_owned_by(run)} && ({ranges})"])
+
+    def set_demand(self, run: Run, runner_count: int) -> None:
+        capture(["condor_qedit", run.job, "MusterDemand", str(runner_count)])
+
+    def logged_state(self, run: Run, runner: Optional[int] = None) -> str:
+        end = None if runner is None else _read_ends(run).get(runner)
         return "" if end is None or end.state == "COMPLETED" else end.state
 
     def own_jobs(self, run: Run) -> List[OwnJob]:
@@ -205,19 +248,22 @@ class HTCondor(BatchSystem):
     def allocation(self) -> Allocation:
         paths = [os.environ.get(name, os.devnull) for name in ("_CONDOR_JOB_AD", "_CONDOR_MACHINE_AD")]
         numbers = dict(re.findall(r"(?m)^(\w+) = (\d+)$", "\n".join(read_text(Path(path)) for path in paths)))
-        task = os.environ.get("MUSTER_INDEX")
         return Allocation(
             job=numbers.get("ClusterId", ""),
-            task=int(task) if task else None,
-            attempt=int(numbers.get("NumShadowStarts", 1)) - 1,
+            runner=int(os.environ.get("MUSTER_RUNNER") or 0),
             node=os.uname().nodename,
             node_count=1,
             cpus=int(numbers.get("Cpus", 0)),
             memory_mib=int(numbers.get("Memory", 0)),
         )
 
-    def cancel_pending_tasks(self) -> None:
-        """A worker has no access to the queue, so `count_tasks` does this."""
+    def cancel_pending_runners(self) -> None:
+        """A worker has no access to the queue, so `list_runners` does this."""
+
+    def private_folders(self) -> List[Path]:
+        scratch = os.environ.get("_CONDOR_SCRATCH_DIR")
+        mounted = [folder for folder in (Path("/tmp"), Path("/var/tmp")) if self.is_temporary(folder)]
+        return [Path(scratch), *mounted] if scratch else []
 
     def is_temporary(self, folder: Path) -> bool:
         with suppress(KeyError, OSError):
@@ -237,6 +283,10 @@ def _list_jobs(selection: List[str], *columns: str) -> List[List[str]]:
     lines = capture(["condor_q", *selection, "-autoformat:t", *columns]).split("\n")
     rows = (line.split("\t", len(columns) - 1) for line in lines if line)
     return [row for row in rows if len(row) == len(columns)]
+
+
+def _has_factory(run: Run) -> bool:
+    return re.search("(?m)^max_(idle|materialize)", run.read("job.sub")) is not None
 
 
 def _owned_by(run: Run) -> str:

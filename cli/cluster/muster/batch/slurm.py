@@ -2,19 +2,25 @@
 
 import os
 import re
+from contextlib import suppress
 from pathlib import Path
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Dict, List, Optional, Set, Tuple
 
-from muster.batch.system import CLUSTER_FILE, FINAL_STATES, Allocation, BatchSystem, JobState, OwnJob, QueueCounts
+from muster.batch.system import CLUSTER_FILE, FINAL_STATES, Allocation, BatchSystem, JobState, OwnJob, Runners
 from muster.encoding import Json
 from muster.errors import ProgramFailure
 from muster.files import read_tail, read_text
 from muster.private_folder import user_name
 from muster.programs import HOST, Variables, capture, query
 from muster.run import Run
+from muster.sweep import TURN_SECONDS, RunnerPlan, to_ranges
 
-# The autoscaler keeps a worker longer after a job with this comment.
-COMMENT = "--comment=muster-run"
+# The autoscaler keeps a worker longer after a job with this comment. A sweep adds a colon and its demand.
+COMMENT = "muster-run"
+# The turn of a runner that may have to requeue itself, after which Slurm lets it wait for two minutes.
+LONG_TURN_SECONDS = 300
+# With these options, a task depends on when its job ends, so it gets a job of its own.
+TIMING_OPTIONS = ("--signal=", "--time-min=", "--deadline=")
 SETUP_STEP = "muster-setup"
 # A job's name may have line breaks. It is cut to this length, which is too short to pass for another job.
 NAME_WIDTH = 24
@@ -28,6 +34,7 @@ LOGGED_STATES = [
 
 class Slurm(BatchSystem):
     name = "slurm"
+    has_queue_on_workers = True
 
     def is_managed(self) -> bool:
         return "ClusterName=muster" in _read_config().splitlines()
@@ -53,7 +60,6 @@ class Slurm(BatchSystem):
             "partitions": distinct("sinfo", "--noheader", "--format=%R"),
             "accounts": distinct(*associations, "format=account"),
             "qos": distinct(*associations, "format=qos"),
-            "array-size": _find_setting("MaxArraySize", query(["scontrol", "show", "config"])),
         }
 
     def list_queue(self) -> List[List[str]]:
@@ -63,19 +69,52 @@ class Slurm(BatchSystem):
 
     def warm_up(self, name: str, options: List[str]) -> None:
         empty_job = ["--time=1", "--deadline=now+1hour", "--chdir=/", "--output=/dev/null", "--wrap=true"]
-        capture(["sbatch", *options, "--job-name=" + name, COMMENT, *empty_job])
+        capture(["sbatch", *options, "--job-name=" + name, "--comment=" + COMMENT, *empty_job])
 
     def end_warm_up(self, name: str) -> None:
         capture(["scancel", "--user=" + user_name(), "--name=" + name])
 
     def submit(self, run: Run, options: List[str], on_warning: Callable[[str], None]) -> str:
         if run.is_sweep:
-            logs = ["--output=logs/%a", "--error=logs/%a", "--open-mode=truncate"]
-        else:
-            logs = ["--output=stdout", "--error=stderr", "--open-mode=append"]
-        comment = [COMMENT] if self.is_managed() else []
-        script = run.command_for("task" if run.is_sweep else "job", with_profile=True)[1:]
-        command = ["sbatch", "--parsable", *comment, *options, f"--chdir={run.folder}", *logs, *script]
+            return self._submit_runners(run, options, on_warning)
+        comment = ["--comment=" + COMMENT] if self.is_managed() else []
+        logs = ["--output=stdout", "--error=stderr", "--open-mode=append"]
+        return self._sbatch(run, "job", [*comment, *options, *logs], on_warning)
+
+    def _submit_runners(self, run: Run, options: List[str], on_warning: Callable[[str], None]) -> str:
+        """Submits one runner for each task, or as many as the site accepts."""
+        settings = run.settings
+        given = {name: value for name, _, value in (option.partition("=") for option in options)}
+        is_packed = not settings.needs_own_job and not any(option.startswith(TIMING_OPTIONS) for option in options)
+        plain = RunnerPlan(
+            runner_count=settings.task_count,
+            turn_seconds=TURN_SECONDS if is_packed else 0,
+            task_seconds=_parse_time_limit(given.get("--time", "")),
+            limits_memory="--mem" in given or "--mem-per-cpu" in given,
+            has_demand=self.is_managed() and "--comment" not in given,
+        )
+        time_limits = _list_time_limits() if plain.task_seconds else []
+        while True:
+            plan = plain.with_extra_time()
+            # Slurm would accept a job that is too long, and never start it.
+            if any(0 <= limit - plan.task_seconds < plan.extra_seconds for limit in time_limits):
+                plan = plain
+            plan.save(run)
+            try:
+                return self._sbatch(run, "runner", _runner_options(plan, options, settings.task_limit), on_warning)
+            except ProgramFailure as failure:
+                fewer = _count_after_rejection(plan.runner_count, failure.output)
+                if fewer:
+                    plain = plain._replace(runner_count=fewer, turn_seconds=LONG_TURN_SECONDS if is_packed else 0)
+                # A site's own filter may limit the time. But after a timeout, the job may have been accepted.
+                elif plan.extra_seconds and "timed out" not in failure.output:
+                    time_limits = [plan.task_seconds]
+                else:
+                    raise
+
+    def _sbatch(self, run: Run, mode: str, options: List[str], on_warning: Callable[[str], None]) -> str:
+        script = run.command_for(mode, with_profile=True)[1:]
+        command = ["sbatch", "--parsable", *options, f"--chdir={run.folder}", *script]
         output = capture(command, cwd=run.folder, on_errors=on_warning)
         job, cluster = parse_submission(output)
         if not job:
@@ -94,25 +133,45 @@ class Slurm(BatchSystem):
                 return JobState(state.split()[0], node)
         return JobState("UNKNOWN")
 
-    def count_tasks(self, run: Run) -> QueueCounts:
-        pending, running, pending_reason = 0, 0, ""
+    def list_runners(self, run: Run) -> Runners:
+        runners = Runners(set(), set(), "")
         for state, indexes, reason, folder in _list_job(run, "%T|%K|%r|%Z"):
             if os.path.basename(folder) != run.name or state in FINAL_STATES:
                 continue
             if state == "PENDING":
-                pending += _count_indexes(indexes)
-                pending_reason = reason
+                runners.pending.update(_parse_indexes(indexes))
+                runners = runners._replace(reason=self._final_reason(reason))
             else:
-                running += 1
-        return QueueCounts(pending, running, self._final_reason(pending_reason))
+                runners.running.update(_parse_indexes(indexes))
+        return runners
+
+    def cancel_runners(self, run: Run, runners: Set[int], has_ended: bool = False) -> None:
+        # The first runner may start before the login node has recorded the ID.
+        if not runners or not run.job:
+            return
+        with suppress(ProgramFailure):
+            pending, running, _ = self.list_runners(run)
+            # One without a log is being launched, and Slurm drains a worker on which a launch fails.
+            launched = {number for number in running & runners if run.has(f"runners/{number}")}
+            ranges = ",".join(f"{first}-{last}" for first, last in to_ranges(runners & pending | launched))
+            if ranges:
+                capture(["scancel", f"{run.job}_[{ranges}]"], _variables_for(run), timeout=20)
+
+    def set_demand(self, run: Run, runner_count: int) -> None:
+        try:
+            capture(["scontrol", "update", "JobId=" + run.job, f"Comment={COMMENT}:{runner_count}"])
+        except ProgramFailure as failure:
+            # Slurm updates the other runners all the same.
+            if "already finished" not in failure.output:
+                raise
 
     def _final_reason(self, reason: str) -> str:
         """A cluster of Muster's gives these reasons until it has launched the workers. Elsewhere, they are final."""
         is_final = reason in ("PartitionConfig", "PartitionNodeLimit") and not self.is_managed()
         return "BadConstraints" if is_final else reason
 
-    def logged_state(self, run: Run, task: Optional[int] = None) -> str:
-        log = read_tail(run.folder / ("stderr" if task is None else f"logs/{task}"), 4000)
+    def logged_state(self, run: Run, runner: Optional[int] = None) -> str:
+        log = read_tail(run.folder / ("stderr" if runner is None else f"runners/{runner}"), 4000)
         errors = "\n".join(line for line in log.splitlines() if "slurmstepd" in line or "error:" in line)
         return next((state for pattern, state in LOGGED_STATES if re.search(pattern, errors)), "")
 
@@ -154,16 +213,40 @@ class Slurm(BatchSystem):
         node_count, cpus = _number("JOB_NUM_NODES") or 1, _number("CPUS_ON_NODE")
         return Allocation(
             job=os.environ.get("SLURM_ARRAY_JOB_ID") or os.environ.get("SLURM_JOB_ID", ""),
-            task=_number("ARRAY_TASK_ID") if "SLURM_ARRAY_TASK_ID" in os.environ else None,
-            attempt=_number("RESTART_COUNT"),
+            runner=_number("ARRAY_TASK_ID"),
             node=os.environ.get("SLURMD_NODENAME", HOST),
             node_count=node_count,
             cpus=cpus * node_count,
             memory_mib=_number("MEM_PER_NODE") or _number("MEM_PER_CPU") * cpus,
         )
 
-    def cancel_pending_tasks(self) -> None:
+    def cancel_pending_runners(self) -> None:
         query(["scancel", "--state=PENDING", self.allocation().job])
+
+    def _runner_id(self) -> str:
+        """The SLURM_JOB_ID of the last runner would stand for the whole array."""
+        allocation = self.allocation()
+        return f"{allocation.job}_{allocation.runner}"
+
+    def requeue_runner(self) -> bool:
+        try:
+            capture(["scontrol", "requeue", self._runner_id()])
+            return True
+        except ProgramFailure:
+            return False
+
+    def seconds_left(self) -> float:
+        env = {name: value for name, value in os.environ.items() if not name.startswith("SQUEUE_")}
+        left = query(["squeue", "--noheader", "--format=%L", "--jobs=" + self._runner_id()], env).strip()
+        # INVALID means that the limit has passed.
+        return _parse_duration(left) if re.fullmatch(r"[\d:-]+|INVALID", left) else float("inf")
+
+    def private_folders(self) -> List[Path]:
+        """The plugin for a private /tmp mounts folders from BASE/JOB/.JOB."""
+        mounts = (line.split(" ") for line in read_text(Path("/proc/self/mountinfo")).splitlines())
+        sources = {fields[4]: fields[3] + "/" for fields in mounts}
+        own = "/{0}/.{0}/".format(_number("JOB_ID"))
+        return [Path(point) for point in ("/tmp", "/var/tmp") if own in sources.get(point, "")]
 
     def on_each_node(self, command: List[str]) -> List[str]:
         count = self.allocation().node_count
@@ -174,14 +257,23 @@ class Slurm(BatchSystem):
         # Many batch scripts change to the folder that they were submitted from.
         return {"SLURM_SUBMIT_DIR": str(folder), "SLURM_EXPORT_ENV": "ALL", **limit_threads()}
 
-    def expand_log_name(self, pattern: str) -> str:
+    def sweep_variables(self, numbers: List[int]) -> Variables:
+        steps = {after - before for before, after in zip(numbers, numbers[1:])}
+        step = steps.pop() if len(steps) == 1 else 1
+        values = {"COUNT": len(numbers), "MIN": min(numbers), "MAX": max(numbers), "STEP": step}
+        return {"SLURM_ARRAY_TASK_" + name: str(value) for name, value in values.items()}
+
+    def task_variables(self, number: int) -> Variables:
+        return {"SLURM_ARRAY_TASK_ID": str(number)}
+
+    def expand_log_name(self, pattern: str, task: int) -> str:
         """See "Filename pattern" in sbatch(1)."""
         allocation = self.allocation()
         fields = {
             "%": "%",
             "A": allocation.job,
-            "a": allocation.task,
-            "b": (allocation.task or 0) % 10,
+            "a": task,
+            "b": task % 10,
             "J": _number("JOB_ID"),
             "j": _number("JOB_ID"),
             "N": allocation.node,
@@ -254,10 +346,55 @@ def _accounting(run: Run, jobs: List[str], columns: str, *options: str) -> List[
     return _split_rows(query([*command, *cluster, *options], timeout=10), columns.count(","))
 
 
-def _count_indexes(text: str) -> int:
-    """Counts the tasks in a list such as 1,5-99:2%10."""
+def _runner_options(plan: RunnerPlan, options: List[str], task_limit: int) -> List[str]:
+    # Not every site requeues the jobs of a lost worker by default.
+    added = [] if "--no-requeue" in options else ["--requeue"]
+    if plan.has_demand:
+        added.append(f"--comment={COMMENT}:1")
+    if plan.extra_seconds:
+        added.append(f"--time={(plan.task_seconds + plan.extra_seconds) // 60}")
+    array = f"--array=0-{plan.runner_count - 1}" + (f"%{task_limit}" if task_limit else "")
+    return [*options, *added, array, "--output=runners/%a", "--error=runners/%a", "--open-mode=truncate"]
+
+
+def _count_after_rejection(count: int, message: str) -> int:
+    """Returns how many runners to try next, or 0 if fewer would not help."""
+    if "Invalid job array" in message:
+        config = query(["scontrol", "show", "config"])
+        sizes = re.findall(r"(?:MaxArraySize|max_array_tasks)\s*=\s*(\d+)", config)
+        return min((int(size) for size in sizes if int(size) < count), default=count * 3 // 4)
+    # What is left of these limits depends on the jobs of other users too.
+    return count * 3 // 4 if re.search("(Max|Grp)Submit", message) else 0
+
+
+def _list_time_limits() -> List[int]:
+    """Lists the seconds of every limit that might apply to a job of this user."""
+    show = ["sacctmgr", "--noheader", "--parsable2", "show"]
+    commands = [
+        ["sinfo", "--noheader", "--all", "--format=%l"],
+        [*show, "qos", "format=MaxWall"],
+        [*show, "associations", "user=" + user_name(), "format=MaxWall"],
+    ]
+    return [_parse_time_limit(text) for command in commands for text in query(command, timeout=5).split()]
+
+
+def _parse_time_limit(text: str) -> int:
+    """Converts the formats of --time in sbatch(1) to seconds, rounded up to whole minutes. 0 means no limit."""
+    match = re.fullmatch(r"(?:(\d+)-)?(\d+(?::\d+){0,2})", text)
+    if match is None:
+        return 0
+    parts = [int(part) for part in match[2].split(":")]
+    units = [3600, 60, 1] if match[1] or len(parts) == 3 else [60, 1]
+    seconds = 86400 * int(match[1] or 0) + sum(part * unit for part, unit in zip(parts, units))
+    return (seconds + 59) // 60 * 60
+
+
+def _parse_indexes(text: str) -> Set[int]:
+    """Parses a list such as 1,5-99:2%10."""
     ranges = re.findall(r"(\d+)(?:-(\d+)(?::(\d+))?)?", text.partition("%")[0])
-    return sum(len(range(int(first), int(last or first) + 1, int(step or 1))) for first, last, step in ranges)
+    return {
+        index for first, last, step in ranges for index in range(int(first), int(last or first) + 1, int(step or 1))
+    }
 
 
 def _parse_duration(text: str) -> float:

@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 from pathlib import Path
-from typing import Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from muster.encoding import Json
 from muster.programs import Variables
@@ -31,9 +31,11 @@ class JobState(NamedTuple):
     reason: str = ""
 
 
-class QueueCounts(NamedTuple):
-    pending: int
-    running: int
+class Runners(NamedTuple):
+    """The runners of a sweep that have not left the queue, by number."""
+
+    pending: Set[int]
+    running: Set[int]
     reason: str
 
 
@@ -50,8 +52,7 @@ class Allocation(NamedTuple):
     """The job that this process belongs to. On a login node, `job` is empty."""
 
     job: str
-    task: Optional[int]
-    attempt: int
+    runner: int
     node: str
     node_count: int
     cpus: int
@@ -60,6 +61,7 @@ class Allocation(NamedTuple):
 
 class BatchSystem(ABC):
     name: str
+    has_queue_on_workers: bool
 
     # The cluster
 
@@ -98,19 +100,30 @@ class BatchSystem(ABC):
 
     @abstractmethod
     def submit(self, run: Run, options: List[str], on_warning: Callable[[str], None]) -> str:
-        """Returns the job's ID."""
+        """Returns the job's ID. For a sweep, it first saves a RunnerPlan."""
 
     @abstractmethod
     def job_state(self, run: Run) -> JobState:
         """The state is UNKNOWN if there is no record of the job."""
 
     @abstractmethod
-    def count_tasks(self, run: Run) -> QueueCounts:
-        """Counts the tasks of a sweep that are still in the queue."""
+    def list_runners(self, run: Run) -> Runners:
+        """Lists those of a sweep."""
 
     @abstractmethod
-    def logged_state(self, run: Run, task: Optional[int] = None) -> str:
-        """Returns why the batch system ended a job or a task, if a log says so."""
+    def cancel_runners(self, run: Run, runners: Set[int], has_ended: bool = False) -> None:
+        """Cancels runners that have no task, and will get none. It never fails, because they would exit anyway.
+
+        `has_ended` says that the sweep's other runners have no task left either.
+        """
+
+    @abstractmethod
+    def set_demand(self, run: Run, runner_count: int) -> None:
+        """Sets the number of a sweep's runners for which the autoscaler launches workers."""
+
+    @abstractmethod
+    def logged_state(self, run: Run, runner: Optional[int] = None) -> str:
+        """Returns why the batch system ended a job or a runner, if a log says so."""
 
     def step_usage(self, run: Run) -> Optional[Tuple[float, float]]:
         """Returns the CPU seconds and peak KiB of what a job started through the batch system, if that was recorded."""
@@ -143,8 +156,20 @@ class BatchSystem(ABC):
         """Describes the current job."""
 
     @abstractmethod
-    def cancel_pending_tasks(self) -> None:
-        """Keeps the current sweep's other tasks from starting."""
+    def cancel_pending_runners(self) -> None:
+        """Keeps the current sweep's other runners from starting."""
+
+    def requeue_runner(self) -> bool:
+        """Returns the current runner to the queue, which terminates it. Returns whether that was possible."""
+        return False
+
+    def seconds_left(self) -> float:
+        """Returns the time until the current runner's limit, which is infinite if it is unknown."""
+        return float("inf")
+
+    @abstractmethod
+    def private_folders(self) -> List[Path]:
+        """Lists the temporary folders that are known to be this job's alone."""
 
     def is_temporary(self, folder: Path) -> bool:
         """Whether a folder is known to be deleted with this job."""
@@ -157,5 +182,12 @@ class BatchSystem(ABC):
         """Returns the variables for a command that starts in a folder."""
         return {}
 
-    def expand_log_name(self, pattern: str) -> str:
+    def sweep_variables(self, numbers: List[int]) -> Variables:
+        """Returns the variables that describe a job array with these tasks."""
+        return {}
+
+    def task_variables(self, number: int) -> Variables:
+        return {}
+
+    def expand_log_name(self, pattern: str, task: int) -> str:
         return pattern

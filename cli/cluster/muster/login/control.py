@@ -4,17 +4,23 @@ import os
 import time
 from base64 import b64decode
 from contextlib import suppress
+from typing import List
 
 from muster.batch.detect import batch_of, detect_batch
 from muster.errors import Failure, ProgramFailure
 from muster.files import read_text
+from muster.login.demand import Sample, estimate_runners
+from muster.login.follow import QuerySchedule
 from muster.login.site import Request
 from muster.login.status import find_children, is_final, read_status
 from muster.programs import replace_process
 from muster.run import Run
+from muster.sweep import read_runner_plan
 
 # How far input may be ahead of the job that reads it.
 INPUT_BUFFER_BYTES = 2**24
+# More than enough for the window of `estimate_runners`.
+MAX_SAMPLES = 100
 
 
 def append_input(request: Request, name: str, offset: int, data: str) -> bool:
@@ -89,8 +95,23 @@ def attach(run: Run) -> int:
 
 
 def watch(run: Run) -> int:
-    """Polls a run's status until its job has ended, which deletes its secrets."""
+    """Polls a run's status until its job has ended, which deletes its secrets, and cancels runners that are left over.
+
+    It also raises a sweep's demand. No task depends on this process: the autoscaler ignores the demand of an old job.
+    """
+    schedule = QuerySchedule(run)
+    has_demand = run.is_sweep and read_runner_plan(run).has_demand
+    samples: List[Sample] = []
+    demand = 1
     while run.secrets.exists():
-        time.sleep(5 if run.settings.is_managed else 60)
-        read_status(run)
+        time.sleep(3)
+        tasks = read_status(run).get("tasks") if schedule.is_due() else None
+        if tasks and has_demand:
+            sample = Sample(time.monotonic(), tasks["done"] + tasks["failed"], tasks["running"])
+            samples = [*samples[-MAX_SAMPLES:], sample]
+            estimate = estimate_runners(samples, tasks["total"])
+            if estimate > demand:
+                with suppress(ProgramFailure):
+                    batch_of(run).set_demand(run, estimate)
+                    demand = estimate
     return 0

@@ -14,7 +14,17 @@ from muster.run import Run
 
 CHUNK_BYTES = 196608
 # When one of these appears, the status has probably changed.
-MILESTONES = {"started", "exit", "end", "setup-failed", "canceled", "session-ready", "notebook", "children"}
+MILESTONES = {
+    "started",
+    "exit",
+    "end",
+    "setup-failed",
+    "canceled",
+    "session-ready",
+    "notebook",
+    "children",
+    "all-claimed",
+}
 
 
 class QuerySchedule:
@@ -31,9 +41,9 @@ class QuerySchedule:
 
     def is_due(self) -> bool:
         run, now = self._run, time.monotonic()
-        if run.is_sweep and now >= self._count_at:
-            self._count_at = now + 3
+        if "all-claimed" in self._milestones and now >= self._count_at:
             self._have_tasks_ended = len(run.task_codes()) >= run.settings.task_count
+            self._count_at = now + min(3, 0.2 + 50 * (time.monotonic() - now))
         try:
             milestones = sorted(MILESTONES.intersection(os.listdir(run.folder))) + ["tasks"] * self._have_tasks_ended
         except FileNotFoundError:

@@ -137,7 +137,7 @@ def release(request: Request, name: str, carried: List[str]) -> Json:
             sources = {**changes.sources, **changes.withheld}
             save_state(run, {path: sources[path] for path in carried if path in sources}, list(changes.withheld))
             delete_workspace(run)
-    for leftover in ("results", "tasks", "staging", "attempts", "collected", "manifest", "runtime", "notebook"):
+    for leftover in ("results", "tasks", "staging", "collected", "manifest", "runtime", "notebook"):
         with suppress(OSError):
             remove(run.folder / leftover)
     run.write("fetched")

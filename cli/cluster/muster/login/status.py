@@ -9,6 +9,7 @@ from muster.encoding import Json
 from muster.errors import ProgramFailure
 from muster.files import is_below, list_folder, read_json, remove, revalidate, write_json
 from muster.run import Run
+from muster.sweep import claimed_tasks, find_owners, started_runners
 
 
 def is_final(status: Json) -> bool:
@@ -84,14 +85,24 @@ def _job_status(run: Run) -> Json:
 
 
 def _sweep_status(run: Run) -> Json:
-    pending, running, reason = batch_of(run).count_tasks(run)
-    codes = list(run.task_codes().values())
-    total, done = run.settings.task_count, codes.count(0)
-    # A task that was killed has no exit code.
-    failed = max(len(codes) - done, total - pending - running - done)
-    tasks = {"done": done, "failed": failed, "running": running, "total": total}
+    batch, total = batch_of(run), run.settings.task_count
+    # The queue is read before the files, so that a runner that has left it has written all of them.
+    pending, running, reason = batch.list_runners(run)
+    claimed = claimed_tasks(run)
+    codes = run.task_codes()
+    claimed.update(codes)
+    queued, working = pending | running, running & started_runners(run)
+    # A task whose runner was killed has no exit code.
+    owners = queued.intersection(find_owners(run, claimed.difference(codes)).values())
+    unfinished = len(owners) + (total - len(claimed) if queued else 0)
+    surplus = queued - owners - working if len(claimed) == total else set()
+    if surplus:
+        batch.cancel_runners(run, surplus, has_ended=not unfinished)
+    done = list(codes.values()).count(0)
+    failed = total - done - unfinished
+    tasks = {"done": done, "failed": failed, "running": min(len(working), unfinished), "total": total}
     status = {"node": "", "reason": reason, "tasks": tasks}
-    if running or pending:
+    if unfinished:
         return {**status, "state": "RUNNING" if running else "PENDING"}
     if not failed:
         return {**status, "state": "COMPLETED", "code": 0}

@@ -94,7 +94,7 @@ def _create_run(request: Request, run: Run, files: Dict[str, str], continues: st
     for path, text in {"setup": "", "stdout": "", "stderr": "", "attached": "", **files}.items():
         write_file(run.folder / path, text)
     if run.is_sweep:
-        for folder in ("logs", "tasks", "attempts", "ended", "staging"):
+        for folder in ("logs", "tasks", "runners", "attempts", "claims", "ended", "staging"):
             (run.folder / folder).mkdir(exist_ok=True)
     if continues:
         # The results of repeated tasks go where they would have gone in that run.
@@ -123,8 +123,8 @@ def _enqueue(request: Request, run: Run, options: List[str]) -> Json:
     except OSError:
         batch.cancel(run, [job])
         raise
-    # A job that is killed, or never starts, cannot delete its secrets. On HTCondor, a task cannot stop its sweep.
-    if run.settings.has_secrets or (run.is_sweep and batch.name == "htcondor"):
+    # A job that is killed, or never starts, cannot delete its secrets.
+    if run.settings.has_secrets or run.is_sweep:
         null = subprocess.DEVNULL
         subprocess.Popen(run.command_for("watch"), stdin=null, stdout=null, stderr=null, start_new_session=True)
     return {"outcome": "submitted", "job": job}

@@ -10,6 +10,7 @@ from muster.files import list_folder, read_json, read_tail, read_text
 from muster.login.site import Request
 from muster.login.status import recorded_children
 from muster.run import Run
+from muster.sweep import claimed_tasks, find_owners
 
 LOG_BYTES = 2000
 # Only this many failed tasks are shown with their reason.
@@ -26,7 +27,13 @@ def summarize(request: Request, name: str) -> Json:
         with suppress(ProgramFailure):
             failed_children = batch.find_failed(run, recorded_children(run))
     first = next((task for task in failed_tasks if task["state"] != "NOT_STARTED"), None)
-    logs = [f"logs/{first['index']}"] if first else ["stdout", "stderr"] if has_failed else []
+    logs = ["stdout", "stderr"] if has_failed else []
+    if first:
+        # If its runner has died, only that one's log has the reason.
+        runners = find_owners(run, [first["index"]] if first["code"] is None else []).values()
+        logs = [f"logs/{first['index']}", *(f"runners/{runner}" for runner in runners)]
+    elif failed_tasks:
+        logs = [f"runners/{log.name}" for log in list_folder(run.folder / "runners") if log.stat().st_size][:1]
     return {
         "usage": _read_usage(run),
         "failed": failed_tasks,
@@ -57,10 +64,14 @@ def _read_usage(run: Run) -> Optional[Json]:
 def _list_failed_tasks(run: Run) -> List[Json]:
     codes = run.task_codes()
     failed = [task for task in run.tasks() if codes.get(task.number) != 0]
-    logs = {path.name for path in list_folder(run.folder / "logs")}
-    states = {task.number: "FAILED" for task in failed if str(task.number) in logs}
-    for number in list(states)[:MAX_EXPLAINED_TASKS]:
-        states[number] = batch_of(run).logged_state(run, number) or "FAILED"
+    claimed = claimed_tasks(run)
+    states = {task.number: "FAILED" for task in failed if task.number in claimed}
+    killed = [number for number in states if number not in codes][:MAX_EXPLAINED_TASKS]
+    for number, runner in find_owners(run, killed).items():
+        states[number] = batch_of(run).logged_state(run, runner) or "FAILED"
+    for path in list_folder(run.folder / "limits"):
+        if path.name.isdigit():
+            states[int(path.name)] = read_text(path).strip()
     return [
         {"index": number, "name": name, "state": states.get(number, "NOT_STARTED"), "code": codes.get(number)}
         for number, name, _ in failed

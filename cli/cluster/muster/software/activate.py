@@ -1,4 +1,4 @@
-"""Gives a job its software. Every task of a sweep runs this, so installers are imported only when they are needed."""
+"""Gives a job its software. Every job runs this, so installers are imported only when they are needed."""
 
 import os
 import re

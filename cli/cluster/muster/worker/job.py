@@ -78,11 +78,11 @@ def build_command(run: Run, prepared: Prepared, argv: List[str]) -> Command:
     return Command([*prepared.wrapper, "env" if prepared.wrapper else "/usr/bin/env", "--", *argv], env, folder)
 
 
-def save_log(run: Run, folder: Path, pattern: str, logs: List[str]) -> None:
+def save_log(run: Run, folder: Path, pattern: str, logs: List[str], task: int = 0) -> None:
     """Writes the file that an #SBATCH --output or --error line names."""
     if not pattern:
         return
-    target = folder / batch_of(run).expand_log_name(pattern)
+    target = folder / batch_of(run).expand_log_name(pattern, task)
     try:
         target.parent.mkdir(parents=True, exist_ok=True)
         with target.open("wb") as writer:

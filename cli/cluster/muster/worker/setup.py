@@ -17,6 +17,7 @@ from muster.run import Run
 from muster.software.activate import activate_software
 from muster.software.plan import read_plan
 from muster.software.tools import Tools
+from muster.sweep import is_fully_claimed
 from muster.worker.s3 import download_buckets
 
 SHARED_FILE_SYSTEMS = "nfs|lustre|gpfs|fhgfs|beegfs|ceph|panfs|afs|wekafs|cifs|glusterfs"
@@ -130,10 +131,11 @@ def set_up_job(run: Run, fails_run: bool = True) -> Prepared:
     finally:
         os.dup2(errors, 2)
         os.close(errors)
-    if fails_run:
+    # Once all tasks have started, a further runner can no longer spoil its sweep.
+    if fails_run and not is_fully_claimed(run):
         run.write("setup-failed")
         if run.is_sweep:
-            batch.cancel_pending_tasks()
+            batch.cancel_pending_runners()
     else:
         say(f"muster: the job's software could not be set up on {HOST}. See {run.folder}/setup")
     sys.exit(SETUP_FAILED)

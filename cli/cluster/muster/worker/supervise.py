@@ -38,12 +38,16 @@ class Outcome(NamedTuple):
 
 
 def run_supervised(run: Run, command: Command, usage_file: Path) -> Outcome:
+    return run_in_supervisor(lambda: _supervise(run, command, usage_file))
+
+
+def run_in_supervisor(supervise: Callable[[], int]) -> Outcome:
     received = set()
-    supervisor = _fork(lambda: _supervise(run, command, usage_file))
+    supervisor = fork(supervise)
 
     def forward(number: int) -> None:
         received.add(number)
-        _kill(supervisor, PARENT_TERMINATED if number == signal.SIGTERM else number)
+        kill(supervisor, PARENT_TERMINATED if number == signal.SIGTERM else number)
 
     _handle_signals(forward)
     code = exit_code_of(os.waitpid(supervisor, 0)[1])
@@ -64,7 +68,7 @@ def _supervise(run: Run, command: Command, usage_file: Path) -> int:
         # The CLI passes on only colors and what redraws the current line.
         command.env.update(TERM="dumb", PAGER="cat")
     meter = UsageMeter(run, batch_of(run).allocation(), usage_file)
-    child = _fork(lambda: _execute(command, descriptors))
+    child = fork(lambda: execute(command, descriptors))
     for descriptor in set(descriptors.values()):
         os.close(descriptor)
 
@@ -76,14 +80,13 @@ def _supervise(run: Run, command: Command, usage_file: Path) -> int:
         _in_background(lambda: streams.warn_about_raw_mode(keyboard))
     if run.has("signals"):
         _in_background(lambda: _poll_signals(run, forward))
-    _in_background(lambda: meter.keep_sampling(child))
+    _in_background(meter.keep_sampling)
     _in_background(streams.keep_flushing)
     # Only now, so that the other threads never take a signal.
     _handle_signals(forward)
 
     _, status, usage = os.wait4(child, 0)
-    with suppress(OSError):
-        meter.finish(usage.ru_utime + usage.ru_stime, usage.ru_maxrss)
+    meter.finish(usage.ru_utime + usage.ru_stime, usage.ru_maxrss)
     if relay:
         # A process in the background may keep the terminal open.
         relay.join(5)
@@ -92,10 +95,10 @@ def _supervise(run: Run, command: Command, usage_file: Path) -> int:
     return exit_code_of(status)
 
 
-def _execute(command: Command, descriptors: Dict[int, int]) -> int:
+def execute(command: Command, descriptors: Dict[int, int]) -> int:
     for number in FORWARDED:
         signal.signal(number, signal.SIG_DFL)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, FORWARDED)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
     for stream, descriptor in descriptors.items():
         os.dup2(descriptor, stream)
     os.chdir(command.folder)
@@ -116,7 +119,7 @@ def _create_forwarder(run: Run, child: int) -> Callable[[int], None]:
         # A session's terminal signals the command itself, but reports a hangup only to the first process.
         if run.settings.input != "session" or number == signal.SIGHUP:
             for pid in process_tree(child) if number in FROM_KEYBOARD else [child]:
-                _kill(pid, number)
+                kill(pid, number)
 
     return forward
 
@@ -130,7 +133,7 @@ def _poll_signals(run: Run, forward: Callable[[int], None]) -> None:
             sent += 1
 
 
-def _fork(work: Callable[[], int]) -> int:
+def fork(work: Callable[[], int]) -> int:
     """Both processes continue with signals blocked, so that none is lost before they have their handlers."""
     signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED)
     pid = os.fork()
@@ -150,7 +153,7 @@ def _handle_signals(handler: Callable[[int], None]) -> None:
     signal.pthread_sigmask(signal.SIG_UNBLOCK, FORWARDED)
 
 
-def _kill(pid: int, number: int) -> None:
+def kill(pid: int, number: int) -> None:
     with suppress(OSError):
         os.kill(pid, number)
 

@@ -4,75 +4,117 @@ import os
 import stat
 from contextlib import suppress
 from pathlib import Path
+from typing import List, NamedTuple
 
 from muster.batch.detect import batch_of
-from muster.errors import SETUP_FAILED
-from muster.files import copy_entry, is_below, remove, walk, write_link
-from muster.programs import say
+from muster.files import copy_entry, is_below, read_tail, remove, walk, write_link
 from muster.run import Run, Task
 from muster.worker.job import build_command, save_log
-from muster.worker.setup import Prepared, set_up_job
-from muster.worker.supervise import Outcome, run_supervised
-from muster.worker.task_folder import TaskFolder, create_task_folder, stamp_of
+from muster.worker.setup import Prepared
+from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, stamp_of
+from muster.worker.task_supervisor import TaskEnd, TaskSupervisor
+from muster.worker.usage import UsageMeter
+
+MAX_PREAMBLE_BYTES = 4000
 
 
-def run_task(run: Run) -> int:
-    if run.has("setup-failed"):
-        return SETUP_FAILED
-    allocation = batch_of(run).allocation()
-    task = run.task(allocation.task or 0)
-    results, log = run.folder / "tasks" / task.name, run.folder / f"logs/{task.number}"
-    # Only the last attempt counts, even if an earlier one is still running on a worker that was given up.
-    run.write(f"attempts/{task.number}", allocation.attempt)
-    if allocation.attempt > 0:
-        remove(results, *run.folder.glob(f"ended/{task.number}.*"))
-    if not run.has("started"):
-        run.write("started")
-
-    attempt = f"{task.number}.{allocation.attempt}"
-    staged, usage = run.folder / f"staging/{attempt}.results", run.folder / f"staging/{attempt}.usage"
-    outcome = _run_attempt(run, task, set_up_job(run), staged, usage)
-    if run.read(f"attempts/{task.number}") == str(allocation.attempt):
-        if staged.exists():
-            staged.rename(results)
-        if log.exists() and log.stat().st_size > 0:
-            copy_entry(log, Path(f"{results}.log"), is_shared=True)
-        if not outcome.was_terminated:
-            usage.touch()
-            usage.rename(run.folder / f"ended/{task.number}.{outcome.code}")
-    remove(staged)
-    return outcome.code
+class TaskResult(NamedTuple):
+    end: TaskEnd
+    peak_kib: int
 
 
-def _run_attempt(run: Run, task: Task, prepared: Prepared, staged: Path, usage: Path) -> Outcome:
-    settings = run.settings
-    argv = [argument.replace("{}", task.value) for argument in settings.command]
-    prepared.env.update(MUSTER_TASK=task.name, MUSTER_VALUE=task.value)
-    if not settings.project_path:
-        return run_supervised(run, build_command(run, prepared, argv), usage)
+class TaskExecutor:
+    """Gives each task of one attempt of a runner its folders, variables and log, and saves its results."""
 
-    folder = create_task_folder(run, task, staged.stem, has_container=bool(prepared.wrapper))
-    command = build_command(run, prepared._replace(root=folder.tree / settings.project_path), argv)
-    outcome = run_supervised(run, command._replace(argv=folder.prefix + command.argv), usage)
-    try:
-        start = folder.changes / settings.project_path / settings.subfolder
-        save_log(run, start, settings.output_file or settings.error_file, [f"logs/{task.number}"])
-        _stage_results(run, folder, staged)
-    except OSError as error:
-        say(f"muster: cannot save this task's results in {run.folder}: {error.strerror}")
-        outcome = outcome._replace(code=os.EX_IOERR)
-    with suppress(OSError):
-        remove(folder.work)
-    return outcome
+    def __init__(self, run: Run, prepared: Prepared, attempt: str, all_numbers: List[int]) -> None:
+        self._run = run
+        self._batch = batch_of(run)
+        self._allocation = self._batch.allocation()
+        self._prepared = prepared._replace(env={**prepared.env, **self._batch.sweep_variables(all_numbers)})
+        self._attempt = attempt
+        self._staged = run.folder / f"staging/{attempt}.results"
+        self._usage = run.folder / f"staging/{attempt}.usage"
+        self._folders = TaskFolders(run, bool(prepared.wrapper)) if run.settings.project_path else None
+        # The errors of the login profile concern every task.
+        self._preamble = os.fsencode(read_tail(run.folder / f"runners/{self._allocation.runner}", MAX_PREAMBLE_BYTES))
+        self._temporary = {folder: set(os.listdir(folder)) for folder in self._batch.private_folders()}
+
+    def discard_results(self, task: Task) -> None:
+        """An earlier attempt may still have the log open, so that is deleted and not truncated."""
+        names = [f"tasks/{task.name}", f"tasks/{task.name}.log", f"logs/{task.number}", f"limits/{task.number}"]
+        remove(*(self._run.folder / name for name in names))
+
+    def execute(self, task: Task, supervisor: TaskSupervisor) -> TaskResult:
+        run, settings = self._run, self._run.settings
+        argv = [argument.replace("{}", task.value) for argument in settings.command]
+        with open(f"{run.folder}/logs/{task.number}", "ab", buffering=0) as log:
+            log.write(self._preamble)
+            folder = self._folders.create(task, f"{task.number}.{self._attempt}") if self._folders else None
+            root = folder.tree / settings.project_path if folder else self._prepared.root
+            command = build_command(run, self._prepared._replace(root=root), argv)
+            command.env.update(self._batch.task_variables(task.number), MUSTER_TASK=task.name, MUSTER_VALUE=task.value)
+            meter = UsageMeter(run, self._allocation, self._usage)
+            if folder is None:
+                end = supervisor.run(command, lambda: None, log.fileno(), meter)
+            else:
+                command = command._replace(argv=folder.prefix + command.argv)
+                end = supervisor.run(command, folder.enter, log.fileno(), meter)
+                try:
+                    self._stage(task, folder)
+                except OSError as error:
+                    end = end._replace(code=os.EX_IOERR)
+                    message = f"muster: cannot save this task's results in {run.folder}: {error.strerror}\n"
+                    with suppress(OSError):
+                        log.write(os.fsencode(message))
+                delete_task_folder(folder)
+        self._clear_temporary_folders()
+        return TaskResult(end, meter.peak_kib)
+
+    def _stage(self, task: Task, folder: TaskFolder) -> None:
+        run, settings = self._run, self._run.settings
+        pattern = settings.output_file or settings.error_file
+        if pattern:
+            name = os.path.normpath(os.path.join(settings.project_path, settings.subfolder, pattern))
+            is_in_overlay = folder.covered and is_below(name, folder.covered)
+            project = folder.changes if is_in_overlay else folder.tree / settings.project_path
+            save_log(run, project / settings.subfolder, pattern, [f"logs/{task.number}"], task.number)
+        _stage_results(run, folder, self._staged)
+
+    def _clear_temporary_folders(self) -> None:
+        """What the batch system deletes after each job must not pile up, or reach the next task."""
+        for folder, kept in self._temporary.items():
+            with suppress(OSError):
+                remove(
+                    *(folder / name for name in os.listdir(folder) if name not in kept and not _is_system_file(name))
+                )
+
+    def publish(self, task: Task, end: TaskEnd, has_ended: bool) -> None:
+        """The exit code comes last. Without one, the task runs again if its runner is requeued."""
+        folder = self._run.folder
+        results, log = f"{folder}/tasks/{task.name}", f"{folder}/logs/{task.number}"
+        if self._staged.exists():
+            os.rename(self._staged, results)
+        if os.path.getsize(log) > 0:
+            copy_entry(Path(log), Path(results + ".log"), is_shared=True)
+        if end.limit:
+            self._run.write(f"limits/{task.number}", end.limit)
+        if has_ended:
+            self._usage.touch()
+            os.rename(self._usage, f"{folder}/ended/{task.number}.{end.code}")
+
+
+def _is_system_file(name: str) -> bool:
+    """HTCondor adds hidden files while a job runs, and Kerberos may add a ticket."""
+    return name.startswith((".", "_condor", "krb5cc"))
 
 
 def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> None:
     project, caches = run.settings.project_path, run.settings.cache_names
-    for name, stats in walk(folder.changes, lambda path: os.path.basename(path) in caches):
+    for entry, stats in walk(folder.changes, lambda path: os.path.basename(path) in caches):
         # An overlay records a deletion as a device, which is not copied.
-        if stat.S_ISDIR(stats.st_mode) or stat.S_ISCHR(stats.st_mode) or folder.stamps.get(name) == stamp_of(stats):
+        if stat.S_ISDIR(stats.st_mode) or stat.S_ISCHR(stats.st_mode) or folder.stamps.get(entry) == stamp_of(stats):
             continue
-        source = folder.changes / name
+        source, name = folder.changes / entry, os.path.join(folder.covered, entry)
         target = staged / name[len(project) + 1 :] if is_below(name, project) else run.tree / name
         if stat.S_ISLNK(stats.st_mode) and is_below(os.readlink(source), folder.tree):
             write_link(target, os.path.relpath(os.readlink(source), (folder.tree / name).parent))

@@ -5,28 +5,29 @@ processes outside of one, a task gets copies of the small files and links to the
 """
 
 import os
+import shutil
+import signal
 import stat
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, NamedTuple, Tuple
+from typing import Callable, Dict, List, NamedTuple, Tuple
 
 from muster.encoding import Json
 from muster.files import copy_entry, list_folder, read_json, remove, set_writable, walk, write_json
 from muster.locks import locked
-from muster.programs import query
 from muster.run import Run, Task
+from muster.worker import kernel
 from muster.worker.setup import find_scratch
+from muster.worker.supervise import fork
 
 # Limits of what is copied for each task without an overlay.
 MAX_COPIED_FILES = 500
 MAX_COPIED_BYTES = 20_000_000
 
-# Only root can mount, so a second user namespace restores the user's own ID. Without `volatile`, the end of each task
-# would flush the worker's whole disk. The paths are relative, because the options have no quoting.
-MOUNT_OVERLAY = """cd "$1" &&
-/bin/mount -n -t overlay overlay -o lowerdir=lower,upperdir=changes,workdir=overlay,userxattr,volatile lower/ &&
-cd -P "$2" && shift 2 && exec /usr/bin/unshare "$@"
-"""
+# Without `volatile`, the end of each task would flush the worker's whole disk. The paths are relative, because the
+# options have no quoting.
+OVERLAY_OPTIONS = b"lowerdir=lower,upperdir=changes,workdir=overlay,userxattr,volatile"
+PROBE_TIMEOUT_SECONDS = 120
 # Apptainer leaves the mount namespace. If nothing stayed in it, a relocated Apptainer could no longer find its files.
 KEEP_NAMESPACE = '(tail -s 0.2 --pid=$$ -f /dev/null >/dev/null 2>&1 &); exec "$@"'
 
@@ -38,50 +39,73 @@ class TaskFolder(NamedTuple):
     work: Path
     # The run's tree, as the command sees it.
     tree: Path
-    # Where the command's changes to that are found, among the unchanged files in `stamps`.
+    # Where the command's changes to the path `covered` of that are found, among the unchanged files in `stamps`.
     changes: Path
+    covered: str
     stamps: Dict[str, Stamp]
-    # What precedes the command.
+    # What precedes the command, and what its process must call first.
     prefix: List[str]
+    enter: Callable[[], None]
 
 
 def stamp_of(stats: os.stat_result) -> Stamp:
     return (stats.st_ino, stats.st_size, stats.st_mtime_ns, stats.st_ctime_ns)
 
 
-def create_task_folder(run: Run, task: Task, attempt: str, has_container: bool) -> TaskFolder:
-    shared = find_scratch(run) / "tasks" / run.name
-    layout = read_json(shared / "layout") or _choose_layout(run, shared)
-    settings, tree = run.settings, run.tree
-    if layout["isOverlay"]:
-        work = shared / attempt
-        changes = work / "tree" / settings.project_path
-        changes.mkdir(parents=True, exist_ok=True)
-        prefix = _overlay_prefix(run.files, changes, work, run.files / settings.subfolder)
-        if has_container:
-            prefix += ["/bin/sh", "-c", KEEP_NAMESPACE, "sh"]
-        return TaskFolder(work, tree, work / "tree", {}, prefix)
+class TaskFolders:
+    """Creates the folders of one runner's tasks."""
 
-    work = (run.folder / "staging" if run.has("has-steps") else shared) / attempt
-    for name in layout["copied"]:
-        copy_entry(tree / name, work / name)
-    # A task may well change its own input, as gzip does.
-    own = os.path.normpath(os.path.join(settings.project_path, settings.subfolder, task.value))
-    for name in layout["linked"]:
-        if name == own:
-            copy_entry(tree / name, work / name)
-            set_writable(work / name, True)
-        else:
-            (work / name).symlink_to(tree / name)
-    return TaskFolder(work, work, work, {name: stamp_of(stats) for name, stats in walk(work)}, [])
+    def __init__(self, run: Run, has_container: bool) -> None:
+        self._run = run
+        self._tree = run.tree
+        self._has_container = has_container
+        self._shared = find_scratch(run) / "tasks" / run.name
+        self._layout = read_json(self._shared / "layout") or _choose_layout(run, self._shared)
+
+    def create(self, task: Task, name: str) -> TaskFolder:
+        run, tree, layout = self._run, self._tree, self._layout
+        settings = run.settings
+        if layout["isOverlay"]:
+            work = self._shared / name
+            enter = _prepare_overlay(tree / settings.project_path, work)
+            prefix = ["/bin/sh", "-c", KEEP_NAMESPACE, "sh"] if self._has_container else []
+            return TaskFolder(work, tree, work / "changes", settings.project_path, {}, prefix, enter)
+
+        work = (run.folder / "staging" if run.has("has-steps") else self._shared) / name
+        for path in layout["copied"]:
+            copy_entry(tree / path, work / path)
+        # A task may well change its own input, as gzip does.
+        own = os.path.normpath(os.path.join(settings.project_path, settings.subfolder, task.value))
+        for path in layout["linked"]:
+            if path == own:
+                copy_entry(tree / path, work / path)
+                set_writable(work / path, True)
+            else:
+                (work / path).symlink_to(tree / path)
+        return TaskFolder(work, work, work, "", {path: stamp_of(stats) for path, stats in walk(work)}, [], lambda: None)
 
 
-def _overlay_prefix(lower: Path, changes: Path, work: Path, start: Path) -> List[str]:
-    (work / "overlay").mkdir()
-    (work / "lower").symlink_to(lower)
-    (work / "changes").symlink_to(changes)
-    mount = ["/usr/bin/unshare", "--map-root-user", "--mount", "/bin/bash", "-c", MOUNT_OVERLAY, "bash"]
-    return [*mount, str(work), str(start), f"--map-user={os.getuid()}", f"--map-group={os.getgid()}"]
+def delete_task_folder(folder: TaskFolder) -> None:
+    if folder.covered:
+        # The kernel leaves this without any permissions, which would take `remove` three passes.
+        with suppress(OSError):
+            os.chmod(f"{folder.work}/overlay/work", 0o700)
+    with suppress(OSError):
+        remove(folder.work)
+
+
+def _prepare_overlay(lower: Path, work: Path) -> Callable[[], None]:
+    """Returns the function that covers `lower` for the process that calls it."""
+    os.makedirs(work)
+    os.mkdir(f"{work}/changes")
+    os.mkdir(f"{work}/overlay")
+    os.symlink(lower, f"{work}/lower")
+
+    def enter() -> None:
+        os.chdir(work)
+        kernel.mount_private_overlay(b"lower/", OVERLAY_OPTIONS)
+
+    return enter
 
 
 def _choose_layout(run: Run, shared: Path) -> Json:
@@ -103,9 +127,23 @@ def _choose_layout(run: Run, shared: Path) -> Json:
 
 def _can_mount_overlay(run: Run, work: Path) -> bool:
     remove(work)
-    (work / "upper").mkdir(parents=True)
-    prefix = _overlay_prefix(run.folder, work / "upper", work, run.folder)
-    return query([*prefix, "sh", "-c", "echo >>info && rm -r software && mkdir software && echo ok"], timeout=120) != ""
+    enter = _prepare_overlay(run.folder, work)
+
+    def probe() -> int:
+        signal.pthread_sigmask(signal.SIG_SETMASK, [])
+        signal.alarm(PROBE_TIMEOUT_SECONDS)
+        try:
+            enter()
+            # Some file systems fail only when a file is changed, or a folder replaced.
+            with (run.folder / "info").open("a") as file:
+                file.write("\n")
+            shutil.rmtree(run.software)
+            run.software.mkdir()
+        except OSError:
+            return 1
+        return 0
+
+    return os.waitpid(fork(probe), 0)[1] == 0
 
 
 def _plan_copies(run: Run) -> Json:

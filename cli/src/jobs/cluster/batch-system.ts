@@ -17,8 +17,6 @@ export interface BatchRequest extends Resources {
   readonly name: string
   readonly account?: string | undefined
   readonly partition?: string | undefined
-  /** The indexes of a sweep's tasks, such as `1-5,8%2`. */
-  readonly array?: string | undefined
   readonly isInteractive?: boolean
 }
 

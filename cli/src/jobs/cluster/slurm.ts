@@ -53,7 +53,7 @@ function splitLine(line: string): string[] {
 
 /** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
 function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
-  const { name, cpus, memory, gpus, time, nodes, account, partition, array } = request
+  const { name, cpus, memory, gpus, time, nodes, account, partition } = request
   const options = new Map([['job-name', name], ...directives.options])
   const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {
     if (value === undefined) return
@@ -65,7 +65,7 @@ function submitOptions(request: BatchRequest, directives: Directives): readonly 
   else set('ntasks-per-node', cpus, 'ntasks', 'cpus-per-task')
   set('mem', memory && `${memory}M`, 'mem-per-cpu', 'mem-per-gpu')
   set('gres', gpus && `gpu:${gpus}`, 'gpus', 'gpus-per-node', 'gpus-per-task')
-  for (const [option, value] of Object.entries({ time, account, partition, array })) set(option, value)
+  for (const [option, value] of Object.entries({ time, account, partition })) set(option, value)
   if (request.isInteractive === true) options.set('no-requeue', undefined)
   return Array.from(options, ([option, value]) => (value === undefined ? `--${option}` : `--${option}=${value}`))
 }
@@ -81,10 +81,9 @@ function explainRejection(message: string, choices: ReadonlyMap<string, string>,
       .replaceAll(' ', ', ')
       .replace(/^(?=.)/, ': ')
   const choose = (option: string) => `Choose one with --${option}${listChoices(`${option}s`)}.`
-  const lastIndex = Number(choices.get('array-size')) - 1
   const hints: readonly (readonly [RegExp, string | undefined])[] = [
-    [/job array/i, `This cluster numbers tasks only up to ${lastIndex}. Split the sweep, or give each task more work.`],
-    [/MaxSubmit/, 'You may not queue that many jobs here. Wait for others to end, or split the sweep.'],
+    [/job array/i, 'This cluster allows no job arrays, which a sweep needs. Loop over the values in one job.'],
+    [/(Max|Grp)Submit/, 'You may not queue any more jobs here. Wait for others to end.'],
     [/\baccount\b/i, choose('account')],
     [/time limit/i, 'Set a --time that this partition allows.'],
     [/(invalid|no|this) partition/i, choose('partition')],

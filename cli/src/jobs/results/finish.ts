@@ -91,7 +91,8 @@ async function reportFailure(deps: CliDeps, ended: EndedJob): Promise<void> {
       lines.push(`  and ${failed.length - listed.length} more, which --json lists`)
     if (listed.length > 0 && log.text.trim() !== '') {
       const tail = log.text.trimEnd().split('\n').slice(-SHOWN_LOG_LINES)
-      lines.push(`The end of "${await formatJobCommand(deps, host, `logs ${job} --task ${log.task}`)}":`)
+      const command = await formatJobCommand(deps, host, `logs ${job} --task ${log.task}`)
+      lines.push(log.task === '' ? 'One of its jobs printed:' : `The end of "${command}":`)
       lines.push(...tail.map((line) => `  ${printable(line)}`))
     }
     const retry = await formatJobCommand(deps, host, `run --retry ${job}`)

@@ -45,6 +45,8 @@ export interface JobPlan extends JobRequest, InputPlan {
   readonly variables: JobVariables
   /** Whether it starts processes through the batch system, which are not its children. */
   readonly hasSteps: boolean
+  /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
+  readonly needsOwnJob: boolean
 }
 
 /** Above either limit, uploading needs a confirmation. */
@@ -109,7 +111,13 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
     sweep,
     variables,
     hasSteps,
+    needsOwnJob: usesJobId(texts, directives),
   }
+}
+
+function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }: Directives): boolean {
+  const isNamedByJob = (pattern: string) => /%\d*j/i.test(pattern) && !/%\d*a/.test(pattern)
+  return texts.some((text) => /\bSLURM_JOB_?ID\b/.test(text)) || [outputFile, errorFile].some(isNamedByJob)
 }
 
 /** The lines of --values-from go to the cluster, so the rules of the upload apply. A pipe is always the user's own. */

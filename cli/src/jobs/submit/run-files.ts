@@ -22,6 +22,9 @@ export interface RunSettings extends JobStreams {
   readonly outputFile: string | undefined
   readonly errorFile: string | undefined
   readonly taskCount: number | undefined
+  /** How many tasks may run at once. */
+  readonly taskLimit: number | undefined
+  readonly needsOwnJob: boolean
   readonly cacheNames: readonly string[]
   readonly withheldNames: readonly string[]
 }
@@ -51,6 +54,8 @@ export function renderRunFiles(
     outputFile: directives.outputFile,
     errorFile: directives.errorFile,
     taskCount: sweep?.tasks.length,
+    taskLimit: sweep?.limit,
+    needsOwnJob: plan.needsOwnJob,
     cacheNames: CACHE_NAMES,
     withheldNames: WITHHELD_NAMES,
   }

@@ -19,7 +19,6 @@ import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
 import { JobOptions, type RunRecord, readRecord, saveRecord } from './run-record.ts'
-import { formatIndexes } from './sweep.ts'
 import { projectTarget, uploadInput } from './upload-input.ts'
 
 /** What the login node has reported about its cluster. */
@@ -45,7 +44,7 @@ export async function submitJob(
   const { host } = connection
   const folder = deps.environment.workingFolder
   const plan = await withSiteOptions(deps, host, planned)
-  const { input, sweep, flags, directives, isNotebook = false } = plan
+  const { input, flags, directives, isNotebook = false } = plan
   const site = await prepare(deps, connection, plan)
   const record = recordOf(deps, plan)
   const submittedAt = deps.clock.now()
@@ -61,7 +60,7 @@ export async function submitJob(
     : basename(folder)
         .replaceAll(/[^\w.-]/g, '_')
         .slice(0, 64) || 'muster'
-  const request = { ...flags, name, array: sweep && formatIndexes(sweep), isInteractive: streams.input === 'session' }
+  const request = { ...flags, name, isInteractive: streams.input === 'session' }
   const { batch } = site
   const options = batch.submitOptions(request, directives)
   const files = {
@@ -199,10 +198,7 @@ function scheduleWarmUp(
   const sizes = [...plan.directives.options].filter(([name]) =>
     /^(nodes|ntasks|cpus|mem|gres|gpus|constraint)/.test(name),
   )
-  const options = batch.submitOptions(
-    { ...plan.flags, name: run, array: undefined },
-    { options: new Map(sizes), ignored: [] },
-  )
+  const options = batch.submitOptions({ ...plan.flags, name: run }, { options: new Map(sizes), ignored: [] })
   const requested = clock
     .sleep(WARM_UP_MS, skipped.signal)
     .then(() => connection.call('warm_up', { name: run, options }, signal))

@@ -9,7 +9,7 @@ import { CliError } from '../../cli-error.ts'
 export const Sweep = Type.Object({
   tasks: Type.Array(
     Type.Object({
-      /** Its number in the batch system. */
+      /** Its number, which is also its `SLURM_ARRAY_TASK_ID`. */
       index: Type.Integer(),
       /** Unique, and safe as the name of a folder. */
       name: Type.String(),
@@ -123,21 +123,6 @@ function parseArray(text: string): Sweep {
     .toSorted((left, right) => left - right)
     .map((index) => ({ index, name: String(index), value: String(index) }))
   return { tasks, ...(limit !== undefined && { limit: Number(limit) }) }
-}
-
-/** Formats the indexes as `--array` takes them. */
-export function formatIndexes({ tasks, limit }: Sweep): string {
-  const ranges: { first: number; last: number; step: number }[] = []
-  for (const { index } of tasks) {
-    const open = ranges.at(-1)
-    if (open !== undefined && open.first === open.last) open.step = index - open.first
-    if (open !== undefined && index === open.last + open.step) open.last = index
-    else ranges.push({ first: index, last: index, step: 1 })
-  }
-  const texts = ranges.map(({ first, last, step }) =>
-    first === last ? first : `${first}-${last}${step === 1 ? '' : `:${step}`}`,
-  )
-  return `${texts.join(',')}${limit === undefined ? '' : `%${limit}`}`
 }
 
 /** Makes `{}` in the script of `sh -c` refer to the task's variable, so that the shell never parses a value. */

@@ -1,0 +1,87 @@
+import { globSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { createCluster } from './cluster.ts'
+import { createRun, RUN, START } from './worker.ts'
+
+/** A sweep in which each task runs its own script. */
+function createSweep(scripts: Readonly<Record<string, string>>, plan: object = {}, batch?: 'htcondor') {
+  const run = createRun('echo -n {} >>starts; . ./{}.sh', batch)
+  run.addTasks(Object.keys(scripts), plan)
+  for (const [name, text] of Object.entries(scripts)) run.write({ [`${name}.sh`]: text })
+  run.write({ '.profile': 'PATH=~/bin:$PATH' })
+  return { ...run, ended: () => readdirSync(join(run.root, RUN, 'ended')).toSorted() }
+}
+
+describe('a runner', { tags: ['python3'] }, () => {
+  test('gives each task its own log, exit code and array variables', () => {
+    const print = 'echo $SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT'
+    const { shell, read, ended } = createSweep({ a: `${print}; exit 3`, b: print })
+    shell(START.slurm(1))
+    expect([ended(), read(`${RUN}/logs/1`), read(`${RUN}/logs/2`)]).toEqual([['1.3', '2.0'], '1/2\n', '2/2\n'])
+  })
+
+  test("leaves none of a task's processes, signals or temporary files to the next", () => {
+    const a = 'trap "" TERM; setsid sleep 600 & echo $! >pid; touch slot/file; kill 0'
+    const { shell, ended } = createSweep({ a, b: '! kill -0 $(<pid) && [ ! -e slot/file ]' }, {}, 'htcondor')
+    shell(`mkdir ~/slot; _CONDOR_SCRATCH_DIR=~/slot setsid --wait ${START.htcondor(1)}`)
+    expect(ended()).toEqual(['1.0', '2.0'])
+  })
+
+  test.each([
+    ['exits if enough runners are left', 3, 0, 'a'],
+    ['requeues itself if too few are left', 2, 0, 'a(requeue 7_1)'],
+    ['goes on if it may not requeue itself', 2, 1, 'a(requeue 7_1)b'],
+  ])('after its turn, %s', (_, count, code, expected) => {
+    const { shell, read, write } = createSweep({ a: '', b: '', c: '' }, { runner_count: count, turn_seconds: 0 })
+    write({ 'bin/scontrol': `#!/bin/sh\necho -n "($*)" >>~/starts; exit ${code}` }, 0o755)
+    shell(START.slurm(1))
+    expect(read('starts')).toBe(expected)
+  })
+
+  test('that was given up, but is still running, records nothing', () => {
+    const a = `if mkdir once 2>/dev/null; then (cd ${RUN}; ${START.slurm(1)}); echo old; exit 3; fi; echo new`
+    const { shell, read, ended } = createSweep({ a, b: '' })
+    shell(START.slurm(1))
+    expect([read('starts'), ended(), read(`${RUN}/tasks/a.log`)]).toEqual(['aab', ['1.0', '2.0'], 'new\n'])
+  })
+
+  test('does not count a task that has exited with 0 because the job was terminated', () => {
+    const { shell, ended } = createSweep({ a: 'kill -CONT $PPID; echo $PPID >pipe', b: '' })
+    shell(`mkfifo ~/pipe; (read pid <~/pipe; sleep 0.2; kill $pid) & ${START.slurm(1)}`)
+    expect(ended()).toEqual([])
+  })
+
+  test.each([
+    ['50 empty tasks', 50, 0.02, 1, 1],
+    ['50 tasks of a second', 50, 1, 1, 1],
+    ['1000 tasks of 6 seconds', 1000, 6, 70, 130],
+    ['50 tasks of an hour', 50, 3600, 50, 50],
+  ])('is in demand according to the work, within 30 seconds of %s', (_, count, seconds, least, most) => {
+    const samples = Array.from({ length: 11 }, (_, at) => [
+      3 * at,
+      Math.min(count, 2 * Math.floor((3 * at) / seconds)),
+      2,
+    ])
+    const code = `from muster.login.demand import *
+samples = [Sample(*one) for one in ${JSON.stringify(samples)}]
+print(max(estimate_runners(samples[:end], ${count}) for end in range(1, 12)))`
+    const demand = Number(createRun('').shell(`cd program; python3 -c '${code}'`).stdout)
+    expect(demand).toBeGreaterThanOrEqual(least)
+    expect(demand).toBeLessThanOrEqual(most)
+  })
+
+  test("is submitted within a site's limits, and its own failure is shown", { tags: ['rsync'] }, async () => {
+    const { root, write, read, muster } = createCluster()
+    const sbatch = `#!/bin/bash
+      [[ $* =~ .*--time=([0-9]+).*--array=0-([0-9]+) ]]
+      ((BASH_REMATCH[2] < 20)) || { echo QOSMaxSubmitJobPerUserLimit; exit 1; }
+      ((BASH_REMATCH[1] <= 30)) || { echo Jobs of guests may take 30 minutes; exit 1; }
+      echo no python here >runners/0; echo 7`
+    write({ 'cluster/bin/sbatch': sbatch }, 0o755)
+    const { stderr } = await muster(['run', '--array', '1-100', '--time', '30m', '--', 'true'])
+    expect(stderr).toMatch(/Task 1 did not start.*One of its jobs printed:\n {2}no python here/s)
+    const [plan = ''] = globSync('cluster/muster-runs/*/runners.json', { cwd: root })
+    expect(JSON.parse(read(plan)).runner_count).toBeGreaterThanOrEqual(15)
+  })
+})
