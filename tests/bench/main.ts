@@ -27,7 +27,7 @@ import { meshSimulation } from './mesh/mesh-simulation.ts'
 import { meshSoak } from './mesh/mesh-soak.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
-import { run } from './run.ts'
+import { run, sweep } from './run.ts'
 import { scaleLaunches } from './scale/launches.ts'
 import { scaleMembers } from './scale/members.ts'
 import { scaleWake } from './scale/wake.ts'
@@ -69,6 +69,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   realCluster,
   up,
   run,
+  sweep,
   vmRun,
   clusterNetwork,
   scaling,

@@ -18,6 +18,8 @@ const [TASKS, QUICK_TASKS] = [1000, 100]
 /** The size of the sweep's input, by which its copies are recognized. */
 const INPUT_BYTES = 50_000_017
 const ROUND_TRIP_MS = 100
+const LINK = { delayMs: ROUND_TRIP_MS / 2, jitterMs: 0, lossShare: 0, duplicateShare: 0, reorderShare: 0 }
+const SWEEP_ROUNDS = 3
 const MIRROR = 'http://127.0.0.1/conda'
 
 const ANALYZE = '~/by-hand/env/bin/python analyze.py'
@@ -37,28 +39,15 @@ export const run: Benchmark = {
   name: 'run',
   title: 'muster run, compared with rsync, ssh, Slurm and micromamba by hand',
   missing: () => explainMissing('slurm', 'conda-channel', 'slow-links', 'lxd-clouds'),
-  async run({ runs, report }) {
+  async run({ runs }) {
     const status = await countStatusRoundTrips()
-    await using laptop = await startLaptop('Slurm', {
-      delayMs: ROUND_TRIP_MS / 2,
-      jitterMs: 0,
-      lossShare: 0,
-      duplicateShare: 0,
-      reorderShare: 0,
-    })
+    await using laptop = await startLaptop('Slurm', LINK)
     const rig = await prepare(laptop)
-    const tasks = runs < 10 ? QUICK_TASKS : TASKS
+    await serveChannel(laptop)
     const first = await timeAnalysis(rig, Math.min(runs, MAX_INSTALLATIONS), 'first')
     const warm = await timeAnalysis(rig, runs, 'warm')
     const trivial = await timeTrivial(rig, runs)
     const help = await timeHelp(rig, runs)
-    report(`run: starting two sweeps of ${tasks} tasks`)
-    const sweep = await timeSweep(rig, tasks)
-    const atMost = (what: string, limit: number, measured: number) => ({
-      goal: `${what}, at most ${limit}`,
-      measured,
-      isMet: measured <= limit,
-    })
     return {
       name: run.name,
       title: run.title,
@@ -67,7 +56,6 @@ export const run: Benchmark = {
         'warm run of sort': trivial,
         'warm analysis': warm,
         'first environment': first,
-        [`${tasks} tasks`]: sweep,
       }).map(([what, { muster, byHand }]) => ({ what, numbers: { 'Muster s': muster, 'by hand s': byHand } })),
       targets: [
         atMost('round trips of status', 21, status.kept),
@@ -76,26 +64,64 @@ export const run: Benchmark = {
         atMost('ratio of a warm run of sort', 1.2, trivial.muster / trivial.byHand),
         atMost('ratio of a warm analysis', 1.2, warm.muster / warm.byHand),
         atMost('ratio of a first environment', 1.2, first.muster / first.byHand),
-        atMost('ratio of the sweep', 1.1, sweep.muster / sweep.byHand),
-        atMost("copies of the sweep's input on the cluster", 1, sweep.copies),
       ],
       notes: [
         'both sides upload the folder, run on one idle worker with 4 slots, and download the results',
-        `both keep their ssh connection, which has a round trip of ${ROUND_TRIP_MS} ms; all rows but the sweep are medians`,
+        `both keep their ssh connection, which has a round trip of ${ROUND_TRIP_MS} ms; all rows are medians`,
         'the analysis is examples/analysis, with a local channel; only Muster must install micromamba too',
-        'each task copies 100 bytes of a 50 MB input, so the sweep consists of overhead; it is measured once',
       ],
     }
   },
 }
 
-async function prepare(laptop: Laptop): Promise<Rig> {
-  const { file } = await cachedBuild({ name: 'muster' })
+/** Measures a sweep that consists of overhead. */
+export const sweep: Benchmark = {
+  name: 'sweep',
+  title: 'A sweep of short tasks, compared with sbatch --array',
+  missing: () => explainMissing('slurm', 'sshd', 'slow-links'),
+  async run({ runs, report }) {
+    await using laptop = await startLaptop('Slurm', LINK)
+    const rig = await prepare(laptop)
+    const tasks = runs < 10 ? QUICK_TASKS : TASKS
+    const rounds = []
+    while (rounds.length < SWEEP_ROUNDS) {
+      const round = await timeSweep(rig, tasks)
+      report(`sweep: ${round.muster.toFixed(1)} s, and ${round.byHand.toFixed(1)} s by hand`)
+      rounds.push(round)
+    }
+    const muster = median(rounds.map((round) => round.muster))
+    const manual = median(rounds.map((round) => round.byHand))
+    return {
+      name: sweep.name,
+      title: sweep.title,
+      rows: [{ what: `${tasks} tasks`, numbers: { 'Muster s': muster, 'by hand s': manual } }],
+      targets: [
+        atMost('ratio of the sweep', 0.7, muster / manual),
+        atMost("copies of the sweep's input on the cluster", 1, Math.max(...rounds.map(({ copies }) => copies))),
+      ],
+      notes: [
+        'both sides upload the folder, run on one idle worker with 4 slots, and download the results',
+        `each task copies 100 bytes of a 50 MB input; the connection has a round trip of ${ROUND_TRIP_MS} ms`,
+        `medians of ${SWEEP_ROUNDS} alternating runs, each of which starts with nothing on the cluster`,
+      ],
+    }
+  },
+}
+
+function atMost(what: string, limit: number, measured: number) {
+  return { goal: `${what}, at most ${limit}`, measured, isMet: measured <= limit }
+}
+
+async function serveChannel(laptop: Laptop): Promise<void> {
   const server = join(PROJECT_ROOT, 'tests/image/mirror-server.ts')
   await laptop.worker.run(`(${process.execPath} ${server} 127.0.0.1 ${await cachedPackages()} >/dev/null 2>&1 &)`)
   await until('the channel', () => laptop.worker.output(['curl', MIRROR]))
   const micromamba = await outputOf(startProgram('sh', ['-c', 'readlink -f "$(command -v micromamba)"']))
   cpSync(micromamba.trim(), join(laptop.clusterHome, 'micromamba'))
+}
+
+async function prepare(laptop: Laptop): Promise<Rig> {
+  const { file } = await cachedBuild({ name: 'muster' })
   for (const name of ['.config/muster', 'scratch']) mkdirSync(join(laptop.clusterHome, name), { recursive: true })
   writeFileSync(join(laptop.clusterHome, '.config/muster/mirrors'), `conda=${MIRROR}\n`)
   writeFileSync(join(laptop.clusterHome, '.bashrc'), 'export MUSTER_SCRATCH=~/scratch\n')
@@ -184,6 +210,7 @@ async function timeSweep({ laptop, time }: Rig, tasks: number): Promise<Comparis
     if (count !== tasks) throw new Error(`${count} of ${tasks} results came back from: ${commands}`)
     return seconds
   }
+  await laptop.head.run(`cd ${laptop.clusterHome} && rm -rf project muster-runs scratch/*`)
   // sbatch --wait would notice the end up to 32 seconds late.
   const manual = await timeTasks(
     byHand(`sbatch --array=1-${tasks} task.sh; while squeue -h | grep -q .; do sleep 1; done`),
