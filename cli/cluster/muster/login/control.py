@@ -104,7 +104,7 @@ def watch(run: Run) -> int:
     samples: List[Sample] = []
     demand = 1
     while run.secrets.exists():
-        time.sleep(3)
+        time.sleep(3 if run.settings.is_managed else 10)
         tasks = read_status(run).get("tasks") if schedule.is_due() else None
         if tasks and has_demand:
             sample = Sample(time.monotonic(), tasks["done"] + tasks["failed"], tasks["running"])
