@@ -105,7 +105,13 @@ describe('the market on the appliance', {
     const login = usageLine(await apply('desktop'), /^ssh -p \d+ \S+$/)
     const succeeds = async (command: string) => (await startSsh(`${login} '${command}'`).ended).code === 0 || undefined
     const openTerminal = async () => (await succeeds('pgrep -x xfce4-terminal')) ?? void (await vm.press('ctrl alt t'))
-    const useSudo = async () => (await succeeds('test -e /typed')) ?? void (await vm.type('sudo touch /typed\n'))
+    const useSudo = async () => {
+      if (await succeeds('test -e /typed')) return true
+      // A terminal that opens while the session is still starting does not get the focus.
+      await vm.press('alt tab')
+      await vm.type('sudo touch /typed\n')
+      return undefined
+    }
     try {
       await until('a terminal to open', openTerminal, { ...PATIENTLY, everyMs: 15_000 })
       await until('sudo to run', useSudo, PATIENTLY)
