@@ -1,11 +1,10 @@
 import { chmod, mkdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { getAsset, isSea } from 'node:sea'
 import {
   CredentialUse,
   commandsOf,
   GATEWAY_COORDINATOR_PORT,
-  GATEWAY_NODE_TARBALL,
   GATEWAY_PROGRAMS_FOLDER,
   GatewayFailure,
   type GatewayProgram,
@@ -178,7 +177,7 @@ async function linkPrograms({ programs }: GatewaySetup): Promise<void> {
 }
 
 async function prunePrograms({ programs }: GatewaySetup): Promise<void> {
-  const inUse = new Set([...Object.values(programs), basename(GATEWAY_NODE_TARBALL)])
+  const inUse = new Set(Object.values(programs))
   for (const name of await namesIn(GATEWAY_PROGRAMS_FOLDER)) {
     if (!inUse.has(name)) await rm(join(GATEWAY_PROGRAMS_FOLDER, name), { recursive: true, force: true })
   }

@@ -14,8 +14,6 @@ export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
 export const GATEWAY_HOST_KEY = `${GATEWAY_STATE_FOLDER}/ssh/host_key`
 /** Holds the executables, each named by its SHA-256. */
 export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
-/** The verified Node.js package of the gateway's own architecture. It is absent if the gateway could not download it. */
-export const GATEWAY_NODE_TARBALL = `${GATEWAY_PROGRAMS_FOLDER}/node.tgz`
 /** Locked during every change, so that a command waits for one that a killed `muster up` has left running. */
 export const GATEWAY_LOCK = '/run/muster-gateway.lock'
 /** The coordinator's port for plain HTTP, on loopback only. */

@@ -2,7 +2,6 @@ import { createReadStream } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { createGzip } from 'node:zlib'
 import {
-  GATEWAY_NODE_TARBALL,
   GATEWAY_PROGRAMS_FOLDER,
   type GatewayPrograms,
   type GatewayStatus,
@@ -114,7 +113,7 @@ async function copyDeltas(run: Run, files: readonly LocalProgram[], { onStored }
 
   async function copyDelta(file: LocalProgram, delta: Delta): Promise<boolean> {
     if (!present.has(baseName(delta.node)) && !downloads.has(file.architecture))
-      downloads.set(file.architecture, downloadNode(run, delta.node, isForGateway(file)))
+      downloads.set(file.architecture, downloadNode(run, delta.node))
     const script = `${IN_DRAFT}\ngzip -dc >delta; mv delta ${deltaPath(delta)}`
     const [hasNode = true] = await Promise.all([
       downloads.get(file.architecture),
@@ -134,11 +133,6 @@ async function copyDeltas(run: Run, files: readonly LocalProgram[], { onStored }
   return (await Promise.all(copies)).flat()
 }
 
-/** Whether an executable has the gateway's own architecture. */
-function isForGateway({ name }: LocalProgram): boolean {
-  return name !== 'muster-agent'
-}
-
 /** Applies an uploaded delta. @returns whether that has yielded its executable */
 async function assemble({ deps, record }: Run, delta: Delta): Promise<boolean> {
   const producer = applyDeltaCommand(delta, `${NODE_FOLDER}/${baseName(delta.node)}`, deltaPath(delta))
@@ -154,11 +148,11 @@ async function uploadWhole(run: Run, { name, architecture, sha256 }: LocalProgra
 /** A script with which a new gateway downloads its Node.js while it boots. Undefined if it cannot. */
 export async function prefetchScript(deps: GatewayDeps, architecture: Architecture): Promise<string | undefined> {
   const delta = await readDelta(await deps.findShipped('muster-cloud-agent', architecture))
-  return delta && (await planDownload(deps, delta.node, true))?.script
+  return delta && (await planDownload(deps, delta.node))?.script
 }
 
 /** The script first waits for another run of itself, which may leave nothing to do. Undefined without npm. */
-async function planDownload({ environment, clock, signal }: GatewayDeps, node: NodePin, keepsTarball: boolean) {
+async function planDownload({ environment, clock, signal }: GatewayDeps, node: NodePin) {
   const url = await nodePackageUrl(node, { env: npmEnvironment(environment), signal })
   if (url === undefined) return undefined
   const limits = `--connect-timeout ${stretched(clock, 10)} --speed-limit 10000 --speed-time ${stretched(clock, 30)}`
@@ -166,18 +160,16 @@ async function planDownload({ environment, clock, signal }: GatewayDeps, node: N
   const script = `${IN_DRAFT}
 exec 9<${NODE_FOLDER}; flock 9
 [ ! -e ${NODE_FOLDER}/${baseName(node)} ] || exit 0
-${keepsTarball ? `rm -f ${GATEWAY_NODE_TARBALL}` : ''}
 curl -gfsSL ${limits} ${quoteShell(url)} | head -c ${MAX_DOWNLOAD_BYTES} >tarball
 echo '${sha512}  tarball' | sha512sum --check --status || { echo 'it does not match its pinned hash' >&2; exit 1; }
 tar --occurrence -xzOf tarball ${NODE_IN_TARBALL} >node
-${keepsTarball ? `mv tarball ${GATEWAY_NODE_TARBALL}` : ''}
 ${keepCommand(node, 'node')}`
   return { url, script }
 }
 
 /** @returns whether the gateway has downloaded and verified it */
-async function downloadNode({ deps, record, step }: Run, node: NodePin, keepsTarball: boolean): Promise<boolean> {
-  const download = await planDownload(deps, node, keepsTarball)
+async function downloadNode({ deps, record, step }: Run, node: NodePin): Promise<boolean> {
+  const download = await planDownload(deps, node)
   if (download === undefined) return false
   step(`Downloading Node.js on the gateway (${baseName(node)})`)
   const { exitCode, errors } = await runOnGateway(deps, record(), download.script)
