@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, wri
 import { dirname, join } from 'node:path'
 import { CONTROL_ADDRESS, CONTROL_GATEWAY } from '../../clouds/lxd/networks.ts'
 import { publishRepository, signingKeyIn } from '../../image/apt-repository.ts'
-import { digestOf } from '../../image/recipe.ts'
+import { digestOf, MIRROR_ADDRESS } from '../../image/recipe.ts'
 import { testImage } from '../../image/test-image.ts'
 import { cachedEntry, cacheFolder } from '../../machine-cache.ts'
 import { type Backbone, createBackbone, wanAddress } from '../../rig/backbone.ts'
@@ -49,6 +49,8 @@ export async function startModelCloud(bootSeconds: number): Promise<ModelCloud> 
   stack.defer(() => link.stop().finally(() => ip([`netns del ${link.namespace}`])))
   await slowDown(site, link)
   routeOverLink(site, 'add')
+  // The site has no internet. Name lookups would otherwise wait for timeouts, which no real laptop does.
+  ip(['route delete default'], site.control.namespace)
   const running = stack.move()
   return {
     ...site,
@@ -109,7 +111,7 @@ async function slowDown(site: Site, link: Backbone): Promise<void> {
 /** These routes are more specific than those of the direct link. */
 function routeOverLink({ host, control }: Site, verb: 'add' | 'delete'): void {
   ip([`route ${verb} ${CONTROL_ADDRESS}/32 via ${wanAddress(2)}`], host)
-  const targets = [`${CONTROL_GATEWAY}/32`, '0.0.0.0/1', '128.0.0.0/1']
+  const targets = [`${CONTROL_GATEWAY}/32`, `${MIRROR_ADDRESS}/32`]
   ip(
     targets.map((target) => `route ${verb} ${target} via ${wanAddress(1)} src ${CONTROL_ADDRESS}`),
     control.namespace,

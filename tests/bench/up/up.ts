@@ -71,7 +71,7 @@ export const up: Benchmark = {
       ],
       notes: [
         `medians of ${rounds.length} alternating rounds, on this model: ${JSON.stringify({ ...MODEL, bootSeconds })}`,
-        "the mirror has Debian's whole index; volumes have no delay, and the home needs no NFS",
+        "the mirror has Debian's whole index; volumes have no delay, there is no image server, and the home needs no NFS",
         'the script starts head and worker together, and configures only Slurm: no accounting, users, network or home',
         'Muster removes two clusters and their gateway',
       ],
