@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { resolveCloud } from '@muster/clusters/definition/definition-clouds.ts'
 import { writeUsers } from '@muster/clusters/definition/edit-definition.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
+import { withCachedContexts } from '@muster/clusters/deploy/context-sources.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import {
   type DeploymentDraft,
@@ -107,7 +108,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
   return {
     deployer,
     async plan(server) {
-      const api = server === undefined ? undefined : await openServer({ ...deps, server })
+      const api = server === undefined ? undefined : withCachedContexts(await openServer({ ...deps, server }))
       const client = api && (await (isPreview ? openReadingClient : openOwnerClient)(deps, api))
       if (!isPreview) client?.requireAdmitted()
       const drafted = await draftWithOwner(client)

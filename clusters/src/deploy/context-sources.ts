@@ -61,6 +61,34 @@ export async function resolveContext(sources: ContextSources, reference: string)
   })
 }
 
+/**
+ * Returns a client that sends each request for a context only once. Pinning, planning, packing and reviewing all resolve
+ * the same references, at four round trips each. Use it for one plan, because it never sees a newer version.
+ */
+export function withCachedContexts(api: ApiClient): ApiClient {
+  const { contexts, market } = api
+  return {
+    ...api,
+    contexts: {
+      ...contexts,
+      list: memoize(contexts.list),
+      get: memoize(contexts.get),
+      version: memoize(contexts.version),
+    },
+    market: { ...market, list: memoize(market.list) },
+  }
+}
+
+function memoize<Args extends unknown[], Result>(request: (...args: Args) => Promise<Result>) {
+  const responses = new Map<string, Promise<Result>>()
+  return (...args: Args) => {
+    const key = JSON.stringify(args)
+    const response = responses.get(key) ?? request(...args)
+    responses.set(key, response)
+    return response
+  }
+}
+
 /** Whether a text can be read without a passphrase. */
 export function isPlain({ format, body }: ContextText): boolean {
   return format === 'plain' && !isSealed(body)
