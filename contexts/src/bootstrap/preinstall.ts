@@ -79,7 +79,7 @@ done
 [ $# -gt 0 ] || exit 0
 ${EXPORT_PROXY}
 export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1 SYSTEMD_OFFLINE=1
-apt='apt-get -qq -o Acquire::Retries=1 -o Acquire::Languages=none -o Acquire::IndexTargets::deb-src::Sources::DefaultEnabled=false'
+apt='apt-get -qq -o Acquire::Languages=none -o Acquire::IndexTargets::deb-src::Sources::DefaultEnabled=false'
 timeout ${UPDATE_TIMEOUT_SECONDS} $apt update || exit
 $apt -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold install --no-install-recommends --no-remove --no-upgrade "$@"`
 }
