@@ -15,6 +15,7 @@ import { lastErrorIn } from '@muster/cloud-agent/bootstrap/bootstrap-watch.ts'
 import { extraTemplate } from '@muster/clouds/drivers/opennebula/virtual-machines.ts'
 import { plainScriptOf } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_USER_DATA_BYTES } from '@muster/contexts/bootstrap/user-data.ts'
+import { renderPreinstall } from '@muster/contexts/cluster/preinstall.ts'
 import { MAX_HANDSHAKES_PER_NETWORK } from '@muster/mesh/internal/transport/libp2p/limits.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -62,7 +63,12 @@ async function setUp(fetchers: readonly string[] = ['curl'], content: Buffer = A
   onTestFinished(() => host.stop())
   const [origin = ''] = originsOf(host.addresses())
   const userData = async (addresses = host.addresses(), name = 'own-0') =>
-    (await server.userDataFor(name, new Secret(JOIN), addresses, { delaysSsh: true, role: HEAD })).reveal()
+    (
+      await server.userDataFor(name, new Secret(JOIN), addresses, {
+        delaysSsh: true,
+        preinstall: renderPreinstall(HEAD),
+      })
+    ).reveal()
   const pathOf = (name: string) => `${server.pathOf(name)}/sha256/${sha256}`
   const open = () => connect(Number(new URL(origin).port), '127.0.0.1').on('error', () => undefined)
   return {

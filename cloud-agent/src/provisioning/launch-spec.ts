@@ -1,4 +1,5 @@
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { renderPreinstall } from '@muster/contexts/cluster/preinstall.ts'
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
@@ -66,13 +67,13 @@ export async function buildLaunchSpec(
   const join = renderAdmission({ cluster: record.cluster, owner, issuer: node.mesh.self, addresses, token, port })
   // Clients reconnect to a replaced head at once, often at the same address.
   const delaysSsh = deployment.roster !== undefined && (service?.access === 'public' || service?.demand !== undefined)
-  const role = {
+  const preinstall = renderPreinstall({
     context: service?.context,
     hasOverlay: deployment.network !== undefined,
     hasUsers: deployment.roster !== undefined,
     home: home?.type,
-  }
-  const userData = (await bootstrap?.userDataFor(record.name, join, addresses, { delaysSsh, role })) ?? join
+  })
+  const userData = (await bootstrap?.userDataFor(record.name, join, addresses, { delaysSsh, preinstall })) ?? join
   const bytes = Buffer.byteLength(userData.reveal())
   if (bytes > maxUserDataBytes) {
     throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {

@@ -2,8 +2,6 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { type Stretchable, stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { JOIN_FILE } from '../join/join-section.ts'
 import { folderOf, LAUNCH_FILE, SSH_DELAY_UNIT, UNIT_NAME, UNIT_TEXT } from './layout.ts'
-import type { MachineRole } from './preinstall.ts'
-import { renderPreinstall } from './preinstall.ts'
 import { IS_PRESENT, type PinnedFile, renderProgram } from './program.ts'
 import { RUN_DIRECTLY, writeLines, writeProgram } from './script.ts'
 import { quoteShell } from './shell-quote.ts'
@@ -12,7 +10,8 @@ import { quoteShell } from './shell-quote.ts'
 export interface ServiceLaunch {
   /** Whether ssh clients expect a host key that the machine gets only with its setup. */
   readonly delaysSsh: boolean
-  readonly role: MachineRole
+  /** Shell commands from `renderPreinstall`. They run on an image with systemd and without the agent. */
+  readonly preinstall: string
 }
 
 /** Input for `renderLaunchScript`. */
@@ -68,7 +67,7 @@ function stretchTimeouts(input: Stretchable): string {
  * settings and, unless the image has the agent, starts the bootstrap. It is safe to run at every boot.
  */
 export function renderLaunchScript(input: LaunchScriptInput): Secret {
-  const { name, join, sources, path, files, delaysSsh, role } = input
+  const { name, join, sources, path, files, delaysSsh, preinstall } = input
   const program = renderProgram({ sources, files, server: { kind: 'cloud-agent', path } })
   // No line may start with the section's header, or the agent would also read this text as a context.
   return new Secret(`${BOOTHOOK}#!/bin/sh
@@ -89,7 +88,7 @@ ${IS_PRESENT}
 if present; then exit 0; fi
 ${writeProgram(program)}
 if [ -z "$root" ] && [ -d /run/systemd/system ]; then
-${renderPreinstall(role)}  umask 022
+${preinstall}  umask 022
   ${writeLines(UNIT_TEXT, `/run/systemd/system/${UNIT_NAME}`)}
   systemctl start --no-block ${UNIT_NAME}
 else

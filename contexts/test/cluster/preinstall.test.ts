@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { listPreinstalled, renderPreinstall } from '../../src/bootstrap/preinstall.ts'
+import { listPreinstalled, renderPreinstall } from '../../src/cluster/preinstall.ts'
 import { factsOf } from '../example-facts.ts'
 import { planText } from '../plugins/plan-text.ts'
 

@@ -1,8 +1,8 @@
 import type { MachineHome } from '@muster/protocol/wire/clusters/home.ts'
+import { PREINSTALL_FILE } from '../bootstrap/layout.ts'
 import type { SoftwareName } from '../distributions/distribution.ts'
 import { DISTRIBUTIONS, PROGRAMS } from '../distributions/distributions.ts'
 import { EXPORT_PROXY } from '../plugins/proxy-script.ts'
-import { PREINSTALL_FILE } from './layout.ts'
 
 /*
  * A cluster's machine installs the packages of its role while its agent arrives, joins and waits for other services.
