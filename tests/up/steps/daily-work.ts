@@ -46,6 +46,8 @@ export const STEPS: Steps<ClusterRig> = {
       expect(
         await ssh(rig, 'lab', '. /etc/os-release; echo $(id -un) $(hostname) $ID $VERSION_ID; sudo -n id -u'),
       ).toBe('ada head-0 debian 13\n0')
+      const installations = await ssh(rig, 'lab', 'sudo journalctl --unit muster-preinstall; ! test -e /usr/bin/gcc')
+      expect(installations).toContain('Setting up slurmctld')
       expect(progress).toContain('one starts with the head')
       // No job has been submitted.
       await ssh(rig, 'lab', waitFor(`sinfo --noheader --Node --states=idle | grep -q ${NEAR}`))
