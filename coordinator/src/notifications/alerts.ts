@@ -74,7 +74,7 @@ const SILENT_PENDING_MS = 3 * MINUTE_MS
 const END_CRITICAL_MS = 3 * HOUR_MS
 const MAX_DETAILS = 3
 
-/** Derives a cluster's alerts. The rules are documented in docs/guides/clusters/notifications.md. */
+/** Derives a cluster's alerts. The rules are documented in docs/reference/cluster-pages.md. */
 export function observeCluster(facts: ClusterFacts): Observation {
   const { status, deployment, name } = facts
   const specific = [...conditionAlerts(facts), ...budgetAlerts(facts), ...endAlerts(facts), ...warningAlerts(facts)]
