@@ -76,6 +76,18 @@ test.each([
   expect([await isHeadRemovedAfter(minutes * MINUTE - 1000), await isHeadRemovedAfter(2000)]).toEqual([false, true])
 })
 
+test.each([
+  ['draining', false],
+  ['deleting', true],
+] as const)('with a worker in its own cloud that is %s, it drains: %s', (phase, isDrained) => {
+  const deployment = sampleDeployment({ cluster: SAMPLE_CLUSTER, definition: DEFINITION, isTerminating: true })
+  const head = sampleRecord({ slot: { service: 'head', cloud: 'here' }, phase: 'joined', isSingleton: true })
+  const worker = sampleRecord({ slot: { service: 'worker', cloud: 'here' }, phase })
+  const desired = desiredStateOf(deployment, { flavors: [], hasSpot: false }, () => 0)
+  const { updates } = diffDesiredState(desired, [head, worker], SAMPLE_INPUTS)
+  expect(updates.some(({ record, event }) => record === head.name && event.type === 'drain')).toBe(isDrained)
+})
+
 test('a head does not wait if only its own cloud is removed from the cluster', async () => {
   expect(await start(undefined, { isDismissed: true }).isHeadRemovedAfter(0)).toBe(true)
 })

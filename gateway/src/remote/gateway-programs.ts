@@ -110,15 +110,15 @@ async function copyDeltas(run: Run, files: readonly LocalProgram[], { onStored }
   const listing = await runOnGateway(run.deps, run.record(), `ls ${GATEWAY_PROGRAMS_FOLDER} ${NODE_FOLDER}`)
   const present = new Set(listing.output.split('\n'))
   const downloads = new Map<Architecture, Promise<boolean>>()
+  let uploads: Promise<unknown> = Promise.resolve()
 
   async function copyDelta(file: LocalProgram, delta: Delta): Promise<boolean> {
     if (!present.has(baseName(delta.node)) && !downloads.has(file.architecture))
       downloads.set(file.architecture, downloadNode(run, delta.node))
     const script = `${IN_DRAFT}\ngzip -dc >delta; mv delta ${deltaPath(delta)}`
-    const [hasNode = true] = await Promise.all([
-      downloads.get(file.architecture),
-      upload(run, file.name, delta.content, script).then(requireSuccess),
-    ])
+    // One at a time, so that the gateway assembles an executable while the next delta arrives.
+    uploads = uploads.then(() => upload(run, file.name, delta.content, script)).then(requireSuccess)
+    const [hasNode = true] = await Promise.all([downloads.get(file.architecture), uploads])
     return hasNode && (await assemble(run, delta))
   }
 
