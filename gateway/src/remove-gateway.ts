@@ -20,7 +20,8 @@ const MAX_CONCURRENT_DELETIONS = 32
 /**
  * Removes everything that carries a gateway's ID, except the volumes of its clusters, and verifies that it is gone.
  *
- * @param isDrained - whether a machine has flushed its volumes, and its agent will not replace it
+ * @param known - the gateway's instances, and the machines that its agent has drained for good. They are deleted
+ *   together and before any listing, which on Incus waits for machines that are stopping
  * @returns the volumes that are kept
  * @throws {OperationError} not-removed; {CloudError}
  */
@@ -29,25 +30,24 @@ export async function removeGateway(
   account: AccountApis,
   gateway: string,
   step: (text: string) => void,
-  isDrained: (machine: Instance) => boolean = () => false,
+  known: Pick<Inventory, 'instances' | 'machines'> = { instances: [], machines: [] },
 ): Promise<readonly Volume[]> {
   const list = async () => inventoryOf(await listInventories(deps, account), gateway)
+  if (known.machines.length > 0) {
+    step(`Deleting the gateway and ${formatCount(known.machines.length, 'machine')}`)
+    await deleteInstances(deps, account, [...known.instances, ...known.machines], [])
+  }
   for (let pass = 0; ; pass += 1) {
     const inventory = await list()
     if (!hasRemovable(inventory)) return inventory.volumes
     if (pass === MAX_PASSES) throw notRemovedError(account, formatRemovable(inventory).join(', '))
-    // Other machines go after the gateway, because its agent would replace them.
-    const drained = inventory.machines.filter(isDrained)
-    const names = [
-      ...(inventory.instances.length > 0 ? ['the gateway'] : []),
-      ...(drained.length > 0 ? [formatCount(drained.length, 'machine')] : []),
-    ]
-    if (names.length > 0) step(`Deleting ${names.join(' and ')}`)
-    await deleteInstances(deps, account, [...inventory.instances, ...drained], [])
+    // The gateway goes first, because its agent would replace the machines.
+    if (inventory.instances.length > 0) step('Deleting the gateway')
+    await deleteInstances(deps, account, inventory.instances, [])
     const { machines, volumes } = await list()
     if (machines.length > 0) step(`Deleting ${formatCount(machines.length, 'machine')}`)
     await deleteInstances(deps, account, machines, volumes)
-    for (const volume of volumes) await detachAll(deps, account, volume.id, [...drained, ...machines])
+    for (const volume of volumes) await detachAll(deps, account, volume.id, [...known.machines, ...machines])
     for (const resource of (await list()).infrastructure) {
       step(`Deleting ${resource.kind} ${resource.name}`)
       await repeatUntil(deps, account, `${resource.kind} ${resource.name}`, async (signal) => {

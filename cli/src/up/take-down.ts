@@ -102,7 +102,8 @@ async function deleteClusters(
         cancelsJobs: deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp),
       }
       const volumes = await terminateMachines(asStep(deps), control, ending, flags)
-      if (ending.lost.length + flags.forget.length === 0) drained.push(clusterTag(control.cluster.id))
+      if (isCoordinatorRemoved && ending.lost.length + flags.forget.length === 0)
+        drained.push(clusterTag(control.cluster.id))
       kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
     }
     // Gateways that several clusters share are counted once.
@@ -221,16 +222,11 @@ async function removeGateways(
   drained: readonly string[] = [],
 ) {
   const kept: KeptVolume[] = []
-  const remove = async ({ cloud, account, inventory: { gateway } }: OpenGateway) => {
+  const remove = async ({ cloud, account, inventory: { gateway, instances, machines } }: OpenGateway) => {
     // The agent would replace the machines.
     if (account.isLocal) await stopProcess(deps, 'muster-cloud-agent')
-    const volumes = await removeGateway(
-      deps,
-      account,
-      gateway,
-      (text) => step(`${cloud}: ${text}`),
-      (machine) => drained.includes(clusterTagOf(machine)),
-    )
+    const known = { instances, machines: machines.filter((machine) => drained.includes(clusterTagOf(machine))) }
+    const volumes = await removeGateway(deps, account, gateway, (text) => step(`${cloud}: ${text}`), known)
     const record = await readGatewayRecord(deps, gateway)
     if (record?.hasCoordinator === true && record.server !== undefined)
       await removeSignIn(deps.environment.configFolder, record.server)
