@@ -137,7 +137,8 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       now,
       onRejected,
       onTargets(text, isProblem) {
-        events.add({ cluster, at: isoTime(now), text, isProblem })
+        // The head of a deleted cluster stops its queue on purpose.
+        if (!deployment.isTerminating) events.add({ cluster, at: isoTime(now), text, isProblem })
         changeNotifier.notify()
       },
     })
