@@ -116,7 +116,7 @@ describe('muster up on AWS, played by moto', { tags: ['trees', 'conda'], timeout
     await outputOf(muster('down --yes'))
     expect(await listAwsResources(account)).toEqual(before)
 
-    const guide = readFileSync(join(PROJECT_ROOT, 'docs/guides/clouds/ec2.md'), 'utf8')
+    const guide = readFileSync(join(PROJECT_ROOT, 'docs/reference/clouds.md'), 'utf8')
     const permissions = [...actions].filter((action) => !/^(Describe|GetCallerIdentity)/.test(action))
     expect(permissions.filter((action) => !guide.includes(`\`${action}\``))).toEqual([])
   })

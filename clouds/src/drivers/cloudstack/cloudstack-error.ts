@@ -5,7 +5,7 @@ import type { CloudResponse } from '../../http/cloud-http.ts'
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   auth: 'Check the API key and secret key. Generating a new pair invalidates the old one.',
-  denied: "Check the account's role against docs/guides/clouds/cloudstack.md.",
+  denied: "Check the account's role against docs/reference/clouds.md.",
   quota: 'Request a higher quota from the cloud\'s operators, or lower "max_machines" in this agent\'s settings.',
 }
 

@@ -24,7 +24,7 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   auth: 'Check the access key: it may be wrong, deactivated or expired, or the region may not be enabled.',
-  denied: "Check the key's permissions against docs/guides/clouds/ec2.md.",
+  denied: "Check the key's permissions against docs/reference/clouds.md.",
   quota: 'Request a higher quota from AWS (Service Quotas, EC2), or lower "max_machines" in this agent\'s settings.',
 }
 
@@ -115,7 +115,7 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
 
 /** The next step for a user who lacks these permissions. */
 export function permissionHint(actions: readonly string[]): string {
-  return `Ask the account's administrator to allow ${actions.join(', ')}. All permissions are listed in docs/guides/clouds/ec2.md.`
+  return `Ask the account's administrator to allow ${actions.join(', ')}. All permissions are listed in docs/reference/clouds.md.`
 }
 
 function codeOf(name: string | undefined, status: number, isRepeatable: boolean): CloudErrorCode {
