@@ -234,5 +234,5 @@ function httpUrl(value: string): { readonly value: string } | { readonly problem
 }
 
 function invalid(message: string): ConfigError {
-  return new ConfigError('invalid', message, { hint: 'See docs/guides/operating/operations.md.' })
+  return new ConfigError('invalid', message, { hint: 'See docs/reference/coordinator.md.' })
 }

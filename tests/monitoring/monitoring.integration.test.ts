@@ -20,7 +20,7 @@ function expectPromtoolToPass(args: readonly string[], input = ''): void {
 test('the alerts, the dashboard and the guide name only metrics that have values', { tags: ['slow'] }, async () => {
   const { testApp } = await createTestFleet()
   const exported = new Set((await testApp.app.renderMetrics()).match(/^muster_\w+/gm))
-  for (const file of [ALERTS, DASHBOARD, 'docs/guides/operating/monitoring.md']) {
+  for (const file of [ALERTS, DASHBOARD, 'docs/guides/operating/monitoring.md', 'docs/reference/coordinator.md']) {
     const named = read(file).match(/muster_\w+[a-z]\b/g)
     expect(
       named?.filter((name) => !exported.has(name)),

@@ -119,7 +119,7 @@ export const CLUSTER_ERRORS = {
   'mesh-off': {
     status: 503,
     title: 'Clusters are disabled on this coordinator',
-    hint: 'Ask the operator to enable them (see "The mesh" in /help/guides/operating/operations.html).',
+    hint: 'Ask the operator to enable them (see "The mesh" in /help/reference/coordinator.html).',
     explanation: 'Clusters require the coordinator’s mesh, which is disabled or has not started yet.',
   },
 } as const satisfies Readonly<Record<string, ErrorEntry>>
