@@ -85,7 +85,9 @@ test('a kept connection ends with its key, and its end does not wake the cluster
 test('ten logins wait for a sleeping head at its new address, and nothing else wakes it', {
   tags: ['namespaces', 'sshd', 'socat', 'ps'],
 }, () => {
-  const [gate, used, job, routes] = ['gate.lab', 'used.lab', 'job.lab', 'routes'].map((name) => `${BASTION_FOLDER}/${name}`)
+  const [gate, used, job, routes] = ['gate.lab', 'used.lab', 'job.lab', 'routes'].map(
+    (name) => `${BASTION_FOLDER}/${name}`,
+  )
   const script = `${GATEWAY}
     install -m 666 /dev/null ${used}; touch -d @1 ${used}; cp -p ${used} ${job}
     echo asleep lab is asleep. >${gate}

@@ -1,8 +1,8 @@
-import { type Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { inventoryOf } from '@muster/gateway/inventory.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import {
   type Candidate,

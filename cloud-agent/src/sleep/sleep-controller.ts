@@ -1,4 +1,3 @@
-import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { SLEEP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
@@ -17,6 +16,7 @@ import { recordsOf } from '../lifecycle/agent-state.ts'
 import type { RecordUpdate } from '../lifecycle/next-record.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
+import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import { type ClusterSleep, createClusterSleep } from './cluster-sleep.ts'
 

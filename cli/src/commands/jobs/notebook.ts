@@ -1,4 +1,3 @@
-import { announcingJob } from '../../ssh/wake.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -14,6 +13,7 @@ import { finishJob } from '../../jobs/results/finish.ts'
 import { type FollowOptions, followJob } from '../../jobs/results/follow.ts'
 import { planJob, type SubmitFlags } from '../../jobs/submit/plan-job.ts'
 import { submitJob } from '../../jobs/submit/submit.ts'
+import { announcingJob } from '../../ssh/wake.ts'
 import { addSubmitOptions } from './options.ts'
 import { cancelAndFinish } from './run.ts'
 

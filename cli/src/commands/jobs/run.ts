@@ -1,4 +1,3 @@
-import { announcingJob } from '../../ssh/wake.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -18,6 +17,7 @@ import { type JobRequest, planJob, type SubmitFlags } from '../../jobs/submit/pl
 import { readRecord } from '../../jobs/submit/run-record.ts'
 import { submitJob } from '../../jobs/submit/submit.ts'
 import { integerOption } from '../../option-parsers.ts'
+import { announcingJob } from '../../ssh/wake.ts'
 import { addSubmitOptions, parseJobId } from './options.ts'
 
 interface Flags extends SubmitFlags {
