@@ -47,16 +47,16 @@ describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'opens
 
   test("a worker does not wait for another one's installation, and both end up with the same versions", async () => {
     const [reached, gate] = [join(account.home, 'reached'), join(account.home, 'gate')]
-    mirror.addConda('slow', '1', {
-      'bin/.slow-post-link.sh': `touch '${reached}'; until [ -e '${gate}' ]; do sleep 0.1; done`,
+    mirror.addConda('gated', '1', {
+      'bin/.gated-post-link.sh': `touch '${reached}'; until [ -e '${gate}' ]; do sleep 0.1; done`,
     })
-    const job = account.submit(needs('slow'), 'slow')
+    const job = account.submit(needs('gated'), 'gated')
     const first = job.start()
     await expect.poll(() => readdirSync(account.home)).toContain('reached')
-    mirror.addConda('slow', '2')
-    expect(await outputOf(job.start('second'))).toBe('slow 2\n')
+    mirror.addConda('gated', '2')
+    expect(await outputOf(job.start('second'))).toBe('gated 2\n')
     writeFiles(account.home, { gate: '' })
-    expect(await outputOf(first)).toBe('slow 2\n')
+    expect(await outputOf(first)).toBe('gated 2\n')
   })
 
   test("activation scripts and variables apply, and the user's own win", async () => {
