@@ -113,7 +113,7 @@ function createRecorder(before: PriorState) {
     pastRuns: [...before.pastRuns],
     prompts: [],
     changedPaths,
-    systemd: { isReloaded: false },
+    systemd: { isReloaded: false, hasEnabledUnits: false },
     runs,
     report: () => undefined,
     noteChangedPath: (path: string) => void changedPaths.add(path),

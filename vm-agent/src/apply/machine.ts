@@ -73,8 +73,12 @@ export interface TargetMachine {
   readonly inventory: InventoryDraft
   /** Paths, as written in the context, that this apply has changed. */
   readonly changedPaths: ReadonlySet<string>
-  /** Whether systemd has read its unit files since the last step that could have changed one. */
-  readonly systemd: { isReloaded: boolean }
+  readonly systemd: {
+    /** Whether it has read its unit files since the last step that could have changed one. */
+    isReloaded: boolean
+    /** Whether this apply has enabled a unit. */
+    hasEnabledUnits: boolean
+  }
   change(mutations: readonly Mutation[]): Promise<void>
   /** See `Transaction.around`. A dry run skips `work` and returns undefined. */
   around<T>(paths: readonly string[], work: () => Promise<T>): Promise<T | undefined>

@@ -98,8 +98,10 @@ async function change(machine: TargetMachine, { unit, desired, state, verb }: Se
   // Otherwise systemd would refuse a unit that has failed too often.
   if (state.active === 'failed') await machine.runTool({ argv: ['systemctl', 'reset-failed', unit] })
   const warnings: (HandlerWarning | undefined)[] = []
-  if (state.enabled === 'disabled')
+  if (state.enabled === 'disabled') {
+    machine.systemd.hasEnabledUnits = true
     warnings.push(await callSystemctl(machine, unit, 'enable', [['systemctl', '--no-reload', 'disable', unit]]))
+  }
   if (verb !== undefined) {
     const reread = [...(isStale ? [DAEMON_RELOAD] : []), ['systemctl', verb === RELOAD ? RELOAD : 'try-restart', unit]]
     const undo = verb !== 'start' && isUp(state) ? reread : [['systemctl', 'stop', unit]]
@@ -122,6 +124,11 @@ units=$(for unit; do systemctl show -p LoadState,ActiveState "$unit" | grep -qE 
 case $units in *.socket*) systemctl stop $units ;; esac
 [ -z "$units" ] || { systemctl reset-failed $units; systemctl restart $units; }`
   return { argv: ['sh', '-c', script, 'try-restart', ...new Set(units)], timeoutMs: START_TIMEOUT_MS, isWaiting: true }
+}
+
+/** Until a reload, systemd reports a unit that was just enabled as disabled. One reload serves all of an apply's units. */
+export async function reloadAfterEnabling(machine: TargetMachine): Promise<void> {
+  if (machine.systemd.hasEnabledUnits) await machine.runTool({ argv: DAEMON_RELOAD })
 }
 
 /** Starts a unit that has failed, with its current unit file. The caller checks the result. */

@@ -6,7 +6,7 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import type { ApplyWarning, NotDone } from '../apply-report.ts'
 import type { TargetMachine } from '../machine.ts'
-import { hasSystemd } from './live-service.ts'
+import { hasSystemd, reloadAfterEnabling } from './live-service.ts'
 import { unitName } from './unit-files.ts'
 import { isRunning, journalHint, readUnitState, type UnitState } from './unit-state.ts'
 
@@ -46,6 +46,7 @@ export function serviceCheck(
         reported.notDone.push({ address: ADDRESS, reason, needsRoot: false, isSkipped: true })
       return
     }
+    await reloadAfterEnabling(machine)
     // One at a time: the others age meanwhile, so the waits do not add up.
     for (const service of rest) {
       const unit = unitName(service.unit)
