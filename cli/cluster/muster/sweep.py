@@ -24,6 +24,8 @@ class RunnerPlan(NamedTuple):
     limits_memory: bool = False
     # Whether its runners have an estimate for the autoscaler.
     has_demand: bool = False
+    # Whether each runner has the number of one task, and takes only that one.
+    is_pinned: bool = False
 
     def with_extra_time(self) -> "RunnerPlan":
         """Gives the last task of a turn its full time, even if the runner has taken a minute to start."""
@@ -71,12 +73,13 @@ def _list_numbers(run: Run, folder: str) -> Set[int]:
 class TaskQueue:
     """One runner's access to the tasks. They are claimed in order, with a link, which is atomic on NFS too."""
 
-    def __init__(self, run: Run, runner: int) -> None:
+    def __init__(self, run: Run, runner: int, is_pinned: bool) -> None:
         self._run = run
         self._runner = runner
         # They stay unparsed, because this memory counts against the task's.
         self._records = read_text(run.folder / "values").split("\0")[:-1]
-        self._position = 0
+        self._position = self.numbers().index(runner) if is_pinned else 0
+        self._end = self._position + 1 if is_pinned else len(self._records)
 
     def numbers(self) -> List[int]:
         return [int(record.partition(" ")[0]) for record in self._records]
@@ -93,11 +96,11 @@ class TaskQueue:
         step = 1
         while step:
             ahead = self._position + step
-            if ahead <= len(self._records) and os.path.lexists(self._path_of(ahead - 1)):
+            if ahead <= self._end and os.path.lexists(self._path_of(ahead - 1)):
                 self._position, step = ahead, 2 * step
             else:
                 step //= 2
-        return len(self._records) - self._position
+        return self._end - self._position
 
     def claim(self) -> Optional[Task]:
         while self.count_unclaimed():

@@ -34,6 +34,7 @@ test('an array has ranges, steps and a limit', async () => {
 test.each([
   ['fit --seed $SLURM_JOB_ID', [], true],
   ['fit', ['--output=%j.out'], true],
+  ['fit || scontrol requeue "$SLURM_ARRAY_JOB_ID"_$SLURM_ARRAY_TASK_ID', [], true],
   ['fit $SLURM_ARRAY_JOB_ID', ['--output=%j-%a.out'], false],
 ])('the tasks of "%s" with %j need jobs of their own: %s', async (script, sbatch, expected) => {
   expect((await setUp().plan({ array: '1-2', sbatch }, ['sh', '-c', script])).needsOwnJob).toBe(expected)

@@ -39,6 +39,28 @@ describe('a runner', { tags: ['python3'] }, () => {
     expect(read('starts')).toBe(expected)
   })
 
+  test('that is pinned takes only the task with its number', () => {
+    const { shell, read } = createSweep({ a: '', b: '', c: '' }, { is_pinned: true, turn_seconds: 0 })
+    shell([3, 1, 1].map(START.slurm).join(';'))
+    expect(read('starts')).toBe('ca')
+  })
+
+  test.each([
+    ['2-8:3%2', '--signal=USR1', '2-8:3%2', false],
+    ['1-3,7', '--dependency=aftercorr:5', '1-3,7-7', false],
+    ['1,5000', '--signal=USR1', '0-1', true],
+    ['1,5000', '--dependency=aftercorr:5', '', false],
+  ])('of the tasks %s with %s is in the array "%s"', { tags: ['rsync'] }, async (tasks, option, array, warns) => {
+    const { write, read, muster } = createCluster()
+    const sbatch = `#!/bin/bash
+      array=$(printf '%s\\n' "$@" | sed -n s/^--array=//p)
+      [[ $array != *5000* ]] || { echo Invalid job array specification; exit 1; }
+      echo -n $array >>~/accepted; echo 7`
+    write({ 'cluster/bin/sbatch': sbatch, 'cluster/accepted': '' }, 0o755)
+    const { stderr } = await muster(['run', '--array', tasks, `--sbatch=${option}`, '--', 'true'])
+    expect([read('cluster/accepted'), stderr.includes('may share a SLURM_JOB_ID')]).toEqual([array, warns])
+  })
+
   test('that was given up, but is still running, records nothing', () => {
     const a = `if mkdir once 2>/dev/null; then (cd ${RUN}; ${START.slurm(1)}); echo old; exit 3; fi; echo new`
     const { shell, read, ended } = createSweep({ a, b: '' })

@@ -21,6 +21,12 @@ COMMENT = "muster-run"
 LONG_TURN_SECONDS = 300
 # With these options, a task depends on when its job ends, so it gets a job of its own.
 TIMING_OPTIONS = ("--signal=", "--time-min=", "--deadline=")
+# The longest value of --array that Slurm accepts.
+MAX_ARRAY_LENGTH = 4096
+UNPINNED_WARNING = (
+    "Slurm does not accept an array with one job for each of these task numbers. "
+    "So tasks may share a SLURM_JOB_ID, and SLURM_ARRAY_TASK_ID does not identify a task's job."
+)
 SETUP_STEP = "muster-setup"
 # A job's name may have line breaks. It is cut to this length, which is too short to pass for another job.
 NAME_WIDTH = 24
@@ -85,13 +91,17 @@ class Slurm(BatchSystem):
         """Submits one runner for each task, or as many as the site accepts."""
         settings = run.settings
         given = {name: value for name, _, value in (option.partition("=") for option in options)}
-        is_packed = not settings.needs_own_job and not any(option.startswith(TIMING_OPTIONS) for option in options)
+        # With this dependency, each job waits for the one with the same number in another array.
+        is_paired = any(re.match("--dep.*aftercorr:", option) for option in options)
+        is_timed = any(option.startswith(TIMING_OPTIONS) for option in options)
+        is_packed = not (settings.needs_own_job or is_paired or is_timed)
         plain = RunnerPlan(
             runner_count=settings.task_count,
             turn_seconds=TURN_SECONDS if is_packed else 0,
             task_seconds=_parse_time_limit(given.get("--time", "")),
             limits_memory="--mem" in given or "--mem-per-cpu" in given,
             has_demand=self.is_managed() and "--comment" not in given,
+            is_pinned=not is_packed,
         )
         time_limits = _list_time_limits() if plain.task_seconds else []
         while True:
@@ -100,11 +110,19 @@ class Slurm(BatchSystem):
             if any(0 <= limit - plan.task_seconds < plan.extra_seconds for limit in time_limits):
                 plan = plain
             plan.save(run)
+            array = _format_array(run, plan)
             try:
-                return self._sbatch(run, "runner", _runner_options(plan, options, settings.task_limit), on_warning)
+                if len(array) > MAX_ARRAY_LENGTH:
+                    raise ProgramFailure("Invalid job array specification: the list of task numbers is too long")
+                return self._sbatch(run, "runner", _runner_options(plan, options, array), on_warning)
             except ProgramFailure as failure:
                 fewer = _count_after_rejection(plan.runner_count, failure.output)
-                if fewer:
+                if plan.is_pinned and (fewer or "Invalid job array" in failure.output):
+                    if is_paired:
+                        raise
+                    on_warning(UNPINNED_WARNING)
+                    plain = plain._replace(is_pinned=False)
+                elif fewer:
                     plain = plain._replace(runner_count=fewer, turn_seconds=LONG_TURN_SECONDS if is_packed else 0)
                 # A site's own filter may limit the time. But after a timeout, the job may have been accepted.
                 elif plan.extra_seconds and "timed out" not in failure.output:
@@ -258,9 +276,7 @@ class Slurm(BatchSystem):
         return {"SLURM_SUBMIT_DIR": str(folder), "SLURM_EXPORT_ENV": "ALL", **limit_threads()}
 
     def sweep_variables(self, numbers: List[int]) -> Variables:
-        steps = {after - before for before, after in zip(numbers, numbers[1:])}
-        step = steps.pop() if len(steps) == 1 else 1
-        values = {"COUNT": len(numbers), "MIN": min(numbers), "MAX": max(numbers), "STEP": step}
+        values = {"COUNT": len(numbers), "MIN": min(numbers), "MAX": max(numbers), "STEP": _find_step(numbers)}
         return {"SLURM_ARRAY_TASK_" + name: str(value) for name, value in values.items()}
 
     def task_variables(self, number: int) -> Variables:
@@ -346,15 +362,31 @@ def _accounting(run: Run, jobs: List[str], columns: str, *options: str) -> List[
     return _split_rows(query([*command, *cluster, *options], timeout=10), columns.count(","))
 
 
-def _runner_options(plan: RunnerPlan, options: List[str], task_limit: int) -> List[str]:
+def _format_array(run: Run, plan: RunnerPlan) -> str:
+    """Returns the value of --array."""
+    numbers = sorted(task.number for task in run.tasks()) if plan.is_pinned else list(range(plan.runner_count))
+    step = _find_step(numbers)
+    if step > 1:
+        indexes = f"{numbers[0]}-{numbers[-1]}:{step}"
+    else:
+        indexes = ",".join(f"{first}-{last}" for first, last in to_ranges(numbers))
+    return indexes + (f"%{run.settings.task_limit}" if run.settings.task_limit else "")
+
+
+def _find_step(numbers: List[int]) -> int:
+    """Returns 1 unless the numbers are evenly spaced."""
+    steps = {after - before for before, after in zip(numbers, numbers[1:])}
+    return steps.pop() if len(steps) == 1 else 1
+
+
+def _runner_options(plan: RunnerPlan, options: List[str], array: str) -> List[str]:
     # Not every site requeues the jobs of a lost worker by default.
     added = [] if "--no-requeue" in options else ["--requeue"]
     if plan.has_demand:
         added.append(f"--comment={COMMENT}:1")
     if plan.extra_seconds:
         added.append(f"--time={(plan.task_seconds + plan.extra_seconds) // 60}")
-    array = f"--array=0-{plan.runner_count - 1}" + (f"%{task_limit}" if task_limit else "")
-    return [*options, *added, array, "--output=runners/%a", "--error=runners/%a", "--open-mode=truncate"]
+    return [*options, *added, "--array=" + array, "--output=runners/%a", "--error=runners/%a", "--open-mode=truncate"]
 
 
 def _count_after_rejection(count: int, message: str) -> int:

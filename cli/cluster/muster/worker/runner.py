@@ -36,7 +36,7 @@ class Runner:
         self._allocation = self._batch.allocation()
         self._number = self._allocation.runner
         self._plan = read_runner_plan(run)
-        self._queue = TaskQueue(run, self._number)
+        self._queue = TaskQueue(run, self._number, self._plan.is_pinned)
         self._attempt = os.urandom(4).hex()
         self._is_first_task = True
         self._may_requeue = True

@@ -82,7 +82,7 @@ function explainRejection(message: string, choices: ReadonlyMap<string, string>,
       .replace(/^(?=.)/, ': ')
   const choose = (option: string) => `Choose one with --${option}${listChoices(`${option}s`)}.`
   const hints: readonly (readonly [RegExp, string | undefined])[] = [
-    [/job array/i, 'This cluster allows no job arrays, which a sweep needs. Loop over the values in one job.'],
+    [/job array/i, 'This cluster does not allow this job array. Use fewer tasks, or loop over the values in one job.'],
     [/(Max|Grp)Submit/, 'You may not queue any more jobs here. Wait for others to end.'],
     [/\baccount\b/i, choose('account')],
     [/time limit/i, 'Set a --time that this partition allows.'],

@@ -117,7 +117,13 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
 
 function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }: Directives): boolean {
   const isNamedByJob = (pattern: string) => /%\d*j/i.test(pattern) && !/%\d*a/.test(pattern)
-  return texts.some((text) => /\bSLURM_JOB_?ID\b/.test(text)) || [outputFile, errorFile].some(isNamedByJob)
+  // These commands address a task as ARRAY_TASK, as to requeue it after a checkpoint.
+  const addressesJob = (text: string) =>
+    /\bSLURM_ARRAY_JOB_ID\b/.test(text) && /\b(scontrol|scancel|squeue|sacct|sstat|sbatch)\b/.test(text)
+  return (
+    texts.some((text) => /\bSLURM_JOB_?ID\b/.test(text) || addressesJob(text)) ||
+    [outputFile, errorFile].some(isNamedByJob)
+  )
 }
 
 /** The lines of --values-from go to the cluster, so the rules of the upload apply. A pipe is always the user's own. */
