@@ -39,6 +39,18 @@ describe('a runner', { tags: ['python3'] }, () => {
     expect(read('starts')).toBe(expected)
   })
 
+  test("ends its turn when a task leaves files in the site's scratch folder, and deletes none", () => {
+    const { shell, read } = createSweep({ a: '', b: 'echo kept >$LOCAL/file', c: '' })
+    shell(`mkdir ~/emmy.7.0; LOCAL=~/emmy.7.0 ${START.slurm(1)}`)
+    expect([read('starts'), read('emmy.7.0/file')]).toEqual(['ab', 'kept\n'])
+  })
+
+  test("ends its turn when a task leaves files in the job's /dev/shm", { tags: ['namespaces'] }, () => {
+    const { shell, read } = createSweep({ a: '', b: 'touch /dev/shm/file', c: '' })
+    shell(`unshare --mount sh -c 'mount -t tmpfs tmpfs /dev/shm && ${START.slurm(1)}'`)
+    expect(read('starts')).toBe('ab')
+  })
+
   test('that is pinned takes only the task with its number', () => {
     const { shell, read } = createSweep({ a: '', b: '', c: '' }, { is_pinned: true, turn_seconds: 0 })
     shell([3, 1, 1].map(START.slurm).join(';'))

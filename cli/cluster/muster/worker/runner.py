@@ -90,7 +90,8 @@ class Runner:
             code, task, self._is_first_task = result.end.code or code, None, False
             # The batch system may notice an excess only later, and would then kill an innocent task.
             has_exceeded = result.end.limit or 0 < 1024 * self._allocation.memory_mib < result.peak_kib
-            if (has_exceeded or self._is_turn_over()) and not supervisor.was_terminated() and self._leave():
+            should_leave = has_exceeded or executor.has_leftovers() or self._is_turn_over()
+            if should_leave and not supervisor.was_terminated() and self._leave():
                 return code
         return 128 + signal.SIGTERM
 

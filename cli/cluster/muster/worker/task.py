@@ -1,13 +1,14 @@
 """One task of a sweep."""
 
 import os
+import re
 import stat
 from contextlib import suppress
 from pathlib import Path
-from typing import List, NamedTuple
+from typing import List, NamedTuple, Set
 
 from muster.batch.detect import batch_of
-from muster.files import copy_entry, is_below, read_tail, remove, walk, write_link
+from muster.files import copy_entry, is_below, read_tail, read_text, remove, walk, write_link
 from muster.run import Run, Task
 from muster.worker.job import build_command, save_log
 from muster.worker.setup import Prepared
@@ -38,6 +39,8 @@ class TaskExecutor:
         # The errors of the login profile concern every task.
         self._preamble = os.fsencode(read_tail(run.folder / f"runners/{self._allocation.runner}", MAX_PREAMBLE_BYTES))
         self._temporary = {folder: set(os.listdir(folder)) for folder in self._batch.private_folders()}
+        self._job_folders = _guess_job_folders(run).difference(self._temporary)
+        self._first_entries = _list_entries(self._job_folders)
 
     def discard_results(self, task: Task) -> None:
         """An earlier attempt may still have the log open, so that is deleted and not truncated."""
@@ -88,6 +91,10 @@ class TaskExecutor:
                     *(folder / name for name in os.listdir(folder) if name not in kept and not _is_system_file(name))
                 )
 
+    def has_leftovers(self) -> bool:
+        """Whether a task has left files that only the batch system may delete, at the end of this job."""
+        return bool(_list_entries(self._job_folders) - self._first_entries)
+
     def publish(self, task: Task, end: TaskEnd, has_ended: bool) -> None:
         """The exit code comes last. Without one, the task runs again if its runner is requeued."""
         folder = self._run.folder
@@ -101,6 +108,36 @@ class TaskExecutor:
         if has_ended:
             self._usage.touch()
             os.rename(self._usage, f"{folder}/ended/{task.number}.{end.code}")
+
+
+def _guess_job_folders(run: Run) -> Set[Path]:
+    """Sites name a job's scratch folder after its ID, and export it as TMPDIR or under a name of their own."""
+    job = os.environ.get("SLURM_JOB_ID", "")
+    named = [value for value in os.environ.values() if job.isdigit() and re.match(rf"/.*(\b|_|job){job}(\b|_)", value)]
+    folders = {Path(value) for value in named if os.path.isdir(value) and not is_below(value, run.store)}
+    # Files in the job's own /dev/shm would also count against the next task's memory.
+    if _find_shm_devices("self") != _find_shm_devices("1"):
+        folders.add(Path("/dev/shm"))
+    return folders
+
+
+def _find_shm_devices(process: str) -> List[str]:
+    with suppress(OSError):
+        mounts = (line.split(" ") for line in read_text(Path("/proc", process, "mountinfo")).splitlines())
+        return [fields[2] for fields in mounts if fields[4] == "/dev/shm"]
+    return []
+
+
+def _list_entries(folders: Set[Path]) -> Set[Path]:
+    """Lists the user's own, because a folder may be shared after all."""
+    entries = set()
+    for folder in folders:
+        with suppress(OSError):
+            for entry in folder.iterdir():
+                with suppress(FileNotFoundError):
+                    if entry.lstat().st_uid == os.getuid():
+                        entries.add(entry)
+    return entries
 
 
 def _is_system_file(name: str) -> bool:
