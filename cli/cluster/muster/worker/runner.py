@@ -8,6 +8,7 @@ from typing import Optional
 
 from muster.batch.detect import batch_of
 from muster.errors import SETUP_FAILED
+from muster.files import revalidate
 from muster.programs import say
 from muster.run import Run, Task
 from muster.sweep import TaskQueue, claimed_tasks, find_owners, is_fully_claimed, read_runner_plan, started_runners
@@ -46,7 +47,9 @@ class Runner:
     def start(self) -> int:
         run = self._run
         interrupted = None
-        if self._number in started_runners(run):
+        # A listing would cost the file server one entry for each earlier runner.
+        revalidate(run.folder / "attempts")
+        if run.has(f"attempts/{self._number}"):
             self._register()
             interrupted = self._queue.find_interrupted()
         if interrupted is None and not self._queue.count_unclaimed():
