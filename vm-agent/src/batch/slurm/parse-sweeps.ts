@@ -15,6 +15,9 @@ export function parseSweepDemands(text: string, now: number): ReadonlyMap<number
     text
       .matchAll(/^(\d+)\|(\d{10})\|muster-run:([1-9]\d*) *$/gm)
       .filter(([, , submittedAt]) => now / 1000 < Number(submittedAt) + SWEEP_DEMAND_SECONDS)
-      .map(([, job, , demand]) => [Number(job), Number(demand)]),
+      .map(([, job, , demand]) => [Number(job), Number(demand)] as const)
+      .toArray()
+      // The highest counts, because Slurm no longer updates the comment of a canceled job.
+      .toSorted(([, left], [, right]) => left - right),
   )
 }

@@ -7,3 +7,8 @@ test("a sweep's demand expires, and cannot be set from another job's comment", (
   )
   expect([...parseSweepDemands(text, 1_700_000_100_000)]).toEqual([[7, 12]])
 })
+
+test("a canceled job's old comment does not lower its sweep's demand", () => {
+  const text = '7|1700000000|muster-run:40\n7|1700000000|muster-run:1'
+  expect([...parseSweepDemands(text, 1_700_000_100_000)]).toEqual([[7, 40]])
+})
