@@ -1,5 +1,8 @@
 import { spawnSync } from 'node:child_process'
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { factsOf } from '../example-facts.ts'
 import { planText } from './plan-text.ts'
 
@@ -16,4 +19,18 @@ test.each([
   const input = planText(CONTEXT, factsOf(id)).file(path) ?? '?'
   const { stdout, status } = spawnSync('shellcheck', ['-'], { input, encoding: 'utf8' })
   expect([status, stdout]).toEqual([0, ''])
+})
+
+test("a compiler's stand-in works by its resolved path, and through a link with another name", () => {
+  const root = mkdtempSync(join(tmpdir(), 'stand-ins-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const script = planText(CONTEXT, factsOf('debian-13')).file('/usr/local/lib/muster-build-tools') ?? ''
+  const input = script.replaceAll(/\/(usr\/local|usr\/bin\/|var\/lib)/g, `${root}$&`)
+  const commands = `sh -s prepare
+    mkdir usr/bin; echo 'echo compiled "$1"' >usr/bin/gcc; chmod +x usr/bin/gcc
+    "$(readlink -f usr/local/bin/gcc)" 'a b'
+    ln -s usr/local/bin/gcc gcc-9; ./gcc-9 c`
+  expect(spawnSync('sh', ['-ec', commands], { cwd: root, input, encoding: 'utf8' }).stdout).toBe(
+    'compiled a b\ncompiled c\n',
+  )
 })

@@ -105,7 +105,7 @@ programs="${PROGRAMS[manager].join(' ')}"
 umask 022
 cd / || exit
 
-is_stand_in() { [ "$(readlink "/usr/local/bin/$1")" = $state/stand-in ]; }
+is_stand_in() { [ "$(readlink "/usr/local/bin/$1")" = "$state/bin/$1" ]; }
 has() {
   case $1 in
     venv) /usr/bin/python3 -ISc 'import ensurepip' 2>/dev/null ;;
@@ -119,17 +119,20 @@ is_complete() {
 
 # The stand-ins outlast this script if the context changes.
 prepare() {
-  mkdir -p $state /usr/local/bin
-  cat >$state/stand-in <<'END'
+  mkdir -p $state/bin /usr/local/bin
+  for program in $programs; do
+    # Each has its name built in, because build systems resolve links, and add links with other names.
+    cat >"$state/bin/$program" <<END
 #!/bin/sh
-if [ ! -x "/usr/bin/\${0##*/}" ] || [ -e ${STATE}/unfinished ]; then
-  [ ! -e ${SCRIPT} ] || /bin/sh ${SCRIPT} wait "\${0##*/}" </dev/null >&2 || exit
+if [ ! -x /usr/bin/$program ] || [ -e $state/unfinished ]; then
+  [ ! -e ${SCRIPT} ] || /bin/sh ${SCRIPT} wait $program </dev/null >&2 || exit
 fi
-exec "/usr/bin/\${0##*/}" "$@"
+exec /usr/bin/$program "\\$@"
 END
-  chmod 755 $state/stand-in
-  # A program that is installed now may be removed later, with the owner's packages.
-  for program in $programs; do [ -e "/usr/local/bin/$program" ] || ln -sf $state/stand-in "/usr/local/bin/$program"; done
+    chmod 755 "$state/bin/$program"
+    # A program that is installed now may be removed later, with the owner's packages.
+    [ -e "/usr/local/bin/$program" ] || ln -sf "$state/bin/$program" "/usr/local/bin/$program"
+  done
   # Python runs this line when it starts. A stand-in for python3 would slow down and confuse every other use.
   if ! has venv && site=$(/usr/bin/python3 -Ic 'import site; print(site.getsitepackages()[0])'); then
     mkdir -p "$site"
