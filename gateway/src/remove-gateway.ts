@@ -5,7 +5,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import type { GatewayDeps } from './deps.ts'
 import { type AccountApis, hasRemovable, type Inventory, inventoryOf, listInventories } from './inventory.ts'
-import { tryDeleteInstance } from './remote/gateway-instance.ts'
+import { createDeletionPoll } from './remote/gateway-instance.ts'
 import { poll } from './retries.ts'
 
 type Deps = Pick<GatewayDeps, 'clock' | 'signal'>
@@ -92,8 +92,9 @@ async function deleteInstances(
   const holders = new Set(volumes.flatMap(({ attachments }) => attachments.map(({ instance }) => instance)))
   const remove = async ({ id, tags }: Instance) => {
     if (holders.has(id)) await shutDown(deps, account, id)
+    const isDeleted = createDeletionPoll(deps, api, id)
     await repeatUntil(deps, account, `machine ${tags?.name ?? id}`, async (signal) => {
-      if (!(await tryDeleteInstance(api, id, signal))) return false
+      if (!(await isDeleted())) return false
       if (tags !== undefined) await api.release(tags, undefined, signal)
       return true
     })

@@ -7,6 +7,7 @@ import type { Volume, VolumeAccess } from '@muster/clouds/cloud/volumes.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { GatewayRecord } from '../access/gateway-records.ts'
 import { ensureLoginKey } from '../access/gateway-ssh.ts'
+import type { Computer } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { GATEWAY_MINIMUM, type GatewayJob, STATE_VOLUME_GIB } from '../gateway-job.ts'
 import { waitFor } from '../retries.ts'
@@ -22,6 +23,8 @@ const VOLUME_TIMEOUT_MS = 300_000
 const INSTANCE_TIMEOUT_MS = 900_000
 /** How long a create request is repeated while the cloud certainly has not carried it out. */
 const REQUEST_TIMEOUT_MS = 60_000
+/** Interval between delete requests for an instance that is being deleted already. */
+const DELETE_INTERVAL_MS = 10_000
 
 /** Creates the state volume unless it exists, and waits until it is usable. */
 export async function ensureVolume(run: GatewayRun, cloud: Cloud, existing: Volume | undefined): Promise<Volume> {
@@ -55,20 +58,27 @@ export async function ensureVolume(run: GatewayRun, cloud: Cloud, existing: Volu
 
 /** Deletes instances of the gateway, and waits until they are gone. The state volume is not affected. */
 export async function deleteInstances(run: GatewayRun, cloud: Cloud, instances: readonly Instance[]): Promise<void> {
-  const { signal } = run.deps
+  const { deps } = run
   for (const { id } of instances) {
-    await waitFor(run.deps, `the deletion of the instance ${id}`, INSTANCE_TIMEOUT_MS, () =>
-      tryDeleteInstance(cloud, id, signal),
-    )
+    await waitFor(deps, `the deletion of the instance ${id}`, INSTANCE_TIMEOUT_MS, createDeletionPoll(deps, cloud, id))
   }
 }
 
-/** Requests an instance's deletion unless it is under way. @returns true once the cloud confirms that it is gone */
-export async function tryDeleteInstance(cloud: Cloud, id: string, signal: AbortSignal): Promise<true | undefined> {
-  const instance = await cloud.get(id, signal)
-  if (instance === undefined || instance.isDestroyed === true) return true
-  if (instance.state !== 'ending') await cloud.delete(id, signal)
-  return undefined
+/**
+ * Creates the function to poll for an instance's deletion. It returns true once the cloud confirms that it is gone.
+ * The request is repeated even while the deletion is under way, because OpenStack keeps a soft-deleted server otherwise.
+ */
+export function createDeletionPoll({ clock, signal }: Pick<Computer, 'clock' | 'signal'>, cloud: Cloud, id: string) {
+  let requestedAt = clock.monotonic()
+  return async (): Promise<true | undefined> => {
+    const instance = await cloud.get(id, signal)
+    if (instance === undefined || instance.isDestroyed === true) return true
+    if (instance.state !== 'ending' || clock.monotonic() - requestedAt >= DELETE_INTERVAL_MS) {
+      requestedAt = clock.monotonic()
+      await cloud.delete(id, signal)
+    }
+    return undefined
+  }
 }
 
 /** The IDs of the flavors that a gateway may have, best first. */
