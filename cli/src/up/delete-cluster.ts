@@ -10,7 +10,7 @@ import { openCluster } from '../clusters/cluster-control.ts'
 import { confirmDataLoss, type DataFlags } from '../clusters/confirm-data-loss.ts'
 import { watchDeployment } from '../clusters/watch-deployment.ts'
 import type { CliDeps } from '../deps.ts'
-import { isDrained } from './down-scope.ts'
+import { type Candidate, isDrained } from './down-scope.ts'
 
 /** Options for deleting a cluster through its agents. */
 export interface DeleteOptions extends DataFlags {
@@ -63,7 +63,7 @@ export function confirmDeletion(
  * Has the agents terminate a cluster's machines, and waits until they are gone.
  *
  * @param lost - the clouds whose gateways are down, and whose machines the caller deletes by their tags
- * @param takenOver - the clouds in which the caller completes the deletions, so that only the drains are waited for
+ * @param removed - the gateways that the caller removes next, which may end the wait early; see `isDrained`
  * @returns the volumes that are left
  */
 export async function terminateMachines(
@@ -73,12 +73,12 @@ export async function terminateMachines(
     before,
     deleteData,
     lost,
-    takenOver,
+    removed,
     cancelsJobs,
   }: {
     readonly before: Deployment
     readonly lost: readonly string[]
-    readonly takenOver: readonly string[]
+    readonly removed: readonly Candidate[]
     readonly deleteData: ClusterSlot[]
     readonly cancelsJobs: boolean
   },
@@ -105,10 +105,6 @@ export async function terminateMachines(
     for (const cloud of latest.clouds) if (cloud.volumes !== undefined) clouds.set(cloud.name, cloud)
     return latest
   }
-  await watchDeployment(
-    deps,
-    { deployment, newEvents: control.newEvents },
-    (latest) => takenOver.length > 0 && isDrained(latest, takenOver),
-  )
+  await watchDeployment(deps, { deployment, newEvents: control.newEvents }, (latest) => isDrained(latest, removed))
   return keptVolumes({ clouds: [...clouds.values()] })
 }

@@ -156,15 +156,20 @@ function hasOtherMachines({ machines }: Inventory, deletedTags: readonly string[
  * Whether all that is left of a cluster can be deleted without its agents. An agent begins to delete a machine only
  * after its drain, which for a head includes flushing and backing up the home.
  *
- * @param removed - the clouds whose machines the caller deletes by their tags
+ * This applies only to the cloud whose gateway is removed along with its coordinator. If a coordinator outlasted an agent
+ * that has not confirmed the end, a repeated `down` would wait for that agent forever.
+ *
+ * @param removed - the gateways whose machines the caller deletes by their tags
  */
-export function isDrained({ state, revision, clouds }: Deployment, removed: readonly string[]): boolean {
+export function isDrained({ state, revision, clouds }: Deployment, removed: readonly Candidate[]): boolean {
+  const last = removed.find(({ hasCoordinator }) => hasCoordinator)
+  if (last === undefined) return false
   const remaining = clouds.filter(({ ending }) => ending !== 'gone' && ending !== 'written-off')
   return (
     state === 'ending' &&
     remaining.every(
       (cloud) =>
-        removed.includes(cloud.name) &&
+        cloud.name === last.cloud &&
         cloud.revision === revision &&
         // An agent that lists none and has not confirmed the end may have machines to adopt.
         cloud.machines.length > 0 &&

@@ -86,7 +86,6 @@ async function deleteClusters(
 ) {
   const kept: Kept[] = []
   const costs = new Map<string, CostSum>()
-  // A coordinator that stays needs the agents' confirmation that the machines are gone.
   const isCoordinatorRemoved = removed.some(({ hasCoordinator }) => hasCoordinator)
   const drained: string[] = []
   for (const { control, deployment: before } of stored) {
@@ -97,7 +96,7 @@ async function deleteClusters(
         before,
         deleteData: confirmed?.deleteData.get(control.cluster.id) ?? [],
         lost: await findLostClouds(deps, before, removed),
-        takenOver: isCoordinatorRemoved ? removed.map(({ cloud }) => cloud) : [],
+        removed,
         // Only for these has the prompt mentioned the jobs.
         cancelsJobs: deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp),
       }

@@ -88,9 +88,10 @@ test.each([
   ['the report is from before the end', { revision: 1 }, false],
   ['the agent knows no machine', { machines: [] }, false],
   ['only its own agent can finish in that cloud', { name: 'site' }, false],
+  ['the coordinator outlasts that gateway', { name: 'b' }, false],
   ['that agent has finished', { name: 'site', ending: 'gone', machines: [] }, true],
 ])('whether down may take over if %s', (_, change, expected) => {
   const cloud = { name: 'a', revision: 2, ending: 'waiting', machines: [{ phase: 'deleting' }] }
-  const deployment = { state: 'ending', revision: 2, clouds: [cloud, { ...cloud, name: 'b', ...change }] }
-  expect(isDrained(deployment as Deployment, ['a', 'b'])).toBe(expected)
+  const deployment = { state: 'ending', revision: 2, clouds: [cloud, { ...cloud, ...change }] }
+  expect(isDrained(deployment as Deployment, [gateway('a', []), gateway('b', [])])).toBe(expected)
 })
