@@ -1,4 +1,5 @@
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
+import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseEarlyWorker } from '@muster/clusters/planning/early-worker.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
@@ -79,13 +80,13 @@ function isNewCluster(deployment: Deployment, { scaling, reconciler }: EarlyWork
 
 function collectFacts(view: ClusterView, deps: EarlyWorkerDeps): EarlyWorkerFacts {
   const { deployment, desired, readiness } = view
-  const { cluster, isTerminating } = deployment
+  const { cluster, definition, isTerminating } = deployment
   const { earlyWorkers } = deps.scaling
   const records = recordsOf(deps.reconciler.state(), cluster)
   const targets = deps.scaling.of(cluster)
   const fixed = desired.services.filter(({ isFixed, count }) => isFixed && count > 0)
-  const areAllFixed = (test: (record: InstanceRecord) => boolean) =>
-    fixed.every(
+  const areAll = (services: typeof fixed, test: (record: InstanceRecord) => boolean) =>
+    services.every(
       ({ service, count }) => records.filter((one) => one.slot.service === service && test(one)).length >= count,
     )
   // A probe can pass before the apply has exported the home, and its result can date from before a sleep.
@@ -95,14 +96,17 @@ function collectFacts(view: ClusterView, deps: EarlyWorkerDeps): EarlyWorkerFact
   }
   const { dependsOn = [] } =
     desired.services.find(({ service }) => service === earlyWorkers.of(cluster)?.worker?.service) ?? {}
+  // The head counts on this worker, so waiting for any other service would block the jobs.
+  const providers = [findQueueService(definition.services), findHomeVolume(definition)?.service]
+  const needed = [...dependsOn, ...providers.flatMap((service) => service?.name ?? [])]
+  const neededHere = fixed.filter(({ service }) => needed.includes(service))
   return {
     now: deps.clock.now(),
     choice: chooseHere(view, records, deps),
     record: records.find(earlyWorkers.isEarly),
     isTerminating,
-    areFixedAccepted: areAllFixed(isAccepted),
-    areFixedReady:
-      [...fixed.map(({ service }) => service), ...dependsOn].every(readiness.isReady) && areAllFixed(hasSettled),
+    areFixedAccepted: areAll(fixed, isAccepted),
+    areDependenciesReady: needed.every(readiness.isReady) && areAll(neededHere, hasSettled),
     targetsAt: targets?.at,
     hasQueue: targets?.queue !== undefined,
   }

@@ -6,7 +6,7 @@ import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 /**
  * The progress of a cluster's early worker.
  * - `due`: it launches once the cloud has accepted the fixed machines
- * - `waiting`: it has been launched, and gets no assignment until they are ready
+ * - `waiting`: it has been launched, and gets no assignment until its dependencies are ready
  * - `released`: it has its assignment, but the head has not read its queue yet, and so would never remove it
  * - `done`: it is an ordinary worker, or there is none
  */
@@ -39,7 +39,8 @@ export interface EarlyWorkerFacts {
   readonly isTerminating: boolean
   /** Whether the cloud has accepted the launch or start of every fixed machine. */
   readonly areFixedAccepted: boolean
-  readonly areFixedReady: boolean
+  /** Whether the head, the home's server and the worker's `dependsOn` are ready. */
+  readonly areDependenciesReady: boolean
   /** When the scaling targets were last set. */
   readonly targetsAt: number | undefined
   /** Whether the head has reported on its queue since the launch. */
@@ -76,7 +77,7 @@ export function nextEarlyWorker(state: EarlyWorkerState, facts: EarlyWorkerFacts
     case 'waiting': {
       const reason = whyDelete(facts, idleMs)
       if (reason !== undefined) return { state: done, effect: { type: 'delete', reason } }
-      return facts.areFixedReady ? { state: { ...state, phase: 'released', since: now } } : { state }
+      return facts.areDependenciesReady ? { state: { ...state, phase: 'released', since: now } } : { state }
     }
     case 'released': {
       if (facts.hasQueue) return { state: done }
@@ -89,13 +90,16 @@ export function nextEarlyWorker(state: EarlyWorkerState, facts: EarlyWorkerFacts
   }
 }
 
-function whyDelete({ record, now, isTerminating, areFixedAccepted, areFixedReady }: EarlyWorkerFacts, idleMs: number) {
+function whyDelete(
+  { record, now, isTerminating, areFixedAccepted, areDependenciesReady }: EarlyWorkerFacts,
+  idleMs: number,
+) {
   if (record === undefined || !isActive(record) || isTerminating) return 'no longer needed'
   // OpenStack accepts a request first, and finds that it has no capacity afterward.
   if (!areFixedAccepted) return 'a fixed machine may need its capacity'
   const ageMs = now - record.since
-  if (record.phase === 'pending' && (areFixedReady || ageMs >= PENDING_TIMEOUT_MS)) return 'it cannot launch now'
-  if (record.phase === 'joined' && !areFixedReady && ageMs >= idleMs)
+  if (record.phase === 'pending' && (areDependenciesReady || ageMs >= PENDING_TIMEOUT_MS)) return 'it cannot launch now'
+  if (record.phase === 'joined' && !areDependenciesReady && ageMs >= idleMs)
     return `it has waited ${formatDuration(idleMs)} for the head`
   return undefined
 }

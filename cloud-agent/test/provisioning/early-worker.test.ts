@@ -147,6 +147,17 @@ test('if the head never becomes ready, the worker is deleted on time and for goo
   expect([requests, whyBlocked()]).toEqual([['head', 'worker'], undefined])
 })
 
+test('the worker does not wait for a broken service that it does not need', async () => {
+  const provides = [{ name: 'http', port: 80, probe: { type: 'tcp' as const } }]
+  const services: ClusterService[] = [{ ...HEAD, provides: [] }, { name: 'wiki', kind: 'singleton', provides }, WORKER]
+  const { run, recordOf, isWaiting } = startCluster({
+    definition: { ...DEFINITION, services },
+    machines: [machines('head', 1), machines('wiki', 1), machines('worker', 0)],
+  })
+  await run(MINUTE_MS)
+  expect([recordOf('worker')?.phase, isWaiting()]).toEqual(['joined', false])
+})
+
 test('the worker leaves if a ready head can never read its queue', async () => {
   const { run, runHead, world, recordOf } = startCluster()
   await run(MINUTE_MS)
