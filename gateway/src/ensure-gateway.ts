@@ -109,20 +109,32 @@ function decideEnrollment(name: string, enrollment: Enrollment, clouds: readonly
 /** Signs in to the gateway's own coordinator, unless this computer has a token that will last. */
 async function signIn(deps: GatewayDeps, { coordinator }: GatewayHost): Promise<ApiClient> {
   if (typeof coordinator === 'string') return await deps.device.open(coordinator)
-  try {
+  const attempt = async () => {
     const known = coordinator.knownServer()
     const api = known === undefined ? undefined : await reuseSignIn(deps, known)
     if (api !== undefined) return api
     deps.emit({ type: 'step', message: "Signing in to the gateway's coordinator" })
     const { server, token } = await coordinator.bootstrap()
     return await deps.device.signIn(server, new Secret(token))
+  }
+  try {
+    return await attempt().catch((error: unknown) => {
+      if (!hasNoResponse(error) || coordinator.disconnect === undefined) throw error
+      // A login from before the installation keeps the image's settings for sshd, which may forbid forwarding.
+      coordinator.disconnect()
+      return attempt()
+    })
   } catch (cause) {
-    if (!(cause instanceof ApiError && cause.status === 0)) throw cause
+    if (!hasNoResponse(cause)) throw cause
     throw new GatewayError('gateway-failed', `The coordinator runs, but cannot be reached: ${cause.message}`, {
       cause,
       hint: "It is reached through ssh. Check that the image's sshd lets root forward ports.",
     })
   }
+}
+
+function hasNoResponse(error: unknown): error is ApiError {
+  return error instanceof ApiError && error.status === 0
 }
 
 /** Returns a client with the stored token, unless that is missing, is rejected or expires soon. */

@@ -38,6 +38,8 @@ export interface OwnCoordinator {
   knownServer(): string | undefined
   /** Creates the owner's account unless it exists, and issues a token for this computer. */
   bootstrap(): Promise<{ readonly server: string; readonly token: string }>
+  /** Ends the ssh login through which it is reached, so that the next request makes a new one. */
+  disconnect?(): void
 }
 
 /** Work on a host, with dependencies that are scoped to it. */

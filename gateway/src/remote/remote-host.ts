@@ -314,6 +314,10 @@ function ownCoordinator({ deps, job, record }: GatewayRun, remote: GatewayClient
       const { pin, token } = await remote.call('bootstrap', request)
       return { server: pinnedUrl(origin, pin), token }
     },
+    disconnect() {
+      remote[Symbol.dispose]()
+      deps.logins?.end(job.spec.gateway)
+    },
   }
 }
 
