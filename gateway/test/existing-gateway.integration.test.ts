@@ -7,7 +7,7 @@ import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gatew
 import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { saveGatewayRecord } from '../src/access/gateway-records.ts'
+import { planGatewayRecord, readGatewayRecord, saveGatewayRecord } from '../src/access/gateway-records.ts'
 import { runOnGateway } from '../src/access/gateway-ssh.ts'
 import type { GatewayDeps } from '../src/deps.ts'
 import { ensureGateway } from '../src/ensure-gateway.ts'
@@ -119,6 +119,18 @@ test('a rebuilt gateway requests the address that its sleeping head knows, and w
   await expect(ensure()).rejects.toMatchObject({ code: 'gateway-unreachable' })
   expect(requested).toEqual(['10.0.0.7'])
   expect(messages.join()).toContain('moved from 10.0.0.7 to 192.0.2.1')
+})
+
+test.each([
+  ['plain', 'ready'],
+  ['encrypted', 'enrolling'],
+])('a gateway stays ready only if the planned settings are those that it has (%s)', async (type, phase) => {
+  const { deps, addVolume, remember } = createGateway()
+  const common = { identity: 'ada', sshFrom: [], isOpen: false, mayCopyCredential: false }
+  await remember(await addVolume(), { settings: { ...common, overrides: { volume_type: 'plain' } } })
+  const settings = { ...common, overrides: { volume_type: type } }
+  await planGatewayRecord(deps, { id: ID, cloudName: 'site', hasCoordinator: true, settings })
+  expect(await readGatewayRecord(deps, ID)).toMatchObject({ phase })
 })
 
 test('a passing error does not end the setup', async () => {

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { GatewayPortsSchema, GatewaySetup } from '@muster/clouds/cloud/gateway-setup.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
@@ -36,7 +37,7 @@ export const GatewayRecord = Type.Object({
    * How far this computer has got. Each phase is saved before its work begins.
    * - `planned`: it has an ID, and may have a network and a state volume
    * - `launching`: an instance is being requested, booted and installed, with the one-time host key. A rebuild returns here
-   * - `enrolling`: it has its lasting host key, and its agent is being enrolled
+   * - `enrolling`: it has its lasting host key, and its agent is being enrolled or reconfigured
    * - `ready`: its cloud has reported a catalog
    * - `removing`: the user has agreed to its deletion, so a repeated `down` needs no new consent for its data
    * - `removed`: its cloud has confirmed that it is gone. The ID and the settings remain, to find its clusters' volumes
@@ -168,7 +169,15 @@ export async function planGatewayRecord(
   desired: Required<Pick<GatewayRecord, 'id' | 'cloudName' | 'hasCoordinator' | 'settings'>>,
 ): Promise<void> {
   const known = await readGatewayRecord(deps, desired.id)
-  const record = { hostKeys: [], ...known, ...desired, phase: setupPhaseOf(known) }
+  // From here on, only the phase shows that the agent still has the old settings.
+  const isOutdated =
+    known?.phase === 'ready' && !isDeepStrictEqual({ ...known.settings?.overrides }, { ...desired.settings.overrides })
+  const record: GatewayRecord = {
+    hostKeys: [],
+    ...known,
+    ...desired,
+    phase: isOutdated ? 'enrolling' : setupPhaseOf(known),
+  }
   await saveGatewayRecord(deps, changeRecord(record, { lastClusters: undefined }))
 }
 
