@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { expect } from 'vitest'
 import { CLOUDS } from '../../clouds/lxd/networks.ts'
 import { MIRROR_ADDRESS } from '../../image/recipe.ts'
@@ -5,6 +6,8 @@ import { equip, REAL_WORK, runIn, type Target } from '../../real-work/cases.ts'
 import { MIRRORS, startServers } from '../../real-work/servers.ts'
 import { GUIDE_COMMANDS } from '../../real-work/workflow-guide.ts'
 import type { Step, Steps } from '../../scenario/step-runner.ts'
+import { editDefinition } from '../edit-definition.ts'
+import type { Laptop } from '../laptop.ts'
 import { type ClusterRig, ssh, waitFor } from './cluster-rig.ts'
 
 /** What only Muster's own clusters promise. */
@@ -60,6 +63,21 @@ function onCluster({ title, after = ['setup'], run }: Step<Target>): Step<Cluste
   }
 }
 
+/** Edits the workers' idle timeout in the definition. Undefined restores the default. */
+function setIdleSeconds({ home }: Laptop, seconds: number | undefined): void {
+  editDefinition(join(home, 'lab.yaml'), ['services', 1, 'idleSeconds'], seconds)
+}
+
+/** By default, one worker would stay for a quarter of an hour after the last `muster run`. */
+async function scaleToZero(rig: ClusterRig): Promise<void> {
+  const { laptop } = rig
+  setIdleSeconds(laptop, 10)
+  await laptop.run('muster up --yes')
+  await ssh(rig, 'lab', waitFor('! scontrol --oneliner show nodes | grep -q "SlurmdStartTime=[0-9]"'))
+  setIdleSeconds(laptop, undefined)
+  await laptop.run('muster up --yes')
+}
+
 /** The examples as their README prints them, containers and S3. */
 export const STEPS: Steps<ClusterRig> = {
   'example-setup': {
@@ -69,6 +87,8 @@ export const STEPS: Steps<ClusterRig> = {
     async run({ stack, site, laptop }) {
       await startServers(stack, site.host, site.mirror)
       await equip(laptop)
+      // Both workers must last until the MPI examples, because a new one would have its firewall closed.
+      setIdleSeconds(laptop, 3600)
       await laptop.run(`echo 'mirrors: ${JSON.stringify(MIRRORS)}' >> lab.yaml; muster up --max-workers 2 --yes`)
       // docs/reference/distributions.md leaves this to the owner.
       await laptop.run(`ssh lab srun --nodes=2 sudo firewall-trust ${CLOUDS[0].subnet}.0/24`)
@@ -82,12 +102,12 @@ export const STEPS: Steps<ClusterRig> = {
     needs: NEEDS,
     after: ['example-setup'],
     async run(rig) {
+      await scaleToZero(rig)
       const [install, snakemake, ...others] = GUIDE_COMMANDS
       const script = [
         `export PIP_NO_INDEX=1 PIP_FIND_LINKS=http://${MIRROR_ADDRESS}/wheels/ PIP_TRUSTED_HOST=${MIRROR_ADDRESS}`,
         'mkdir flows; cd flows',
         install,
-        waitFor('! scontrol --oneliner show nodes | grep -q "SlurmdStartTime=[0-9]"'),
         snakemake,
         // The image's firewall would keep Dask's scheduler and workers apart.
         `for start in '' 'srun --nodes=2'; do $start sudo firewall-trust ${CLOUDS[0].subnet}.0/24 >&2; done`,
