@@ -27,12 +27,16 @@ async function strike(rig: TeamRig, action: 'stop' | 'pause' | 'delete', machine
 /** The cluster grows, heals and moves a worker, although its coordinator was killed before the first job. */
 export const STEPS: Steps<TeamRig> = {
   deploy: {
-    title: 'without jobs there is a head, and one early worker in both clouds together',
+    title: 'without jobs, both clouds together launch one early worker, and then only the head remains',
     async run(rig) {
       await shareHomeFolder(rig.clouds)
       await setQuota(rig.bed, 'cloud-a', QUOTA_IN_A)
       await deployBatch(rig, 'spring')
-      expect((await listMachines(rig)).map(({ name }) => name)).toEqual(['head-0', 'worker-cloud-a-0'])
+      // With this short idle timeout, the worker may be gone before the head is ready.
+      await until('no worker', async () => (await listMachines(rig, 'worker')).length === 0 || undefined, LONG)
+      expect((await listMachines(rig)).map(({ name }) => name)).toEqual(['head-0'])
+      const events = await rig.world.musterJson('cluster', 'events', 'batch')
+      expect(events.match(/worker-\S+(?= +was created)/g), events).toEqual(['worker-cloud-a-0'])
     },
   },
 
