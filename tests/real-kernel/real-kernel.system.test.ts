@@ -41,6 +41,7 @@ const PLAIN = {
   worker: '',
 }
 
+/** With the default idle timeout, the early worker would be deleted while it waits for an emulated head. */
 function definitionOf(network: 'wireguard' | 'native', sizeGiB = 1): string {
   const { head, worker } = network === 'native' ? PLAIN : SLURM
   return `apiVersion: muster/v1
@@ -49,7 +50,7 @@ metadata: { name: lab }
 network: ${network}
 services:
   - { name: head, type: fixed, volumes: [{ name: home, sizeGiB: ${sizeGiB} }], ${head} }
-  - { name: worker, type: scalable, ${worker}min: 1, max: 1 }
+  - { name: worker, type: scalable, ${worker}min: 1, max: 1, idleSeconds: 3600 }
 home: { volume: home }
 users: [{ name: ada, admin: true, keys: ["${DEFAULT_KEY}"] }, { name: bob, keys: ["${DEFAULT_KEY}"] }]
 clouds: [{ agent: north }]

@@ -39,6 +39,8 @@ test(
     await run(`muster up --cpus 1 --max-workers 1 --init
       sed -i -E 's/sizeGiB: [0-9]+/sizeGiB: 10/' lab.yaml; echo 'sleepAfter: 1m' >> lab.yaml
       muster up --yes; ssh lab touch thesis`)
+    // The head stays awake until the early worker has applied its context and then been idle for five minutes.
+    await until('only the gateway and the head', async () => (await servers()).length === 2 || undefined, SLOW)
     await until(
       'a shelved head',
       async () => (await servers()).find(({ status }) => status === 'SHELVED_OFFLOADED'),
