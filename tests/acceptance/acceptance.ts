@@ -30,7 +30,7 @@ configuration of its own, so your other clusters are not touched. If a step fail
 const ROOT = join(import.meta.dirname, '../..')
 const SIZES = ['--cpus', '1', '--memory', '4G', '--max-workers', '2']
 /** These would make it use, and then remove, something that it has not created. */
-const REFUSED = /^--(gateway|server|cluster|add-cloud|name|home)(=|$)/
+const REFUSED = /^--(gateway|server|owner|add-cloud)(=|$)/
 const TIMEOUT_MS = 30 * 60_000 * (Number(process.env['MUSTER_TIMEOUT_FACTOR']) || 1)
 const POLL_MS = 3000
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
@@ -199,7 +199,7 @@ async function runSteps(up: readonly string[]): Promise<boolean> {
 
 async function main(): Promise<number> {
   if (options.some((arg) => arg === '--help' || REFUSED.test(arg))) {
-    print(`${HELP}\nIt takes no option that names an existing gateway, coordinator, cluster or home.`)
+    print(`${HELP}\nIt takes no option that names an existing gateway, coordinator or cluster.`)
     return options.includes('--help') ? 0 : 64
   }
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort())

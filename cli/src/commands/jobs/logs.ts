@@ -25,7 +25,7 @@ export function addLogs(parent: Command, host: CommandHost): void {
   const command = addClusterOption(parent.command('logs'))
     .argument('[job]', 'Job ID (default: the latest one from this folder)', parseJobId)
     .option('--no-follow', 'Print the output so far, without waiting for the job to end')
-    .addOption(task.argParser(parseTaskName).conflicts(['fetch', 'to']))
+    .addOption(task.argParser(parseTaskName).conflicts(['fetch', 'out']))
     .option('--fetch', 'Only fetch the files that the job has written so far')
     .option('--out <path>', 'Folder for the results (default: the one that the job came from)')
     .option('--yes', 'Download very large results without confirmation')
