@@ -36,8 +36,11 @@ export function chooseEarlyWorker(
 ): EarlyWorker | undefined {
   const head = machines.find(({ service, count }) => service === findQueueService(services)?.name && count > 0)
   const cloud = clouds.find(({ name }) => name === head?.cloud)
-  if (cloud === undefined) return undefined
+  if (head === undefined || cloud === undefined) return undefined
   const here = machines.filter((one) => one.cloud === cloud.name)
+  // Fixed machines get their capacity first, and these are not launched before the head is ready.
+  const later = services.filter(({ kind, dependsOn }) => kind !== 'scalable' && dependsOn?.includes(head.service))
+  if (here.some(({ service, count }) => count > 0 && later.some(({ name }) => name === service))) return undefined
   const workers = scalableServices(services.filter((one) => one.vacuum !== true && !isStateful(one))).filter(
     ({ gpus, max }) => gpus === undefined && max > 0,
   )

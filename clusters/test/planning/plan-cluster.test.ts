@@ -82,6 +82,18 @@ test("the plan of a new queue names one early worker: the cheapest type, in the 
   expect(early).toMatchObject([{ service: 'tiny', cloud: 'a' }])
 })
 
+test('the plan names no early worker if a fixed machine has to wait for the head', async () => {
+  const portal = { ...HEAD, name: 'portal', volumes: [], dependsOn: ['head'] }
+  const services = [{ ...HEAD, demand: { source: 'slurm' } } as const, portal, WORKER]
+  const input = {
+    name: 'lab',
+    definition: { services, clouds: [{ name: 'a' }] },
+    local: { surveys: [survey('a', 10)] },
+  }
+  const { plan } = await draftDeployment(undefined, input, { now: 0 })
+  expect(plan.machines.filter(({ reason }) => reason?.includes('starts with the head'))).toEqual([])
+})
+
 describe('the price', () => {
   test('includes the gateway, its address and all volumes, and at most all workers', async () => {
     const { costs, plan } = await draft([survey('a', 10)])
