@@ -45,6 +45,31 @@ test("a deleted cluster's head outlasts the workers of the other cloud, unless t
   expect(counts()).toEqual([0, 1])
 }, 600_000)
 
+test('up waits for the deletion that a killed down has started, unless that is stuck', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { cli, token, muster, attempt, north, south } = await startTwoClouds(stack)
+  const file = cli.file('lab.yaml', definitionOf([{ name: 'worker', type: 'scalable', min: 2, max: 2 }]))
+  const startUntil = async (text: string, ...args: string[]) => {
+    const program = cli.start([...args, '--yes'], { env: { MUSTER_TOKEN: token } })
+    await until(text, () => program.stderr().includes(text) || undefined, LONG)
+    return program
+  }
+  const killDown = async () => await (await startUntil('worker 0/0', 'down', 'lab')).stop('SIGKILL')
+  await muster('up', file, '--yes')
+  const [previous] = south.roots()
+  south.agent().child.kill('SIGSTOP')
+  const up = await killDown()
+    .then(() => startUntil('still being deleted', 'up', file))
+    .finally(() => south.agent().child.kill('SIGCONT'))
+  expect(await up.ended).toMatchObject({ code: 0 })
+  expect([north.roots().length, south.roots().length]).toEqual([1, 1])
+  expect(south.roots()).not.toContain(previous)
+
+  await south.agent().stop('SIGKILL')
+  await killDown()
+  expect((await attempt('up', file, '--yes')).stderr).toContain('Run "muster down lab"')
+}, 600_000)
+
 test('a head with volumes is replaced on request and for a new setting, and gives up a volume that is removed', async () => {
   await using stack = new AsyncDisposableStack()
   const { cli, muster, attempt, north } = await startTwoClouds(stack)

@@ -9,6 +9,8 @@ import { signUp } from '../running/account.ts'
 export interface PersonAtTerminal {
   readonly api: ApiClient
   readonly cli: CommandLine
+  /** The value of MUSTER_TOKEN for commands that `cli` starts. */
+  readonly token: string
   /** Runs `muster` without checking its exit code. */
   attempt(...args: readonly string[]): Promise<EndedHere>
   /** Runs `muster`, which must succeed; `--password-stdin` gets the password. @returns what it printed */
@@ -32,6 +34,7 @@ export async function createPersonAtTerminal(
   return {
     api,
     cli,
+    token,
     attempt,
     async muster(...args) {
       const ended = await attempt(...args)

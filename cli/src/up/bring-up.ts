@@ -4,6 +4,7 @@ import { workerLimit } from '@muster/clusters/definition/surge.ts'
 import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import { definitionChanges, digestDefinition, termsOf } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { planGateway } from '@muster/clusters/planning/plan-gateways.ts'
 import { hasRemovable } from '@muster/gateway/inventory.ts'
 import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
@@ -19,6 +20,7 @@ import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { reportStarted, type StartedDeployment, signDraft } from '../clusters/deploy.ts'
 import { draftJson } from '../clusters/format-deployment.ts'
+import { watchDeployment } from '../clusters/watch-deployment.ts'
 import type { CliDeps } from '../deps.ts'
 import { exitCodeOf } from '../exit-codes.ts'
 import { updateSavedCluster, withUpLock } from '../files/up-state.ts'
@@ -65,13 +67,20 @@ export async function bringUp(deps: CliDeps, argument: string | undefined, flags
   if (flags.printRole === true) return await printRole(deps, flags)
   if (flags.init === true) return await initDefinition(deps, await propose(deps, argument, flags), flags)
   if (flags.dryRun === true) return await preview(deps, await propose(deps, argument, flags), flags)
+  const deploy = (scoped: CliDeps, proposal: Proposal) =>
+    planAndSign(scoped, proposal, flags).catch(async (error: unknown) => {
+      if (!(error instanceof DeployError && error.code === 'cluster-ending')) throw error
+      await waitForDeletion(scoped, proposal, flags)
+      // The deletion has freed quota and volumes.
+      return await planAndSign(scoped, await propose(scoped, argument, flags), flags)
+    })
   const run = await withUpLock(deps, async () => {
     const proposal = await propose(deps, argument, flags)
-    if (!needsRepair(proposal)) return await planAndSign(deps, proposal, flags)
+    if (!needsRepair(proposal)) return await deploy(deps, proposal)
     const repaired = { ...deps, server: await repairGateways(deps, proposal, flags) }
     const next = await propose(repaired, argument, flags)
     if (next.coordinator.state === 'failed') throw coordinatorError(next.coordinator)
-    return await planAndSign(repaired, next, flags)
+    return await deploy(repaired, next)
   })
   if (typeof run === 'number') return run
   if (!flags.wait) return reportStarted(deps, run.started)
@@ -123,6 +132,22 @@ async function repairGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags)
   const approved = await approveGateways(deps, proposal, flags)
   await requireYes(deps, flags, 'Repair it?')
   return await setUpGateways(deps, approved, [], flags, startSteps(deps))
+}
+
+/** Waits for the deletion that an interrupted `down` has started. @throws {DeployError} cluster-ending - it is stuck */
+async function waitForDeletion(deps: CliDeps, proposal: Proposal, { owner }: UpFlags): Promise<void> {
+  const name = referenceOf({ owner, name: proposal.cluster.name })
+  const control = await openCluster({ ...deps, server: readyServer(proposal) }, name)
+  deps.terminal.note(`The previous machines of ${name} are still being deleted. Waiting for that first.`)
+  const { state, status } = await watchDeployment(
+    deps,
+    { deployment: control.deployment, newEvents: async () => [] },
+    (latest) => ['failed', 'unreachable', 'stopped'].includes(latest.status.state),
+  )
+  if (state !== 'ending') return
+  throw new DeployError('cluster-ending', `The deletion of ${name} cannot finish by itself: ${status.reason}`, {
+    hint: `Run "muster down ${name}", and then "muster up" again.`,
+  })
 }
 
 /** Shows a plan, and refuses one that cannot work. */
