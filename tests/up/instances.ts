@@ -46,3 +46,8 @@ export async function hostNameOf(rig: OnSite, { name }: Instance): Promise<strin
 export async function runOn(rig: OnSite, machine: string, script: string): Promise<string> {
   return (await inCloud(rig, 'exec', (await findInstance(rig, machine)).name, '--', 'sh', '-ec', script)).trim()
 }
+
+/** The rig's disks may be on a tmpfs, where a second version's executables would count against the gateway's memory. */
+export async function allowForUpgrade(rig: OnSite): Promise<void> {
+  await inCloud(rig, 'config', 'set', (await findInstance(rig, 'gateway')).name, 'limits.memory=2GiB')
+}

@@ -1,6 +1,6 @@
 import { expect, vi } from 'vitest'
 import type { Steps } from '../../scenario/step-runner.ts'
-import { findInstance, inCloud, listInstances } from '../instances.ts'
+import { allowForUpgrade, findInstance, inCloud, listInstances } from '../instances.ts'
 import { type ClusterRig, ssh, waitFor } from './cluster-rig.ts'
 
 const SLOWLY = { timeout: 5 * 60_000, interval: 2000 }
@@ -44,6 +44,7 @@ export const STEPS: Steps<ClusterRig> = {
       const { laptop } = rig
       const [first] = await readVersions(rig)
       const jobs = await listJobs(rig)
+      await allowForUpgrade(rig)
       await laptop.install({ version: '9.0.0', broken: 'cloud-agent' })
       await expect(laptop.run('muster up --yes')).rejects.toThrow(`was rolled back to ${first}`)
       expect(await readVersions(rig)).toEqual([first, first, first, first])
@@ -60,6 +61,7 @@ export const STEPS: Steps<ClusterRig> = {
       const jobs = await listJobs(rig)
       await laptop.install()
       await laptop.run('muster up --max-workers 2 --yes')
+      await allowForUpgrade(rig)
       await laptop.install({ version: '9.0.0', broken: 'vm-agent' })
       await expect(laptop.run('muster up --yes')).rejects.toThrow(/upgrade-failed.*head-0.*rolled back/)
       await ssh(
@@ -83,6 +85,7 @@ export const STEPS: Steps<ClusterRig> = {
       const { laptop } = rig
       const jobs = await listJobs(rig)
       const before = await listNames(rig)
+      await allowForUpgrade(rig)
       await laptop.install({ version: '9.0.0' })
       await laptop.run('muster up --yes')
       expect(await readVersions(rig)).toEqual(Array(5).fill('9.0.0'))
@@ -102,6 +105,7 @@ export const STEPS: Steps<ClusterRig> = {
       const { site, laptop } = rig
       const { gateway, head } = await findServers(rig)
       const jobs = await listJobs(rig)
+      await allowForUpgrade(rig)
       await laptop.install({ version: '9.0.1' })
       const restarts = (name: string, unit: string) =>
         inInstance(

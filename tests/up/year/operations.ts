@@ -3,7 +3,7 @@ import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
 import { editDefinition } from '../edit-definition.ts'
-import { findInstance, inCloud, listInstances } from '../instances.ts'
+import { allowForUpgrade, findInstance, inCloud, listInstances } from '../instances.ts'
 import {
   endangerJobs,
   eventually,
@@ -133,6 +133,7 @@ function nextVersion({ version }: Lab): string {
 
 async function upgrade(lab: Lab): Promise<void> {
   lab.version = nextVersion(lab)
+  await allowForUpgrade(lab)
   await lab.ada.install({ version: lab.version })
   await up(lab)
   expect(await ssh(lab.ada, 'srun sudo muster-agent --version')).toContain(lab.version)
@@ -140,6 +141,7 @@ async function upgrade(lab: Lab): Promise<void> {
 
 /** A version whose VM agent does not start is rolled back, and the next one is installed. */
 async function upgradeToBroken(lab: Lab): Promise<void> {
+  await allowForUpgrade(lab)
   await lab.ada.install({ version: nextVersion(lab), broken: 'vm-agent' })
   await expect(up(lab)).rejects.toThrow(/rolled back/)
   expect(await ssh(lab.ada, 'systemctl is-active muster-agent; sudo muster-agent --version')).toContain(lab.version)
