@@ -71,9 +71,10 @@ export async function installGateway(request: InstallRequest): Promise<InstallRe
   } catch (error) {
     // The previous program writes its own units and configuration.
     const previous = join(GATEWAY_PROGRAMS_FOLDER, programs[AGENT])
-    const { text } = await tryTool([previous, 'gateway', 'install'], JSON.stringify({ setup: { ...setup, programs } }))
+    const rollback = await tryTool([previous, 'gateway', 'install'], JSON.stringify({ setup: { ...setup, programs } }))
     const { isRunning, version } = await readGatewayStatus()
-    const outcome = isRunning ? `was rolled back to ${version}` : `could not be rolled back (${lastLines(text)})`
+    const reason = rollback.exitCode === 0 ? 'the previous programs are not running either' : lastLines(rollback.text)
+    const outcome = isRunning ? `was rolled back to ${version}` : `could not be rolled back (${reason})`
     throw installError(
       `The gateway's upgrade to Muster ${VERSION} failed, and ${outcome}. ${messageOf(error)}`,
       'Jobs are not affected. Run "muster up" again, with this or another version of Muster.',
