@@ -6,19 +6,22 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statfsSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { cacheFolder } from '../../machine-cache.ts'
 import { groupTrees, removeGroup } from '../../machines/control-groups.ts'
-import { startProgram } from '../../program.ts'
+import { outputOf, startProgram } from '../../program.ts'
 import { debianTree } from '../../trees/debian-tree.ts'
 import { INCUS } from '../../trees/recipe.ts'
 import { until } from '../../until.ts'
 
 const FOLDER = /^muster-lxd-(\d+)-/
 const READY_SECONDS = 60
+const DISK = '/var/tmp'
+const TMPFS_MAGIC = 0x01021994
 
 /**
  * Joins a control group in each tree, below which LXD makes those of its containers, and becomes the first process of a
@@ -72,7 +75,7 @@ export type Product = 'lxd' | 'incus'
 /** A running LXD that is invisible outside its namespaces. */
 export interface LxdServer {
   readonly product: Product
-  /** Contains all of its files. */
+  /** Contains all of its files, except perhaps the volumes. */
   readonly folder: string
   /** Its certificate (PEM), for clients over the network. */
   certificate(): string
@@ -90,7 +93,7 @@ export interface LxdServer {
  */
 export async function startLxdServer(network: string, product: Product): Promise<LxdServer> {
   const tree = product === 'incus' ? await debianTree(INCUS) : undefined
-  removeOldFolders()
+  for (const parent of [tmpdir(), DISK]) removeOldFolders(parent)
   const folder = mkdtempSync(join(tmpdir(), `muster-lxd-${process.pid}-`))
   for (const part of ['lxd', 'lxc']) mkdirSync(join(folder, part))
   // Containers run as other users, who need to traverse these folders.
@@ -108,12 +111,8 @@ export async function startLxdServer(network: string, product: Product): Promise
   }
   const trees = groupTrees()
   const daemon = startProgram('sh', ['-ec', START, 'sh', network, network, ...trees], { env, cwd: '/' })
-  const incus = [
-    'nsenter',
-    `--mount=/proc/${daemon.pid}/ns/mnt`,
-    `--pid=/proc/${daemon.pid}/ns/pid_for_children`,
-    'incus',
-  ]
+  const namespaces = [`--mount=/proc/${daemon.pid}/ns/mnt`, `--pid=/proc/${daemon.pid}/ns/pid_for_children`]
+  const incus = ['nsenter', ...namespaces, 'incus']
   const commands = product === 'lxd' ? { lxc: ['lxc'], lxd: ['lxd'] } : { lxc: incus, lxd: [...incus, 'admin'] }
   const run = async (program: keyof typeof commands, args: readonly string[], stdin = '') => {
     const [file = '', ...first] = commands[program]
@@ -121,10 +120,18 @@ export async function startLxdServer(network: string, product: Product): Promise
     if (code !== 0) throw new Error(`${program} ${args.join(' ')} ended with ${code}: ${stderr.trim()}`)
     return stdout
   }
+  const volumes = join(DISK, basename(folder))
+  /** On a tmpfs, the files in a home would count against their user's memory limit. */
+  const keepVolumesOnDisk = async () => {
+    if (product !== 'lxd' || statfsSync(folder).type !== TMPFS_MAGIC) return
+    mkdirSync(volumes, 0o700)
+    const bind = ['mount', '--bind', volumes, join(folder, 'lxd/storage-pools/default/custom')]
+    await outputOf(startProgram('nsenter', [...namespaces, ...bind]))
+  }
   const stop = async () => {
     await daemon.stop('SIGKILL')
     await removeGroup(network, trees)
-    rmSync(folder, { recursive: true, force: true })
+    for (const path of [folder, volumes]) rmSync(path, { recursive: true, force: true })
   }
   const waitUntilReady = async () => {
     // The client of Incus can run only after the daemon has changed its root.
@@ -141,16 +148,19 @@ export async function startLxdServer(network: string, product: Product): Promise
     folder,
     certificate: () => readFileSync(join(folder, 'lxd/server.crt'), 'utf8'),
     lxc: (args, stdin) => run('lxc', args, stdin),
-    configure: async (preseed) => void (await run('lxd', ['init', '--preseed'], JSON.stringify(preseed))),
+    async configure(preseed) {
+      await run('lxd', ['init', '--preseed'], JSON.stringify(preseed))
+      await keepVolumesOnDisk()
+    },
     stop,
   }
 }
 
 /** Removes folders left by killed runs, because they may use memory. */
-function removeOldFolders(): void {
-  const left = readdirSync(tmpdir()).filter((name) => {
+function removeOldFolders(parent: string): void {
+  const left = readdirSync(parent).filter((name) => {
     const pid = FOLDER.exec(name)?.[1]
     return pid !== undefined && !existsSync(`/proc/${pid}`)
   })
-  for (const name of left) rmSync(join(tmpdir(), name), { recursive: true, force: true })
+  for (const name of left) rmSync(join(parent, name), { recursive: true, force: true })
 }
