@@ -52,8 +52,11 @@ export default class ProgressReporter implements Reporter {
 }
 
 /** Vitest prints errors only when the run ends, which can be hours later. */
-function printFailure(name: string, error: { readonly message: string; readonly stack?: string } | undefined): void {
-  const text = (error?.stack ?? error?.message ?? '').slice(0, MAX_ERROR_LENGTH)
+function printFailure(
+  name: string,
+  error: { readonly message: string; readonly stack?: string; readonly diff?: unknown } | undefined,
+): void {
+  const text = [error?.stack ?? error?.message, error?.diff].filter(Boolean).join('\n').slice(0, MAX_ERROR_LENGTH)
   console.log(`${process.stdout.isTTY ? CLEAR_LINE : ''}FAILED ${name}\n${text.replace(/^/gm, '  ')}`)
 }
 
