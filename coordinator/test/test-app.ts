@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Writable } from 'node:stream'
-import { brotliDecompressSync } from 'node:zlib'
+import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -195,8 +195,8 @@ export function createCall(app: App, always: Readonly<Record<string, string>>): 
       ...(body === undefined ? {} : { payload: body as object }),
       ...(from === undefined ? {} : { remoteAddress: from }),
     })
-    const isPacked = reply.headers['content-encoding'] === 'br'
-    const text = isPacked ? brotliDecompressSync(reply.rawPayload).toString() : reply.body
+    const decompress = { br: brotliDecompressSync, gzip: gunzipSync }[String(reply.headers['content-encoding'])]
+    const text = decompress?.(reply.rawPayload).toString() ?? reply.body
     expect(contractBreach(app, method, path, { ...reply, body: text })).toBeUndefined()
     const isJson = /json\b/.test(String(reply.headers['content-type'])) && text !== ''
     return {

@@ -6,7 +6,7 @@ import type { FastifyRequest } from 'fastify'
 import type { App } from '../parts.ts'
 
 /** Matches assets with a content hash in their name, including precompressed ones. */
-const HASHED = /\/assets\/[^/]+-[A-Za-z0-9_-]{8,}\.[a-z0-9]+(\.br|\.gz)?$/
+const HASHED = /\/assets\/[^/]+-[A-Za-z0-9_-]{8,}\.[a-z0-9]+(\.gz)?$/
 
 /**
  * Serves the built web UI.
@@ -37,7 +37,7 @@ export async function servePages(app: App, webRoot: string | undefined): Promise
 /** Lists the files below a folder, except precompressed variants. */
 async function pagesIn(folder: string): Promise<ReadonlySet<string>> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
-  const files = entries.filter((entry) => entry.isFile() && !/\.(br|gz)$/.test(entry.name))
+  const files = entries.filter((entry) => entry.isFile() && !entry.name.endsWith('.gz'))
   return new Set(files.map(({ parentPath, name }) => relative(folder, join(parentPath, name))))
 }
 

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { brotliCompressSync } from 'node:zlib'
+import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ERROR_TABLE } from '../../src/http/errors/error-table.ts'
 import { createTestApp, listAt, pick } from '../test-app.ts'
@@ -160,7 +160,7 @@ describe('the pages', () => {
 
   test("start with the front page, also compressed, whatever the client's Accept header says", async () => {
     const folder = await webRoot()
-    await writeFile(join(folder, 'index.html.br'), brotliCompressSync('<title>small</title>'))
+    await writeFile(join(folder, 'index.html.gz'), gzipSync('<title>small</title>'))
     const { call } = await createTestApp({ webRoot: folder })
     for (const headers of [{ accept: '*/*' }, { accept: '*/*', 'accept-encoding': 'gzip, br' }]) {
       const { status, headers: responded } = await call('GET', '/', { headers })
@@ -170,13 +170,13 @@ describe('the pages', () => {
 
   test('are compressed for browsers that support it, and uncompressed for others', async () => {
     const folder = await webRoot()
-    await writeFile(join(folder, 'assets', 'app-4fG7xY2k.js.br'), brotliCompressSync('let x'))
+    await writeFile(join(folder, 'assets', 'app-4fG7xY2k.js.gz'), gzipSync('let x'))
     const { call } = await createTestApp({ webRoot: folder })
     const small = await call('GET', '/assets/app-4fG7xY2k.js', { headers: { 'accept-encoding': 'gzip, br' } })
     expect([small.text, small.headers]).toEqual([
       'let x',
       expect.objectContaining({
-        'content-encoding': 'br',
+        'content-encoding': 'gzip',
         'content-type': 'application/javascript; charset=utf-8',
         'cache-control': 'public, max-age=31536000, immutable',
         vary: 'accept-encoding',

@@ -2,15 +2,15 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { brotliCompress, constants, gzip } from 'node:zlib'
+import { gzip } from 'node:zlib'
 
 /** Minimum file size to compress. Smaller files gain too little. */
 const MIN_BYTES = 1024
 
-/** The highest levels save another 8%, but would more than double the time of the build, which `npm start` waits for. */
-const BROTLI_QUALITY = 9
-
-/** Writes `NAME.br` and `NAME.gz` next to each text file in a folder. */
+/**
+ * Writes `NAME.gz` next to each text file in a folder. Brotli would save browsers another 8%, but its copies would add
+ * 1.6 MB to what `muster up` uploads.
+ */
 export async function compressFiles(folder: string): Promise<void> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const texts = entries.filter((entry) => entry.isFile() && /\.(js|json|css|html|svg)$/.test(entry.name))
@@ -24,10 +24,5 @@ export async function compressFiles(folder: string): Promise<void> {
 async function compressFile(path: string): Promise<void> {
   const content = await readFile(path)
   if (content.length < MIN_BYTES) return
-  const params = {
-    [constants.BROTLI_PARAM_SIZE_HINT]: content.length,
-    [constants.BROTLI_PARAM_QUALITY]: BROTLI_QUALITY,
-  }
-  await writeFile(`${path}.br`, await promisify(brotliCompress)(content, { params }))
   await writeFile(`${path}.gz`, await promisify(gzip)(content, { level: 9 }))
 }
