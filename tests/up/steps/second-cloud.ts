@@ -30,7 +30,8 @@ export const STEPS: Steps<ClusterRig> = {
 
   down: {
     title: 'down does not wait for a running job, and leaves only the volume',
-    after: ['up'],
+    // The next step looks for the shared files, which cannot be written any later.
+    after: ['share'],
     async run(rig) {
       const { laptop } = rig
       await ssh(
