@@ -56,14 +56,14 @@ test('up waits for the deletion that a killed down has started, unless that is s
   }
   const killDown = async () => await (await startUntil('worker 0/0', 'down', 'lab')).stop('SIGKILL')
   await muster('up', file, '--yes')
-  const [previous] = south.roots()
+  const [previous] = await south.processes()
   south.agent().child.kill('SIGSTOP')
   const up = await killDown()
     .then(() => startUntil('still being deleted', 'up', file))
     .finally(() => south.agent().child.kill('SIGCONT'))
   expect(await up.ended).toMatchObject({ code: 0 })
   expect([north.roots().length, south.roots().length]).toEqual([1, 1])
-  expect(south.roots()).not.toContain(previous)
+  expect(await south.processes()).not.toContain(previous)
 
   await south.agent().stop('SIGKILL')
   await killDown()
