@@ -1,7 +1,12 @@
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { MAX_MOVABLE, type ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
-import { type InstanceRecord, isWorking, slotNumberOf } from '../lifecycle/instance-record.ts'
+import {
+  MAX_IDLE_SLOTS,
+  MAX_MOVABLE,
+  type ScaleState,
+  type ScaleTarget,
+} from '@muster/protocol/wire/clusters/scaling.ts'
+import { type InstanceRecord, isActive, isWorking, slotNumberOf } from '../lifecycle/instance-record.ts'
 import { isEvicting } from '../lifecycle/spot-eviction.ts'
 import { countUnreplaced } from './evicted-workers.ts'
 import type { StoredTargets } from './scaling-targets.ts'
@@ -55,4 +60,25 @@ export function moveCandidates(
     ...(spot !== undefined && (unreplaced > 0 || isEvicting(records, now)) && { isEvicting: true }),
     ...(unreplaced > 0 && { unreplaced }),
   }
+}
+
+/**
+ * Keeps the previous target's selection of workers to move until the reconciler has drained them. The head names them
+ * only once, so its lower count alone would drain other workers.
+ *
+ * @param records - the cluster's records
+ */
+export function withPendingMoves(
+  target: ScaleTarget,
+  previousTargets: readonly ScaleTarget[],
+  records: readonly InstanceRecord[],
+): ScaleTarget {
+  const { moves } = previousTargets.find(({ service }) => service === target.service) ?? {}
+  if (moves === undefined || target.moves !== undefined) return target
+  const active = records.filter((record) => record.slot.service === target.service && isActive(record))
+  const working = active.filter(isWorking).map(slotNumberOf)
+  const slots = moves.slots.filter((slot) => working.includes(slot))
+  if (slots.length === 0 || active.length <= target.count) return target
+  const idle = [...new Set([...slots, ...target.idle])].slice(0, MAX_IDLE_SLOTS)
+  return { ...target, idle, moves: { ...moves, slots } }
 }

@@ -37,7 +37,7 @@ import { clusterAddressOf } from './deleted-machine-addresses.ts'
 import { flagEvictionsAsReported, settleReportedEvictions } from './evicted-workers.ts'
 import { createIdleTimeTracker } from './idle-time.ts'
 import { maxInstancesOf, quotaOfUser } from './max-instances.ts'
-import { moveCandidates } from './move-candidates.ts'
+import { moveCandidates, withPendingMoves } from './move-candidates.ts'
 import { deploymentInPhase, overflowPhaseOf } from './overflow-cloud.ts'
 import { createRejectionLog, type RejectionReason } from './rejection-log.ts'
 import type { ScalingTargets, StoredTargets } from './scaling-targets.ts'
@@ -199,11 +199,13 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
 function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): StoredTargets | undefined {
   const { targets, allowances, stalled, problem, phase, loads, workers, activity } = request
   if (targets === undefined) return undefined
-  const { evicted, queue } = context.targets.of(context.deployment.cluster) ?? {}
+  const { evicted, queue, targets: previous = [] } = context.targets.of(context.deployment.cluster) ?? {}
   const stored: StoredTargets = {
     generation,
     at: context.now,
-    targets: boundTargets(targets, workerBounds(context.deployment)),
+    targets: boundTargets(targets, workerBounds(context.deployment)).map((target) =>
+      withPendingMoves(target, previous, context.records),
+    ),
   }
   if (context.specHashes !== undefined) stored.specHashes = context.specHashes
   if (allowances !== undefined) stored.allowances = allowances

@@ -14,6 +14,8 @@ const Count = Type.Integer({ minimum: 0, maximum: 100_000 })
 
 /** Maximum number of migration candidates that an agent lists. A tenth of a service migrates at a time. */
 export const MAX_MOVABLE = 500
+/** Maximum number of slots that a target names for removal. */
+export const MAX_IDLE_SLOTS = 2000
 const MachineNumbers = Type.Array(Count, { maxItems: MAX_MOVABLE })
 
 /** Maximum number of reasons per service. */
@@ -47,7 +49,7 @@ export const ScaleTarget = Type.Object({
    */
   limit: Type.Optional(Count),
   /** Slots of the machines to remove first on a scale-down: idle ones and migrating ones. */
-  idle: Type.Array(Count, { maxItems: 2000 }),
+  idle: Type.Array(Count, { maxItems: MAX_IDLE_SLOTS }),
   /**
    * The migrating machines among `idle`, and the reason. They may still have jobs, and their drain is never canceled.
    */
