@@ -44,7 +44,7 @@ describe('"applied" means that it works, on a stock Debian', { tags: ['trees'] }
       'service:bad-absent': expect.stringContaining('is not installed'),
       'service:bad-missing': expect.stringContaining('exited with code 127'),
       'service:bad-late': expect.stringContaining('exited with code 1'),
-      'service:bad-loop': expect.stringContaining('keeps restarting'),
+      'service:bad-loop': expect.stringContaining('keeps restarting: it exited with code 2'),
       'service:bad-quiet': expect.stringContaining('it has exited'),
       'service:bad-condition': expect.stringContaining('a condition in its unit file'),
     }

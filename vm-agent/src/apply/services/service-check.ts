@@ -74,7 +74,10 @@ export async function watchUnit(
   const first = await readUnitState(machine, unit)
   // Only an optional service gets here without being installed.
   if (first.load !== 'loaded') return undefined
+  // systemd clears it at each restart.
+  let failure: string | undefined
   for (let state = first; ; state = await readUnitState(machine, unit)) {
+    failure = state.failure ?? failure
     if (state.active === 'failed' || state.active === 'inactive') return whyStopped(state)
     const waitedMs = clock.monotonic() - startedAt
     const seenForMs = state.activeSinceMs === first.activeSinceMs ? waitedMs : 0
@@ -84,7 +87,7 @@ export async function watchUnit(
     if (waitedMs >= stretched(clock, TIMEOUT_MS) || restarts >= MAX_RESTARTS) {
       if (restarts <= 0 && !state.isRestarting)
         return `is still ${state.active} after ${stretched(clock, TIMEOUT_MS) / 1000} s`
-      return `keeps restarting${state.failure === undefined ? '' : `: it ${state.failure}`}`
+      return `keeps restarting${failure === undefined ? '' : `: it ${failure}`}`
     }
     await clock.sleep(Math.min(POLL_MS, leftMs), signal).catch(() => throwIfStopped(signal))
   }
