@@ -47,7 +47,9 @@ describe('a runner', { tags: ['python3'] }, () => {
 
   test("ends its turn when a task leaves files in the job's /dev/shm", { tags: ['namespaces'] }, () => {
     const { shell, read } = createSweep({ a: '', b: 'touch /dev/shm/file', c: '' })
-    shell(`unshare --mount sh -c 'mount -t tmpfs tmpfs /dev/shm && ${START.slurm(1)}'`)
+    // The test's home may be in /dev/shm itself.
+    const mount = 'cd; mount -t tmpfs tmpfs /dev/shm; mkdir -p ~; mount --no-canonicalize --bind . ~; cd -'
+    shell(`unshare --mount sh -ec '${mount}; ${START.slurm(1)}'`)
     expect(read('starts')).toBe('ab')
   })
 
