@@ -276,10 +276,11 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
 
   if (!isSlurm) return
 
-  test("a sweep exceeds a site's MaxArraySize, and a task that the partition's limit cuts short starts again", async () => {
+  test("a sweep exceeds a site's array limit, and a task that the partition's limit cuts short starts again", async () => {
     const config = '/etc/slurm/slurm.conf'
+    // Not MaxArraySize, which slurmctld caches from its first array until it restarts.
     await laptop.head.run(
-      `sed -i.old 's/^MaxArraySize=.*/MaxArraySize=1/; s/^PartitionName=main/& MaxTime=1/' ${config}; scontrol reconfigure`,
+      `sed -i.old 's/^SchedulerParameters=/&max_array_tasks=1,/; s/^PartitionName=main/& MaxTime=1/' ${config}; scontrol reconfigure`,
     )
     onTestFinished(async () => void (await laptop.head.run(`mv ${config}.old ${config}; scontrol reconfigure`)))
     skipRequeueDelays()
