@@ -61,9 +61,11 @@ describe('locator scanning', () => {
     expect((await claim(alice, agent.locator, address(1))).status).toBe(201)
     const newcomer = await testApp.signUp('newcomer')
     const first = claim(newcomer, (await issuePairing(testApp)).locator, '192.0.2.9')
-    for (let turn = 0; turn < 5; turn += 1) await testApp.clock.advance(2000)
-    expect((await first).status).toBe(201)
-    expect((await Promise.all(slowed)).map((response) => response.status)).toEqual([404, 404, 404])
+    // Not a fixed number of turns: with PostgreSQL, a request could begin to wait after the last one.
+    const responses = Promise.all([first, ...slowed])
+    await expect
+      .poll(() => Promise.race([responses, testApp.clock.advance(2000)]), { timeout: 10_000 })
+      .toMatchObject([201, 404, 404, 404].map((status) => ({ status })))
   })
 
   test('wrong PINs that machines report count as failed attempts', async () => {
