@@ -39,7 +39,7 @@ import { decidePhases, INITIAL_PHASE_STATE, type PhaseState } from './overflow-c
 import { type PackedJobs, packJobs } from './pack-jobs.ts'
 import type { QueueReport, WaitingJobs } from './queue-report.ts'
 import { buildQueueView } from './queue-view.ts'
-import { idleWorkers, isIdle, timesUntilIdleTimeout } from './scale-down.ts'
+import { departingWorkers, idleWorkers, isIdle, timesUntilIdleTimeout } from './scale-down.ts'
 import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from './scale-up.ts'
 import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
 import type { CloudView, QueueView, ScalingView } from './scaling-view.ts'
@@ -117,7 +117,7 @@ export interface AutoscalerState {
   /** When each cluster member was first seen to be missing from the queue, keyed like `idleSince`. */
   readonly unlistedSince: ReadonlyMap<string, number>
   /** Workers removed within the last minute. */
-  readonly recentlyRemoved: readonly { readonly service: string; readonly at: number }[]
+  readonly recentlyRemoved: readonly (WorkerId & { readonly at: number })[]
   readonly phases: PhaseState
   readonly blackHoles: BlackHoleState
   readonly surges: Surges
@@ -208,6 +208,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const workersWithoutJobs = workers.filter((worker) => isIdle(worker, services) && !hasSuspendedJob(worker))
   const idleSince = trackSince(workersWithoutJobs, state.idleSince, now)
   const removedLastMinute = state.recentlyRemoved.filter(({ at }) => now - at < MINUTE_MS)
+  const departing = departingWorkers(workers, clouds, removedLastMinute)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
   // workers.
   const servicesInDemand = new Set([...scaleUp.requests, ...drainingMigrations].map(({ service }) => service))
@@ -217,7 +218,9 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
     servicesInDemand.has(service.name) || queue?.isIncomplete === true
       ? []
       : idleWorkers(service, {
-          workers: workersWithoutJobs.filter((worker) => worker !== warm && !awaited.has(worker)),
+          workers: workersWithoutJobs.filter(
+            (worker) => worker !== warm && !awaited.has(worker) && !departing.has(worker),
+          ),
           clouds,
           idleSince,
           recentlyRemoved: removedLastMinute,
@@ -225,9 +228,9 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
         }),
   )
   const failingWorkers = queue?.isIncomplete === true ? [] : blackHolesAmong(workers, blackHoles)
-  const toRemove = [...new Set([...failingWorkers, ...idleWorkersToRemove])]
+  const toRemove = [...new Set([...failingWorkers, ...idleWorkersToRemove]).difference(departing)]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
-  const removals = { toRemove, unregistered, drainingMigrations, waiting, warm }
+  const removals = { toRemove, departing: [...departing], unregistered, drainingMigrations, waiting, warm }
   const byService = services.map((service) => {
     const desired = new Map(responsiveClouds.map((cloud) => [cloud, scaleTargetOf(service, cloud, scaleUp, removals)]))
     return limitTargets(service, clouds, desired, surges.has(service.name))
@@ -249,7 +252,10 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
     responsiveClouds.some(hasRejectedLaunches) ? SHORT_DECISION_INTERVAL_MS : Infinity,
   )
   const quietMs = Math.min(untilDueMs, isQuiet(queue, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
-  const recentlyRemoved = [...removedLastMinute, ...idleWorkersToRemove.map(({ service }) => ({ service, at: now }))]
+  const recentlyRemoved = [
+    ...removedLastMinute,
+    ...toRemove.map(({ service, cloud, slot }) => ({ service, cloud, slot, at: now })),
+  ]
   return {
     targets,
     phases: phaseDecision.phases,
@@ -303,11 +309,12 @@ function scaleTargetOf(
   { requests, removals: busyRemovals, reasons }: ScaleUp,
   {
     toRemove,
+    departing,
     unregistered,
     drainingMigrations,
     waiting,
     warm,
-  }: Record<'toRemove' | 'unregistered', readonly WorkerId[]> & {
+  }: Record<'toRemove' | 'departing' | 'unregistered', readonly WorkerId[]> & {
     readonly drainingMigrations: readonly DrainingMigration[]
     readonly waiting: readonly PendingMigration[]
     readonly warm: QueueWorker | undefined
@@ -343,7 +350,7 @@ function scaleTargetOf(
         sumOf(requests.filter(isMatchingRequest)) -
         Math.max(removedWorkers.length, sumOf(busyRemovals.filter(isMatchingRequest))),
     ),
-    idle: [...removedWorkers, ...unregisteredInCloud].map(({ slot }) => slot),
+    idle: [...removedWorkers, ...departing.filter(isMatchingWorker), ...unregisteredInCloud].map(({ slot }) => slot),
     ...(migratingWorkers[0] && {
       moves: {
         slots: migratingWorkers.map(({ slot }) => slot),

@@ -37,6 +37,26 @@ export function isIdle({ service, usedSlots, usedGpus }: QueueWorker, services: 
   )
 }
 
+/**
+ * Finds the removed workers that their cloud no longer counts, but that are in the queue until their drain begins.
+ * Removing one again would lower the count twice, and drain a busy worker.
+ */
+export function departingWorkers(
+  workers: readonly QueueWorker[],
+  clouds: readonly CloudView[],
+  recentlyRemoved: AutoscalerState['recentlyRemoved'],
+): ReadonlySet<QueueWorker> {
+  if (recentlyRemoved.length === 0) return new Set()
+  const removed = new Set(recentlyRemoved.map(workerKey))
+  const departing = clouds.flatMap(({ name, services }) =>
+    [...services].flatMap(([service, { live }]) => {
+      const listed = workers.filter((worker) => worker.cloud === name && worker.service === service)
+      return listed.filter((worker) => removed.has(workerKey(worker))).slice(0, Math.max(0, listed.length - live))
+    }),
+  )
+  return new Set(departing)
+}
+
 /** The workers of a service to remove now for being idle, within the minimums and the scale-down rate limit. */
 export function idleWorkers(
   service: ScalableService,

@@ -227,6 +227,21 @@ test('a machine that is still installing its software is not deleted for being u
   expect(step(30, step(0, INITIAL_AUTOSCALER_STATE).state).targets.get('a')?.[0]?.idle).toEqual([0])
 })
 
+test.each([
+  ['has stopped counting it', 2],
+  ['has not received the target', 3],
+])('a removed worker that is still in the queue lowers the count once, if its cloud %s', (_, liveAfterward) => {
+  const workers = [0, 1, 2].map((slot) => ({ service: 'small', cloud: 'a', slot, slots: 2, usedSlots: slot }))
+  const step = (seconds: number, live: number, state?: AutoscalerState) => {
+    const now = START + 1000 * seconds
+    const clouds = new Map([['a', snapshot({ live }, {}, now)]])
+    return decide({ now, queue: { readAt: now, waiting: [], workers, unlisted: [] }, clouds }, state)
+  }
+  const removal = step(60, 3, step(0, 3).state)
+  for (const { targets } of [removal, step(61, liveAfterward, removal.state)])
+    expect(targets.get('a')?.[0]).toMatchObject({ count: 2, idle: [0] })
+})
+
 test('busy workers leave a cloud a few at a time once others can take over; idle ones leave immediately', () => {
   const busy = (cloud: string, count: number) =>
     Array.from({ length: count }, (_, slot) => ({ service: 'small', cloud, slot, slots: 2, usedSlots: 2 }))
