@@ -260,7 +260,11 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost & Disposable
     async authorize(client) {
       await remote.call('authorize', await authorizeRequest(deps, client))
     },
-    connectAgent: (url, token) => remote.call('connect', { coordinatorUrl: url, ...withoutUndefined({ token }) }),
+    async connectAgent(url, token) {
+      // Otherwise the next run would take an interrupted setup for complete, and never pin the new keys.
+      if (token !== undefined) await run.save({ phase: 'enrolling' })
+      return await remote.call('connect', { coordinatorUrl: url, ...withoutUndefined({ token }) })
+    },
     async startAgent(mustRestart) {
       // `install` has started an agent that was enrolled.
       if (!mustRestart) return false
