@@ -9,9 +9,9 @@ import {
   type VmSpec,
 } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { createSeedImage } from '@muster/runtime/files/seed-image.ts'
-import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { onTestFinished } from 'vitest'
+import { freePort } from '../running/free-port.ts'
 
 /** A signal that never aborts. */
 export const signal = new AbortController().signal
@@ -66,7 +66,7 @@ export async function prepareVm(hypervisor: Hypervisor, parent: string, name = '
   }
   writeSeed()
   onTestFinished(() => hypervisor.delete(folder, signal))
-  const spec: VmSpec = { cpus: 1, memoryMiB: 128, sshPort: await findFreePort(), hasWindow: false }
+  const spec: VmSpec = { cpus: 1, memoryMiB: 128, sshPort: await freePort(), hasWindow: false }
   return {
     folder,
     spec,
