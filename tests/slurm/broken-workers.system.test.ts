@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
+import { INHERITED_FILE, PREPARE_SCRIPT, STARTED_FILE, STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
@@ -94,6 +94,25 @@ describe('Slurm workers that cannot work', { tags: ['slurm'] }, () => {
     await until('the node to be resumed', async () => (await poll()).machines.length === 1 || undefined, EVERY)
     await hidden.untilCheck('"usable"')
     expect(await head.run('srun --quiet hostname')).toBe('hidden\n')
+  })
+
+  test("a worker's first start records whether a node of its name may be left", async () => {
+    const worker = startWorker('heir')
+    const mayBeInherited = () => existsSync(join(folder, 'heir', INHERITED_FILE))
+    const startAgain = () => worker.output(['sh', '-c', `rm ${STARTED_FILE}; sh ${PREPARE_SCRIPT}`])
+    await worker.untilCheck('"usable"')
+    expect(mayBeInherited()).toBe(false)
+
+    await head.run('scontrol update NodeName=heir State=DRAIN Reason=earlier')
+    await worker.run(
+      `nft 'add table inet cut; add chain inet cut out { type filter hook output priority 0; tcp dport 6817 drop; }'`,
+    )
+    expect([await startAgain(), mayBeInherited()]).toEqual(['', true])
+
+    await worker.run('nft delete table inet cut')
+    expect([await startAgain(), mayBeInherited()]).toEqual(['', false])
+    expect(await head.run('sinfo')).not.toContain('heir')
+    await worker.program.stop('SIGKILL')
   })
 
   test('a restored head learns that a job has ended since the backup, and keeps the job that still runs', async () => {

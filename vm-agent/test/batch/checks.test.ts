@@ -1,3 +1,4 @@
+import { INHERITED_FILE, STARTED_FILE } from '@muster/contexts/plugins/slurm/layout.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
@@ -59,6 +60,26 @@ test('a Slurm node that was drained because a restored head sent it a job twice 
   const deps = depsOf({ ...SLURM, node: 'drained 0/0/2/2 Duplicate jobid' })
   expect((await createSlurmCheck(deps)(signal))?.state).toBe('pending')
   expect(deps.commands).toContain('scontrol update NodeName=w1 State=RESUME')
+})
+
+const REPLACED = [`rm -f ${STARTED_FILE}`, 'systemctl try-restart slurmd']
+const KEPT = [`rm -f ${INHERITED_FILE}`]
+
+test.each<[Partial<Machine>, readonly string[]]>([
+  [{ node: 'drained 0/0/2/2 drained by Muster' }, REPLACED],
+  [{ node: 'drained 0/0/2/2 broken disk' }, REPLACED],
+  [{ node: 'inval 0/0/2/2 Low RealMemory' }, REPLACED],
+  [{}, KEPT],
+  [{ node: 'draining 1/0/1/2 broken disk', programs: [...SLURM.programs, 'slurmstepd'] }, KEPT],
+  [{ node: 'novel 0/0/2/2 none' }, []],
+])("a Slurm worker that may have an earlier machine's node, with %j, runs %j", async (change, expected) => {
+  const deps = depsOf({ ...SLURM, ...change })
+  const settings = async () => ({ name: 'w1', head: '10.0.0.5', mayBeInherited: true })
+  const check = createSlurmCheck({ ...deps, settings })
+  await check(signal)
+  expect(deps.commands.splice(0).slice(1)).toEqual(expected)
+  await check(signal)
+  expect(deps.commands.join()).not.toContain('restart')
 })
 
 test('a Slurm node is resumed after a prolog error, but only once an hour', async () => {

@@ -4,6 +4,10 @@ import type { FileResource, Ownership, Resource } from '../../resources/resource
 export const STATE_FOLDER = '/var/lib/slurm/slurmctld'
 /** Folder in which a worker stores the scripts of its jobs. */
 export const SPOOL_FOLDER = '/var/lib/slurm/slurmd'
+/** Exists once slurmd has started on a worker. Without it, a start first deletes any node of the worker's name. */
+export const STARTED_FILE = `${SPOOL_FOLDER}/muster-started`
+/** Exists if that deletion has failed, so the worker may have the node of an earlier machine. */
+export const INHERITED_FILE = `${SPOOL_FOLDER}/muster-inherited`
 /** Slurm's main configuration file. */
 export const SLURM_CONFIG = '/etc/slurm/slurm.conf'
 /** Folder of the scripts that Slurm and its units run, and of the files that these generate. */

@@ -12,12 +12,14 @@ import {
   DETECTED_CONFIG,
   DRAIN_REASON,
   dropInOf,
+  INHERITED_FILE,
   KEEP_RUNNING,
   ORIGIN,
   PREPARE_SCRIPT,
   SCRIPT_FOLDER,
   SLURM_CONFIG,
   SPOOL_FOLDER,
+  STARTED_FILE,
   scriptFile,
   textFile,
 } from './layout.ts'
@@ -168,17 +170,21 @@ mv ${DETECTED_CONFIG}.new ${DETECTED_CONFIG}`
 
 /**
  * Machine names are reused, for example when a deleted cluster is deployed again with its old queue. Slurm would keep
- * the previous machine's size, features, drain state and jobs.
+ * the previous machine's size, features, drain state and jobs. slurmd starts even if this fails, and the agent retries.
  */
 const REMOVE_PREDECESSOR = `
-if [ ! -e ${SPOOL_FOLDER}/muster-started ]; then
-  node=$(uname -n | cut -d. -f1)
-  if timeout 5 scontrol update "NodeName=$node" State=DOWN 'Reason=replaced by Muster' 2>/dev/null; then
-    # Deleting a node while a job is still being removed would leave that job stuck.
-    [ -n "$(timeout 5 squeue --noheader --all --nodelist="$node")" ] || timeout 5 scontrol delete "NodeName=$node" || true
+remove_node() {
+  if ! error=$(timeout 5 scontrol update "NodeName=$1" State=DOWN 'Reason=replaced by Muster' 2>&1); then
+    echo "$error" | grep -q 'Invalid node name'
+    return
   fi
+  # Deleting a node while a job is still being removed would leave that job stuck.
+  [ -z "$(timeout 5 squeue --noheader --all --nodelist="$1")" ] && timeout 5 scontrol delete "NodeName=$1"
+}
+if [ ! -e ${STARTED_FILE} ]; then
   mkdir -p ${SPOOL_FOLDER}
-  touch ${SPOOL_FOLDER}/muster-started
+  if remove_node "$(uname -n | cut -d. -f1)"; then rm -f ${INHERITED_FILE}; else touch ${INHERITED_FILE}; fi
+  touch ${STARTED_FILE}
 fi`
 
 /**

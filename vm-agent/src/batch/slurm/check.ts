@@ -1,4 +1,4 @@
-import { DRAIN_REASON } from '@muster/contexts/plugins/slurm/layout.ts'
+import { DRAIN_REASON, INHERITED_FILE, STARTED_FILE } from '@muster/contexts/plugins/slurm/layout.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
@@ -18,6 +18,8 @@ interface WorkerSettings {
   readonly head: string
   /** Why jobs can use more than they have requested, if they can. */
   readonly noLimits?: string | undefined
+  /** Whether the node may be that of an earlier machine with this name. */
+  readonly mayBeInherited?: boolean
 }
 
 const SLURMCTLD_PORT = 6817
@@ -39,6 +41,8 @@ const PROLOG_ERROR = 'Prolog error'
 const RESUME_INTERVAL_MS = 3_600_000
 /** Minimum interval between registrations of a node that the head lists as not responding. */
 const RELOAD_INTERVAL_MS = 120_000
+/** Minimum interval between attempts to replace an earlier machine's node. */
+const REPLACE_INTERVAL_MS = 30_000
 
 /**
  * Checks that Slurm can run a job on this worker.
@@ -76,6 +80,26 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     unknownSince = now
     log.info({}, 'restarting slurmd, because the head does not know this node')
     await run(['systemctl', '--no-block', 'try-restart', 'slurmd'], signal)
+  }
+
+  let replacedAt = Number.NEGATIVE_INFINITY
+
+  /**
+   * Repeats slurmd's first start if it has registered as a node that an earlier machine left out of service. A node that
+   * works is kept, because it may get a job at any moment.
+   *
+   * @returns whether it did
+   */
+  const replaceInherited = async ({ state }: SlurmNode, hasSteps: boolean, signal: AbortSignal) => {
+    const { availability, isInService } = parseNodeState(state)
+    if (hasSteps || availability === 'accepting') await run(['rm', '-f', INHERITED_FILE], signal)
+    const isDue = clock.monotonic() - replacedAt >= stretched(clock, REPLACE_INTERVAL_MS)
+    if (hasSteps || isInService || availability !== 'unusable' || !isDue) return false
+    replacedAt = clock.monotonic()
+    log.info({ state }, "restarting slurmd to replace an earlier machine's node")
+    await run(['rm', '-f', STARTED_FILE], signal)
+    await run(['systemctl', 'try-restart', 'slurmd'], signal)
+    return true
   }
 
   const reconcileJobs = async (
@@ -163,11 +187,14 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     }
     await reconcileRegistration(node !== undefined, signal)
     if (node === undefined) return { state: 'pending', message: 'slurmd has not registered with the head' }
+    const hasSteps = find('slurmstepd') !== undefined
+    if (settings.mayBeInherited === true && (await replaceInherited(node, hasSteps, signal)))
+      return { state: 'pending', message: "an earlier machine's Slurm node is being replaced" }
     // A reload would make the node register, which returns it to service.
     if (isCordoned(node)) return { state: 'cordoned', message: formatNodeState(node) }
     contact = continueContact(previous, slurmd.pid)
     await reconcileResponse(slurmd.pid, node, signal)
-    await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
+    await reconcileJobs(contact, node, hasSteps, signal)
     if (await resumeAfterLaunch(settings.name, node, signal))
       return { state: 'pending', message: 'the Slurm node is being resumed' }
     return checkNode(node, settings, deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS)

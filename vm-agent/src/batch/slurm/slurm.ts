@@ -4,7 +4,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { DATABASE_UNIT } from '@muster/contexts/plugins/slurm/accounting.ts'
-import { SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
+import { INHERITED_FILE, SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { BatchSystem } from '../batch-system.ts'
 import { createSlurmCheck } from './check.ts'
 import { createSlurmJobs } from './drain.ts'
@@ -29,6 +29,7 @@ export const slurm: BatchSystem = {
           name: await nodeName(deps.root),
           head,
           noLimits: await whyNoLimits(deps.root),
+          mayBeInherited: existsSync(join(deps.root, INHERITED_FILE)),
         }
       },
     }),
