@@ -55,6 +55,12 @@ exec nsenter --net="/run/netns/$network" unshare --mount --pid --fork --kill-chi
   wait'`
 
 /**
+ * Restarts LXD after a crash, as its systemd unit does, while its containers keep running. LXD 5.0 has a data race in the
+ * API from which cloud-init reads its user-data.
+ */
+const START_LXD = 'for attempt in 1 2 3; do lxd --group root && break; done'
+
+/**
  * Makes Incus's tree the root, with changes in memory, and starts the daemon there. The server's folder and the images
  * keep their paths. A chroot would not do, because the kernel denies it user namespaces.
  */
@@ -106,7 +112,7 @@ export async function startLxdServer(network: string, product: Product): Promise
     [`${prefix}_CONF`]: join(folder, 'lxc'),
     LC_ALL: 'C.UTF-8',
     ...(tree === undefined
-      ? { START_DAEMON: 'lxd --group root' }
+      ? { START_DAEMON: START_LXD }
       : { START_DAEMON: START_INCUS, TREE: tree, FOLDER: folder, IMAGES: cacheFolder(process.env, 'images') }),
   }
   const trees = groupTrees()
@@ -129,7 +135,9 @@ export async function startLxdServer(network: string, product: Product): Promise
     await outputOf(startProgram('nsenter', [...namespaces, ...bind]))
   }
   const stop = async () => {
-    await daemon.stop('SIGKILL')
+    const { stderr } = await daemon.stop('SIGKILL')
+    for (const line of stderr.match(/^(fatal error|panic): .*/gm) ?? [])
+      process.stderr.write(`${product} crashed with ${line}\n`)
     await removeGroup(network, trees)
     for (const path of [folder, volumes]) rmSync(path, { recursive: true, force: true })
   }
