@@ -188,6 +188,7 @@ describe('Run on my computer', { tags: ['chromium', 'own-computer'], timeout: BO
 
     await link.click()
     await press('Undo last apply')
+    await page.getByRole('radio', { name: 'Run it again' }).check()
     await press('Undo')
     await page.getByRole('region', { name: 'Context' }).getByText('notebook').first().waitFor()
     await page.goto('/machines')
