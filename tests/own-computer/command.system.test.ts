@@ -171,4 +171,16 @@ describe('muster vm run', { tags: ['own-computer'], timeout: SLOW_MS }, () => {
     expect(await computer.run('ssh try rsync --version')).toContain('protocol version')
     expect((await computer.start(command).ended).stderr).not.toContain('Applying')
   })
+
+  test('runs a changed script again only with --rerun', async () => {
+    const apply = async (word: string, option = '') => {
+      await computer.write('try.yaml', `#cloud-config\npackages: [rsync]\nruncmd: [echo ${word} >>/srv/runs]\n`)
+      return await computer.run(`muster vm run try.yaml ${option}`)
+    }
+    await apply('first')
+    await expect(apply('second')).rejects.toThrow(/ended with 3.*--rerun/s)
+    await apply('second', '--no-rerun')
+    await apply('third', '--rerun')
+    expect(await computer.run('ssh try cat /srv/runs')).toBe('first\nthird')
+  })
 })

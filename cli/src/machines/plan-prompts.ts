@@ -4,16 +4,20 @@ import { decisionOn } from '@muster/protocol/wire/machines/order-messages.ts'
 import type { Command } from 'commander'
 import type { CliDeps } from '../deps.ts'
 
-/** Adds the options that answer the prompts in a machine's plan. `--yes` answers none of them. */
-export function withDecisionOptions(command: Command): Command {
+/** Adds `--rerun` and `--no-rerun`. */
+export function withRerunOptions(command: Command): Command {
   return command
     .option('--rerun', 'Run scripts again that have changed, or whose context returns')
     .option('--no-rerun', 'Accept those scripts without running them')
-    .option(
-      '--erase <disk>',
-      'Allow formatting this disk although it holds data; repeatable',
-      (disk, others: string[] = []) => [...others, disk],
-    )
+}
+
+/** Adds the options that answer the prompts in a machine's plan. `--yes` answers none of them. */
+export function withDecisionOptions(command: Command): Command {
+  return withRerunOptions(command).option(
+    '--erase <disk>',
+    'Allow formatting this disk although it holds data; repeatable',
+    (disk, others: string[] = []) => [...others, disk],
+  )
 }
 
 /**

@@ -5,6 +5,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
+import { decisionsOf } from '@muster/protocol/wire/machines/order-messages.ts'
 import { connectToMachine, openLinkedClient } from '../auth/owner-client.ts'
 import { CliError } from '../cli-error.ts'
 import { fillInRequired } from '../contexts/parameters.ts'
@@ -44,6 +45,7 @@ export async function runVmInteractively(deps: CliDeps, request: RunRequest): Re
         const work = {
           machine,
           proposal: { ...request.proposal, ...proposal },
+          decisions: decisionsOf(request),
           needsConfirmation: false,
           isReviewed: true,
         }

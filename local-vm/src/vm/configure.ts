@@ -114,15 +114,17 @@ export async function applyOverSsh(
   deps: VmDeps,
   vm: Vm,
   { context, text, parameters = {} }: Proposal,
+  rerun: boolean | undefined,
 ): Promise<Applied> {
   const values = Object.entries(parameters).map(([key, value]) => `${key} = ${value}\n`)
   const file = `${vmNameFor(context.name)}.context`
+  const decision = rerun === undefined ? '' : ` --${rerun ? '' : 'no-'}rerun`
   // `tee -p` lets the apply finish if this command is interrupted.
   const script = `set -e -o pipefail
 folder=$(mktemp -d -p /run); trap 'rm -r "$folder"' EXIT
 printf %s ${quoteShell(text)} >"$folder/${file}"
 printf %s ${quoteShell(values.join(''))} >"$folder/values"
-muster-agent apply "$folder/${file}" --parameters "$folder/values" --wait 3600 2>&1 | tee -p /dev/null`
+muster-agent apply "$folder/${file}" --parameters "$folder/values" --wait 3600${decision} 2>&1 | tee -p /dev/null`
   const usage: string[] = []
   const result = await tryInVm(deps, vm, script, {
     onLine(line) {

@@ -33,6 +33,8 @@ export interface VmRequest {
   readonly diskGiB?: number | undefined
   readonly folders?: readonly string[] | undefined
   readonly ports?: readonly PortForward[] | undefined
+  /** Whether scripts that have changed run again, or are accepted. If undefined, they leave the apply partial. */
+  readonly rerun?: boolean | undefined
   /** Adds the required parameters that a first apply lacks. */
   readonly fillIn?: (proposal: Proposal) => Promise<Proposal>
   /** Called before anything is changed. It throws to decline. */
@@ -52,6 +54,7 @@ export interface VmPlan {
   readonly proposal: Proposal | undefined
   /** The parameters that get the VM's own login key. */
   readonly keyParameters: readonly string[]
+  readonly rerun: VmRequest['rerun']
 }
 
 /**
@@ -86,6 +89,7 @@ export async function planVm(deps: VmDeps, request: VmRequest): Promise<VmPlan> 
     existing,
     vm: { folder: vmFolderOf(deps, name), record },
     removedFolders: base.folders.filter((folder) => !record.folders.includes(folder)),
+    rerun: request.rerun,
     ...(await planApply(record, request)),
   }
   const emulation = await hypervisor.checkAcceleration(deps.signal)

@@ -148,7 +148,7 @@ async function configure(run: Run, booted: Vm, proposal: Proposal): Promise<Vm> 
   // An interrupted apply may still finish, so the next run must not rely on the earlier one.
   vm = await saveVm(vm, { stage: 'booted' })
   const { isPartial, usage } = await (owner === undefined
-    ? applyOverSsh(deps, vm, filled)
+    ? applyOverSsh(deps, vm, filled, run.rerun)
     : applyByOrder(deps, vm, owner, filled))
   return await recordApplied(deps, vm, {
     ...vm.record,

@@ -7,6 +7,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import { type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
 import type { CliDeps } from '../../deps.ts'
+import { withRerunOptions } from '../../machines/plan-prompts.ts'
 import { integerOption, memoryOption } from '../../option-parsers.ts'
 import { findVmContext } from '../../vm/find-context.ts'
 import { runVmInteractively } from '../../vm/interactive-run.ts'
@@ -22,6 +23,7 @@ interface RunOptions extends ParameterOptions {
   readonly memory?: number
   readonly disk?: number
   readonly passphraseFile?: string
+  readonly rerun?: boolean
   readonly open: boolean
   readonly yes?: boolean
 }
@@ -29,8 +31,8 @@ interface RunOptions extends ParameterOptions {
 const EXAMPLES = `
 Examples:
   muster vm run muster/jupyterlab --folder ~/thesis   # Open a notebook that can read and write this folder
-  muster vm run muster/desktop --memory 4G         # Open a desktop
-  muster vm run web.context --port 8080:80         # Try a file, with no account and no coordinator
+  muster vm run muster/desktop --memory 4G            # Open a desktop
+  muster vm run web.context --port 8080:80            # Try a file, with no account and no coordinator
 
 The VM keeps running after this command exits. Run the command again to continue after an interruption, to apply a
 changed context, or to change folders and ports. Exit codes: 0 ready, 3 partly applied.`
@@ -51,6 +53,7 @@ export function addVmRun(parent: Command, host: CommandHost): void {
     .option('--disk <GiB>', `Maximum disk size (default: ${DEFAULT_VM_SIZE.diskGiB})`, integerOption(1, 65_536))
     .addOption(new Option('--hypervisor <name>', 'Hypervisor, if both are installed').choices(HYPERVISOR_NAMES))
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
+  withRerunOptions(command)
     .option('--no-open', 'Do not open a browser')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
@@ -69,6 +72,7 @@ async function run(deps: CliDeps, context: string, options: RunOptions): Promise
     diskGiB: options.disk,
     folders: options.folder === false ? [] : options.folder,
     ports: options.port === false ? [] : options.port,
+    rerun: options.rerun,
     // A file or a built-in context is already on this computer, while a stored one may be a stranger's.
     needsConfirmation: found.api !== undefined && options.yes !== true,
   })

@@ -53,7 +53,7 @@ export const ALL_SCRIPTS = '*'
 
 /** The command line options that answer a plan's prompts. */
 export interface DecisionOptions {
-  readonly rerun?: boolean
+  readonly rerun?: boolean | undefined
   readonly erase?: readonly string[]
 }
 
