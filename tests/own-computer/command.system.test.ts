@@ -173,8 +173,8 @@ describe('muster vm run', { tags: ['own-computer'], timeout: SLOW_MS }, () => {
   })
 
   test('runs a changed script again only with --rerun', async () => {
-    const apply = async (word: string, option = '') => {
-      await computer.write('try.yaml', `#cloud-config\npackages: [rsync]\nruncmd: [echo ${word} >>/srv/runs]\n`)
+    const apply = async (line: string, option = '') => {
+      await computer.write('try.yaml', `#cloud-config\npackages: [rsync]\nruncmd: [echo ${line} >>/srv/runs]\n`)
       return await computer.run(`muster vm run try.yaml ${option}`)
     }
     await apply('first')
