@@ -72,7 +72,7 @@ test("a gateway's coordinator is reached the way that ssh goes", { tags: ['names
   coordinator.close()
   expect((await listContexts([hostKey.publicKey])).stderr).toContain('"muster up" restarts it')
 
-  const jump = `Host jump\n  ProxyCommand /usr/sbin/sshd -i -f ${home}/sshd_config\n  BatchMode yes\n  UserKnownHostsFile /dev/null\n`
+  const jump = `Host jump\n  ProxyCommand ${PRIVATE_SSHD} -i -f ${home}/sshd_config\n  BatchMode yes\n  UserKnownHostsFile /dev/null\n`
   const through = async (...settings: string[]) => {
     writeFileSync(join(home, 'config'), `Host ${ADDRESS}\n  ProxyJump jump\n${jump}${settings.join('\n')}\n`)
     return (await listContexts([hostKey.publicKey])).stderr
