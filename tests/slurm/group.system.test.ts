@@ -58,6 +58,14 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     await head.must('scancel --user=ada; sacctmgr --immediate modify user ada set MaxJobs=-1')
   })
 
+  test('takes the partitions from its configuration again once they have changed there', async () => {
+    await head.must(`cp /etc/slurm/slurm.conf /root/; echo PartitionName=long Nodes=ALL >>/etc/slurm/slurm.conf
+      systemctl restart slurmctld`)
+    expect(await head.must('sinfo --noheader --format=%R | sort')).toBe('long\nmain')
+    // The second restart recovers the partitions, which must still take the worker of the next test.
+    await head.must('cp /root/slurm.conf /etc/slurm/; systemctl restart slurmctld; systemctl restart slurmctld')
+  })
+
   test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
     // The head is also the only worker.
     await head.must(`apt-get install --yes --no-install-recommends slurmd; systemctl stop slurmd

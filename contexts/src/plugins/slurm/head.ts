@@ -17,6 +17,7 @@ import {
   ORIGIN,
   ownedBy,
   PREPARE_SCRIPT,
+  releaseOf,
   SCRIPT_FOLDER,
   SLURM_CONFIG,
   STATE_FOLDER,
@@ -33,6 +34,8 @@ import type { SlurmSettings } from './settings.ts'
 const FALLBACK_MEMORY_PER_CPU_MIB = 500
 /** Makes slurmctld start with the partitions as `scontrol` has left them. */
 const KEEP_PARTITIONS = 'ReconfigFlags=KeepPartInfo'
+/** Overrides slurmctld's options for one start. systemd reads it again after `ExecStartPre`. */
+const START_OPTIONS = '/run/muster-slurmctld.env'
 const LIST_PARTITIONS = `grep -iE '^(PartitionName|NodeSet)=' ${SLURM_CONFIG}`
 /** Runs once slurmctld has started. */
 const AFTER_START_SCRIPT = `${SCRIPT_FOLDER}/after-start`
@@ -64,8 +67,10 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...(hasOwnDatabase(ownLines) ? ['Wants=slurmdbd.service', 'After=slurmdbd.service'] : []),
     'StartLimitIntervalSec=0',
     '[Service]',
+    `EnvironmentFile=-${START_OPTIONS}`,
     `ExecStartPre=+/bin/sh ${PREPARE_SCRIPT}`,
     `ExecStartPost=-+/bin/sh ${AFTER_START_SCRIPT}`,
+    `ExecStopPost=+/bin/rm -f ${START_OPTIONS}`,
     ...KEEP_RUNNING,
   ]
   const files = [
@@ -126,7 +131,11 @@ ${DECLARE_GPUS}
 ${DETECT_PMIX}
 ${detectOnDemand(ownLines)}
 # Muster restarts slurmctld, as after sleep. That must not undo what an administrator has done with scontrol.
-[ "$(${LIST_PARTITIONS})" != "$(cat "$state/muster-partitions" 2>/dev/null)" ] || echo ${KEEP_PARTITIONS}
+if [ "$(${LIST_PARTITIONS})" = "$(cat "$state/muster-partitions" 2>/dev/null)" ]; then
+  echo ${KEEP_PARTITIONS}
+  # Before Slurm 23.11.5, that flag has no effect on a start, and only -R recovers partitions.
+  [ "${releaseOf('slurmctld')}" -gt 2311 ] || echo "SLURMCTLD_OPTIONS=$SLURMCTLD_OPTIONS -R" >${START_OPTIONS}
+fi
 ${setsAny(ownLines, 'DefMemPerNode') ? '' : `echo "DefMemPerCPU=$(grep -sxE '[0-9]+' "$state/muster-memory" || echo ${FALLBACK_MEMORY_PER_CPU_MIB})"`}
 } | ${dropReplaced(inConfig(ownLines))} >${DETECTED_CONFIG}.new
 mv ${DETECTED_CONFIG}.new ${DETECTED_CONFIG}`

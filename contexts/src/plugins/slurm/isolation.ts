@@ -1,4 +1,4 @@
-import { DETECTED_CONFIG, NO_LIMITS_COMMENT } from './layout.ts'
+import { DETECTED_CONFIG, NO_LIMITS_COMMENT, releaseOf } from './layout.ts'
 
 /** Has one file per running job, named `UID.JOB`. */
 export const JOBS_FOLDER = '/run/muster-slurm-jobs'
@@ -11,7 +11,7 @@ const GENERATED = '# Generated whenever slurmd starts. Remove this line to keep 
  * @param tmpFolder - holds the private temporary folder of each job
  */
 export function detectIsolation(tmpFolder: string): string {
-  return `release=$(slurmd -V | sed -E 's/^[^0-9]*([0-9]+)\\.([0-9]+).*/\\1\\2/')
+  return `release=${releaseOf('slurmd')}
 # EPEL installs Slurm's example, which turns all limits off, as cgroup.conf.
 is_as_packaged() { rpm -qf "$1" >/dev/null 2>&1 && ! rpm -Vf "$1" | grep -q "^..5.* $1$"; }
 generate() {

@@ -79,3 +79,8 @@ export function dropInOf(unit: string): string {
 
 /** `[Service]` lines that restart a daemon until it stays up, for example once a full disk has room again. */
 export const KEEP_RUNNING = ['Restart=on-failure', 'RestartSec=5']
+
+/** Returns a shell expression for a daemon's release as a number, such as 2205 for Slurm 22.05. */
+export function releaseOf(daemon: 'slurmctld' | 'slurmd'): string {
+  return `$(${daemon} -V | sed -E 's/^[^0-9]*([0-9]+)\\.([0-9]+).*/\\1\\2/')`
+}

@@ -1,5 +1,5 @@
 import { quoteShell } from '../../bootstrap/shell-quote.ts'
-import { DETECTED_CONFIG } from './layout.ts'
+import { DETECTED_CONFIG, releaseOf } from './layout.ts'
 import { setsAny } from './own-lines.ts'
 
 /*
@@ -23,7 +23,7 @@ export function isControllerParameters(line: string): boolean {
 export function detectOnDemand(ownLines: readonly string[]): string {
   const own = ownLines.findLast(isControllerParameters) ?? ''
   const parameters = NO_POWER_UP + own.replace(/^\w+=/, ',').replaceAll('"', '')
-  return `if [ "$(slurmctld -V | sed -E 's/^[^0-9]*([0-9]+)\\.([0-9]+).*/\\1\\2/')" -ge 2405 ]; then
+  return `if [ "${releaseOf('slurmctld')}" -ge 2405 ]; then
   echo ${quoteShell(parameters)}
   printf '%s\\n' ResumeProgram=/bin/true SuspendProgram=/bin/true SuspendTime=${SUSPEND_SECONDS}
 else
