@@ -59,8 +59,8 @@ clouds: [{ agent: north }]
 
 const as = (user: string, script: string) =>
   `setpriv --reuid=${user} --regid=${user} --init-groups sh -c "$(cat <<'END'\ncd /home/${user} && ${script}\nEND\n)"`
-const succeeds = (guest: Guest, script: string) =>
-  until(script, async () => (await guest.run(script)).code === 0 || undefined, SLOW)
+const succeeds = (guest: Guest, script: string, waiting = SLOW) =>
+  until(script, async () => (await guest.run(script)).code === 0 || undefined, waiting)
 
 /** Sets up `ssh head` for Ada, with a new key. */
 async function setUpSsh({ cli }: World, head: Guest): Promise<void> {
@@ -253,7 +253,8 @@ describe(`Debian 13 on its own kernel, with network: ${network}`, { tags: ['qemu
       await world.deploy(definitionOf(network, 2))
       await world.machine('head-0')
       expect(await world.machine(WORKER)).toBe(worker)
-      await worker.must(as('ada', 'fallocate -l 500M more'))
+      // The timeout is too short for the periodic check of the quotas, so the change itself must have raised them.
+      await succeeds(worker, as('ada', 'fallocate -l 500M more'), { ...SLOW, timeoutMs: 60_000 })
     })
 
   if (hasSlurm)
