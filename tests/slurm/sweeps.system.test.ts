@@ -1,4 +1,4 @@
-import { existsSync, globSync, readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -110,6 +110,17 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
       'job-N/_-0.5.log': '-0.5 7\n',
     })
     expect((await laptop.muster(folder, retry).ended).stderr).toContain('nothing to repeat')
+  })
+
+  test('a warning names the files of a failed task, which starts afresh once they are deleted', async () => {
+    const folder = laptop.project({ 'job.sh': 'echo line >>$1.txt; [ $1 != b ] || [ -e fixed ]' })
+    const { stderr } = await laptop.muster(folder, ['run', '--values', 'a,b,c', '--', 'sh', 'job.sh']).ended
+    expect(stderr).toContain('Tasks that did not complete wrote b.txt. ')
+    rmSync(join(folder, 'b.txt'))
+    writeFileSync(join(folder, 'fixed'), '')
+    const retried = await laptop.muster(folder, /muster (run --retry.*)/.exec(stderr)?.[1]?.split(' ') ?? []).ended
+    expect(retried).toMatchObject({ code: 0, stderr: expect.not.stringContaining('did not complete') })
+    expect(contentOf(folder)['b.txt']).toBe('line\n')
   })
 
   test('after a requeue and a killed CLI, only the last attempt of each task arrives', async () => {

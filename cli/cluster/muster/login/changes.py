@@ -26,6 +26,8 @@ class Changes:
         self.withheld: Dict[str, Path] = {}
         # The folders that receive what the job wrote above the project.
         self.outside: Set[str] = set()
+        # The files of failed or canceled tasks that arrive among those of the completed ones.
+        self.unfinished: List[str] = []
 
         manifest, tree = read_manifest(run), run.tree
         provided = [os.path.normpath(f"{self._project}/{name}") for name in self._list_provided()]
@@ -94,6 +96,8 @@ class Changes:
                 self._add(f"{self._own_folder}/{task.name}/{name}", task / name)
             if collides or task.name in completed:
                 taken.add(name.lower())
+            elif has_ended and name in self.sources:
+                self.unfinished.append(name)
         write_json(run.folder / "taken", sorted(taken))
 
 

@@ -25,6 +25,8 @@ INLINE_BYTES = 2**20
 # A link to a larger file of the laptop's stays a link. Workflow managers link every input into every task's folder.
 MAX_RETURNED_INPUT_BYTES = 2**24
 ENTRIES_PER_EVENT = 2000
+# The laptop names only a few.
+MAX_UNFINISHED = 100
 
 
 class Download:
@@ -113,6 +115,7 @@ def collect(request: Request, name: str) -> Optional[Json]:
     return {
         "folder": f"{request.site.rsync_path(run.store)}/{run.name}",
         "outside": sorted(changes.outside),
+        "unfinished": sorted(changes.unfinished)[:MAX_UNFINISHED],
         "latestTime": min(max(times), time.time() + 60),
     }
 

@@ -112,6 +112,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   reportDifferences(deps, collected, origin)
   const upload = origin ?? { folder, stamps: new Map(), produced: new Set(), listedAt: 0 }
   const { results, missing } = await download(fetch, collected, upload)
+  warnAboutUnfinished(deps, collected)
   if (hasEnded && missing === undefined && (await release(fetch, collected, origin, results))) return results
 
   // The next fetch may replace what this one has brought.
@@ -158,6 +159,16 @@ function reportDifferences({ terminal }: CliDeps, { entries, outside }: Collecte
       `What the job wrote above its folder comes back in ${printable(outside.join(', '))}. ${WIDEN_PROJECT}`,
     )
   if (deleted !== '') terminal.note(`The job deleted files that are kept here, such as ${deleted}`)
+}
+
+/** Such a file stays at its path, because it may be a checkpoint. But a script may also mistake it for a result. */
+function warnAboutUnfinished({ terminal }: CliDeps, { unfinished }: Collected): void {
+  if (unfinished.length === 0) return
+  const names =
+    printable(unfinished.slice(0, MAX_NAMED).join(', ')) + (unfinished.length > MAX_NAMED ? ' and more' : '')
+  terminal.warn(
+    `Tasks that did not complete wrote ${names}. These files may be incomplete. Delete them unless --retry should continue from them.`,
+  )
 }
 
 async function download(
