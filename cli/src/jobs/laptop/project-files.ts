@@ -137,10 +137,22 @@ function walk(folder: string, { isListed = () => true, isIgnoring = true }: List
     return !rules.ignores(`${path}/`) && !isEnvironment(join(folder, path))
   }
 
+  /** Returns undefined for an entry that has just been deleted, or that is ignored and cannot be read by its name. */
+  function readStats(path: string): BigIntStats | undefined {
+    const stats = lstatSync(join(folder, path), { bigint: true, throwIfNoEntry: false })
+    // Node.js puts this character in place of the bytes that it cannot decode.
+    if (stats !== undefined || !path.includes('\uFFFD')) return stats
+    if (!isListed(path) || rules.ignores(path) || rules.ignores(`${path}/`)) return undefined
+    throw new CliError('bad-file', `Cannot copy ${printable(path)}, because its name is not valid UTF-8`, {
+      hint: isIgnoring ? `Rename it, or exclude it with a pattern in ${IGNORE_FILE}.` : 'Rename it.',
+    })
+  }
+
   function visit(parent: string): void {
     for (const name of readdirSync(join(folder, parent))) {
       const path = join(parent, name)
-      const stats = lstatSync(join(folder, path), { bigint: true })
+      const stats = readStats(path)
+      if (stats === undefined) continue
       if (hasCredentialName(path, stats.isDirectory())) namedCredentials.push(join(folder, path))
       if (!isListed(path) || !isCopied(path, stats)) continue
       entries.set(path, stats)
