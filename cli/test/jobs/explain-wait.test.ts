@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { formatProgress } from '../../src/jobs/cluster/job-status.ts'
 import { formatWait } from '../../src/jobs/results/explain-wait.ts'
 import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.ts'
 
@@ -27,4 +28,14 @@ test("a job is not given other jobs' obstacles", () => {
   expect(explain('6', ['worker'])).toContain('did not start')
   // Without any demand, the job must be one of these.
   expect(explain('7', [])).toContain('did not start')
+})
+
+test.each([
+  ['BeginTime', expect.stringContaining('requeued')],
+  ['JobHeldAdmin', expect.stringContaining('is held')],
+  ['PartitionDown', expect.stringContaining('PartitionDown')],
+  ...['', 'None', 'Priority', 'JobArrayTaskLimit', 'NoMatch'].map((reason) => [reason, undefined]),
+])('a pause in a sweep is explained only if it will last: "%s"', (reason, expected) => {
+  const tasks = { done: 58, failed: 0, running: 0, total: 60 }
+  expect(formatProgress({ state: 'PENDING', node: '', reason, tasks })).toEqual(expected)
 })

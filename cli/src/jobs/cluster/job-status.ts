@@ -114,11 +114,17 @@ export function formatProgress(status: JobStatus): string | undefined {
   if (state === 'UNAVAILABLE') return 'has no status, because the batch system is not responding on the head. Retrying'
   if (state === 'COMPLETING' || state === 'CONFIGURING' || endOf(status) !== undefined) return undefined
   if (state !== 'PENDING') return `is ${state.toLowerCase()}`
-  // Between two tasks, none may be running.
-  if (status.tasks !== undefined && status.tasks.done + status.tasks.failed > 0) return undefined
+  if (status.tasks !== undefined && status.tasks.done + status.tasks.failed > 0) return formatSweepPause(reason)
   if (reason.startsWith('NoMatch'))
     return 'is waiting for a worker. "condor_q -better-analyze" on the cluster shows which ones match'
   return needsWorker(status) ? 'is waiting for a worker' : formatPending(reason)
+}
+
+/** Between two tasks, none may be running, so only a pause that will last is explained. */
+function formatSweepPause(reason: string): string | undefined {
+  const cause = parsePendingReason(reason)
+  if (cause === 'start-time') return 'is waiting for Slurm to restart a requeued job, usually for two minutes'
+  return cause === 'on-hold' || needOf(cause) === 'person' ? formatPending(reason) : undefined
 }
 
 function formatPending(reason: string): string {
