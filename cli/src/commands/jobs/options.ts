@@ -20,7 +20,11 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--cpus <count>', 'CPUs, all on one worker (default: 1)', integerOption(1, 4096))
     .addOption(memoryOption("Memory, such as 16G (default: the CPUs' share of the worker)"))
     .option('--gpus <count>', 'GPUs, such as 1 or a100:2', parseGpus)
-    .option('--time <duration>', `Time limit, such as 30m or 1d12h (default: ${defaultTime})`, parseTime)
+    .option(
+      '--time <duration>',
+      `Time limit, such as 30m or 1d12h, rounded up to minutes (default: ${defaultTime})`,
+      parseTime,
+    )
     .optionsGroup('Software, data and variables:')
     .option('--software <file>', 'File with the software to install, or "none" (default: your environment)')
     .option('--container <image>', 'Run in a container: docker://NAME or a .sif file')
