@@ -133,6 +133,7 @@ function printResult(
 ): void {
   const { deleted, stored, gateways, removed, staying } = plan
   const clouds = removed.map(({ cloud }) => cloud)
+  const names = stored.map(({ control }) => control.cluster.name)
   const lines = [
     ...stored.map(({ control: { cluster } }) =>
       flags.keepDefinition === true
@@ -146,7 +147,7 @@ function printResult(
     ...Array.from(staying, ([cloud, reason]) => `The gateway in ${cloud} stays, because ${reason}.`),
     ...(stored.length + gateways.length === 0 ? ['There is nothing to remove.'] : []),
     ...Array.from(costs, ([name, cost]) => `${name} has cost about ${formatMoney(cost)} this month.`),
-    ...formatKept(kept, plan.isForeign ? ` --gateway ${flags.gateway}` : ''),
+    ...formatKept(kept, plan.isForeign ? ` --gateway ${flags.gateway}` : '', names.length === 1 ? names[0] : undefined),
   ]
   terminal.print(lines.map((line) => printable(line)).join('\n'))
   const forgotten = flags.forget.filter((cloud) => !clouds.includes(cloud))
@@ -277,8 +278,9 @@ async function forgetClusters(deps: CliDeps, clusters: readonly KnownCluster[]):
 }
 
 /** @param flag - what later commands need to find the volumes */
-function formatKept(volumes: readonly Kept[], flag = ''): readonly string[] {
+function formatKept(volumes: readonly Kept[], flag = '', cluster?: string): readonly string[] {
   if (volumes.length === 0) return []
+  const up = cluster === undefined ? 'muster up' : `muster up ${cluster}`
   const formatCost = (volume: Kept) => {
     if (volume.cloud === LOCAL) return "on this computer's disk"
     return volume.price === undefined ? 'no price is published' : formatVolumeCost([volume])
@@ -287,6 +289,6 @@ function formatKept(volumes: readonly Kept[], flag = ''): readonly string[] {
     '',
     'Your files are kept on:',
     ...volumes.map((volume) => `  ${volume.name} (${volume.sizeGiB} GiB in ${volume.cloud}): ${formatCost(volume)}`),
-    `"muster up${flag}" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD${flag}".`,
+    `"${up}${flag}" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD${flag}".`,
   ]
 }
