@@ -30,11 +30,15 @@ test("a job is not given other jobs' obstacles", () => {
   expect(explain('7', [])).toContain('did not start')
 })
 
-test.each([
+test.each<[string, unknown]>([
   ['BeginTime', expect.stringContaining('requeued')],
   ['JobHeldAdmin', expect.stringContaining('is held')],
   ['PartitionDown', expect.stringContaining('PartitionDown')],
-  ...['', 'None', 'Priority', 'JobArrayTaskLimit', 'NoMatch'].map((reason) => [reason, undefined]),
+  ['', undefined],
+  ['None', undefined],
+  ['Priority', undefined],
+  ['JobArrayTaskLimit', undefined],
+  ['NoMatch', undefined],
 ])('a pause in a sweep is explained only if it will last: "%s"', (reason, expected) => {
   const tasks = { done: 58, failed: 0, running: 0, total: 60 }
   expect(formatProgress({ state: 'PENDING', node: '', reason, tasks })).toEqual(expected)
