@@ -167,7 +167,7 @@ function warnAboutUnfinished({ terminal }: CliDeps, { unfinished }: Collected): 
   const names =
     printable(unfinished.slice(0, MAX_NAMED).join(', ')) + (unfinished.length > MAX_NAMED ? ' and more' : '')
   terminal.warn(
-    `Tasks that did not complete wrote ${names}. These files may be incomplete. Delete them unless --retry should continue from them.`,
+    `Tasks that did not complete wrote ${names}. These files may be incomplete, and --retry starts from them, so check them first.`,
   )
 }
 
