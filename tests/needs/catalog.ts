@@ -126,6 +126,7 @@ const CONDITIONS = {
       existsSync('/dev/net/tun') || succeeds('unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', 'netem'),
     description: 'a kernel with netem or TAP devices',
   },
+  linux: { isMet: () => process.platform === 'linux', description: 'Linux', isOptional: true },
   x64: { isMet: () => process.arch === 'x64', description: 'an x86-64 processor', isOptional: true },
   postgres: { isMet: () => findPostgresPrograms() !== undefined, debianPackage: 'postgresql' },
   conda: {

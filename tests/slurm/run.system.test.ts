@@ -73,7 +73,7 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     expect(ended.code).toBe(7)
     expect(ended.stderr).toContain('#top\n.musterignore\nin\njob.sh\nnotes\n')
     expect(ended.stderr).toContain('failed with exit code 7')
-    expect(ended.stderr).toContain('deleted files that are kept here, such as in, in/#1')
+    expect(ended.stderr).toContain('deleted files that are kept here: in, in/#1')
     expect(ended.stderr).toContain('are not fetched: up\n')
     expect(ended.stderr).toContain('Credentials are not copied: clouds.yaml')
     expect(ended.stderr).toMatch(/\.muster-review-\d+: lab\.yaml, out\/-rf\n/)

@@ -30,6 +30,16 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
     expect(globSync('cluster/muster-runs/*/files', { cwd: root })).toEqual([])
   })
 
+  test.each([':', LARGE])('names that are not UTF-8 arrive escaped, after %s', { tags: ['linux'] }, async (start) => {
+    const { root, read, run } = createCluster()
+    const { stderr } = await run(String.raw`${start}; name=$(printf 'caf\351'); mkdir $name long; ln -s $name latest
+      printf 1 >$name.csv; printf 2 >caf%E9.csv; printf 3 >$name/é.csv; printf 4 >long/$(printf '\351%.0s' $(seq 200)).csv`)
+    expect(stderr).toContain('not valid UTF-8 are changed, here and for the next job, to caf%E9, caf%E9_.csv')
+    const paths = ['caf%E9_.csv', 'caf%E9.csv', 'latest/é.csv', ...globSync('long/*.csv', { cwd: join(root, 'local') })]
+    expect(paths.map((path) => read(`local/${path}`)).join('')).toBe('1234')
+    expect((await run(`cat ${paths.join(' ')}`)).stdout).toBe('1234')
+  })
+
   test('data arrives through links within the run, and stays current', async () => {
     const { root, read, run } = createCluster()
     const { stderr } = await run(`mkdir -p work .cache results; echo 1 >work/a.csv; echo 2 >.cache/b

@@ -6,6 +6,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Dict, List, Optional, Set
 
+from muster.encoding import escape_path
 from muster.files import is_below, is_folder, list_folder, read_json, walk, write_json
 from muster.manifest import FOLDER, Stamps, read_manifest
 from muster.run import Run
@@ -28,6 +29,8 @@ class Changes:
         self.outside: Set[str] = set()
         # The files of failed or canceled tasks that arrive among those of the completed ones.
         self.unfinished: List[str] = []
+        # The new names of the results whose own are not valid UTF-8.
+        self.renamed: List[str] = []
 
         manifest, tree = read_manifest(run), run.tree
         provided = [os.path.normpath(f"{self._project}/{name}") for name in self._list_provided()]
@@ -40,6 +43,17 @@ class Changes:
         self.deleted = [self._name_of(path) for path in gone if not any(is_below(path, one) for one in provided)]
         if run.is_sweep:
             self._add_tasks(has_ended)
+        self._escape_names(self.sources)
+        self._escape_names(self.withheld)
+
+    def _escape_names(self, sources: Dict[str, Path]) -> None:
+        for name in sorted(name for name in sources if escape_path(name) != name):
+            source, escaped = sources.pop(name), escape_path(name)
+            # The job may also have written to the name that an earlier job's result was given.
+            while escaped in sources and not (sources is self.sources and is_folder(source)):
+                escaped = _next_name(escaped)
+            sources.setdefault(escaped, source)
+            self.renamed.append(escaped)
 
     def _list_provided(self) -> List[str]:
         """Lists what the worker has put into the tree: environments and S3 data."""
@@ -97,10 +111,16 @@ class Changes:
             if collides or task.name in completed:
                 taken.add(name.lower())
             elif has_ended and name in self.sources:
-                self.unfinished.append(name)
+                self.unfinished.append(escape_path(name))
         write_json(run.folder / "taken", sorted(taken))
 
 
 def _is_git_cache(path: str) -> bool:
     """Even `git status` rewrites the index."""
     return f"/{path}".endswith("/.git/index")
+
+
+def _next_name(path: str) -> str:
+    """Extends the last escaped part, so that an extension or a final .git stays as it is."""
+    end = path.rfind("%") + 3
+    return f"{path[:end]}_{path[end:]}"

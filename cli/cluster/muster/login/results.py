@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Dict, List, Optional
 
-from muster.encoding import Json
+from muster.encoding import Json, escape_path
 from muster.files import copy_entry, copy_tree, is_below, read_json, real_path, remove, walk, write_json
 from muster.locks import locked
 from muster.login.changes import REPOSITORIES, Changes
@@ -25,8 +25,8 @@ INLINE_BYTES = 2**20
 # A link to a larger file of the laptop's stays a link. Workflow managers link every input into every task's folder.
 MAX_RETURNED_INPUT_BYTES = 2**24
 ENTRIES_PER_EVENT = 2000
-# The laptop names only a few.
-MAX_UNFINISHED = 100
+# How many paths are sent for a warning. The laptop names only a few.
+MAX_NAMED = 100
 
 
 class Download:
@@ -66,11 +66,11 @@ class Download:
             return {"kind": "alias", "target": self._names[real]}
         in_project = os.path.relpath(real, self._project)
         if os.path.isfile(real) and self._uploaded.get(in_project, [0])[0] <= MAX_RETURNED_INPUT_BYTES:
-            return {**self._describe_file(name, real), "target": in_project}
+            return {**self._describe_file(name, real), "target": escape_path(in_project)}
         target = os.path.relpath(real, source.parent)
         if is_below(os.path.normpath(os.path.join(os.path.dirname(name), target)), ".."):
             return {"kind": "outside-link"}
-        return {"kind": "link", "target": target}
+        return {"kind": "link", "target": escape_path(target)}
 
 
 def collect(request: Request, name: str) -> Optional[Json]:
@@ -115,7 +115,8 @@ def collect(request: Request, name: str) -> Optional[Json]:
     return {
         "folder": f"{request.site.rsync_path(run.store)}/{run.name}",
         "outside": sorted(changes.outside),
-        "unfinished": sorted(changes.unfinished)[:MAX_UNFINISHED],
+        "unfinished": sorted(changes.unfinished)[:MAX_NAMED],
+        "renamed": changes.renamed[:MAX_NAMED],
         "latestTime": min(max(times), time.time() + 60),
     }
 

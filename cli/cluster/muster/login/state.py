@@ -4,7 +4,8 @@ import os
 from pathlib import Path
 from typing import Dict, List
 
-from muster.files import copy_entry, copy_tree, is_below, is_folder, remove, walk, write_link
+from muster.encoding import escape_path
+from muster.files import copy_entry, copy_tree, is_below, is_folder, real_path, remove, walk, write_link
 from muster.login.site import Request
 from muster.login.uploads import mark_used
 from muster.run import Run
@@ -45,6 +46,14 @@ def save_state(run: Run, sources: Dict[str, Path], whole_folders: List[str]) -> 
         else:
             copy_entry(source, state / name, is_shared=True)
             retarget_link(state / name, tree, usual_tree)
+            if source.is_symlink() and is_below(real_path(source), tree):
+                _follow_renaming(state / name)
+
+
+def _follow_renaming(link: Path) -> None:
+    target = os.readlink(link)
+    if escape_path(target) != target:
+        write_link(link, Path(escape_path(target)))
 
 
 def retarget_link(path: Path, old: Path, new: Path) -> None:

@@ -139,7 +139,9 @@ export const RESULTS = {
     isManaged: Type.Boolean(),
     workers: Type.Array(Texts),
   }),
-  collect: orNull(Type.Object({ folder: PlainPath, outside: Texts, unfinished: Texts, latestTime: Type.Number() })),
+  collect: orNull(
+    Type.Object({ folder: PlainPath, outside: Texts, unfinished: Texts, renamed: Texts, latestTime: Type.Number() }),
+  ),
   release: Type.Object({ isReleased: Type.Boolean(), kept: Texts }),
   /** Each is checked by itself, so that one damaged run does not hide the others. */
   list_runs: Type.Array(Type.Unknown()),

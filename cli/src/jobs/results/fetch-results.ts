@@ -143,14 +143,9 @@ function collect({ deps, connection, run }: Fetch): Promise<Collected | undefine
 }
 
 /** Names what the job has done to its folder that is not done to the user's. */
-function reportDifferences({ terminal }: CliDeps, { entries, outside }: Collected, upload: Upload | undefined): void {
-  const list = (some: readonly ResultEntry[]) =>
-    printable(
-      some
-        .slice(0, MAX_NAMED)
-        .map(({ path }) => path)
-        .join(', '),
-    )
+function reportDifferences({ terminal }: CliDeps, collected: Collected, upload: Upload | undefined): void {
+  const { entries, outside, renamed } = collected
+  const list = (some: readonly ResultEntry[]) => formatPaths(some.map(({ path }) => path))
   const links = list(entries.filter(({ kind }) => kind === 'outside-link'))
   const deleted = list(entries.filter(({ kind, path }) => kind === 'deleted' && upload?.stamps.has(path)))
   if (links !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${links}`)
@@ -158,16 +153,16 @@ function reportDifferences({ terminal }: CliDeps, { entries, outside }: Collecte
     terminal.warn(
       `What the job wrote above its folder comes back in ${printable(outside.join(', '))}. ${WIDEN_PROJECT}`,
     )
-  if (deleted !== '') terminal.note(`The job deleted files that are kept here, such as ${deleted}`)
+  if (deleted !== '') terminal.note(`The job deleted files that are kept here: ${deleted}`)
+  if (renamed.length > 0)
+    terminal.warn(`Names that are not valid UTF-8 are changed, here and for the next job, to ${formatPaths(renamed)}`)
 }
 
 /** Such a file stays at its path, because it may be a checkpoint. But a script may also mistake it for a result. */
 function warnAboutUnfinished({ terminal }: CliDeps, { unfinished }: Collected): void {
   if (unfinished.length === 0) return
-  const names =
-    printable(unfinished.slice(0, MAX_NAMED).join(', ')) + (unfinished.length > MAX_NAMED ? ' and more' : '')
   terminal.warn(
-    `Tasks that did not complete wrote ${names}. These files may be incomplete, and --retry starts from them, so check them first.`,
+    `Tasks that did not complete wrote ${formatPaths(unfinished)}. These files may be incomplete, and --retry starts from them, so check them first.`,
   )
 }
 
@@ -235,11 +230,15 @@ async function release(
     return false
   }
   if (kept.length > 0) {
-    const names = printable(kept.slice(0, MAX_NAMED).join(', '))
     deps.terminal.warn(
-      `Repositories are not fetched, because they can run code. These stay in ${collected.folder}/kept on the cluster until you delete them: ${names}`,
+      `Repositories are not fetched, because they can run code. These stay in ${collected.folder}/kept on the cluster until you delete them: ${formatPaths(kept)}`,
     )
   }
   await removeUpload(deps, run.name)
   return true
+}
+
+/** It gives no count, because the cluster sends only the start of a long list. */
+function formatPaths(paths: readonly string[]): string {
+  return printable(paths.slice(0, MAX_NAMED).join(', ')) + (paths.length > MAX_NAMED ? ' and more' : '')
 }
