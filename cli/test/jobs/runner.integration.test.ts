@@ -75,6 +75,18 @@ describe('a runner', { tags: ['python3'] }, () => {
     expect([read('cluster/accepted'), stderr.includes('may share a SLURM_JOB_ID')]).toEqual([array, warns])
   })
 
+  test.each([
+    ['1-100', '--signal=USR1', 'true', '--signal'],
+    ['1-100', '--qos=long', 'echo $SLURM_JOB_ID', "the job's ID"],
+    ['1-100', '--qos=long', 'true', undefined],
+    ['1-5', '--signal=USR1', 'true', undefined],
+  ])('for each of %s with %s and %s is explained by %s', { tags: ['rsync'] }, async (tasks, option, script, reason) => {
+    const { write, muster } = createCluster()
+    write({ 'cluster/bin/sbatch': '#!/bin/sh\necho 7' }, 0o755)
+    const { stderr } = await muster(['run', '--array', tasks, `--sbatch=${option}`, '--', 'sh', '-c', script])
+    expect(/its own job, because the sweep uses ([^.,]+)/.exec(stderr)?.[1]).toBe(reason)
+  })
+
   test('that was given up, but is still running, records nothing', () => {
     const a = `if mkdir once 2>/dev/null; then (cd ${RUN}; ${START.slurm(1)}); echo old; exit 3; fi; echo new`
     const { shell, read, ended } = createSweep({ a, b: '' })

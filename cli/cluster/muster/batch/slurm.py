@@ -21,6 +21,8 @@ COMMENT = "muster-run"
 LONG_TURN_SECONDS = 300
 # With these options, a task depends on when its job ends, so it gets a job of its own.
 TIMING_OPTIONS = ("--signal=", "--time-min=", "--deadline=")
+# Size from which a sweep is noticeably slower with one job for each task.
+MANY_TASKS = 100
 # The longest value of --array that Slurm accepts.
 MAX_ARRAY_LENGTH = 4096
 UNPINNED_WARNING = (
@@ -93,8 +95,10 @@ class Slurm(BatchSystem):
         given = {name: value for name, _, value in (option.partition("=") for option in options)}
         # With this dependency, each job waits for the one with the same number in another array.
         is_paired = any(re.match("--dep.*aftercorr:", option) for option in options)
-        is_timed = any(option.startswith(TIMING_OPTIONS) for option in options)
-        is_packed = not (settings.needs_own_job or is_paired or is_timed)
+        obstacle = "aftercorr" if is_paired else _find_packing_obstacle(run, options)
+        is_packed = not obstacle
+        if obstacle and settings.task_count >= MANY_TASKS:
+            on_warning(f"Each task gets its own job, because the sweep uses {obstacle}. That slows short tasks down.")
         plain = RunnerPlan(
             runner_count=settings.task_count,
             turn_seconds=TURN_SECONDS if is_packed else 0,
@@ -360,6 +364,13 @@ def _accounting(run: Run, jobs: List[str], columns: str, *options: str) -> List[
     cluster = ["--clusters=" + run.read("slurm-cluster")] if run.has("slurm-cluster") else []
     command = ["sacct", "--noheader", "--parsable2", "--jobs=" + ",".join(jobs), "--format=" + columns]
     return _split_rows(query([*command, *cluster, *options], timeout=10), columns.count(","))
+
+
+def _find_packing_obstacle(run: Run, options: List[str]) -> str:
+    """Names what keeps a sweep's tasks from sharing jobs, if anything does."""
+    if run.settings.needs_own_job:
+        return "the job's ID, as in SLURM_JOB_ID or %j"
+    return next((option.partition("=")[0] for option in options if option.startswith(TIMING_OPTIONS)), "")
 
 
 def _format_array(run: Run, plan: RunnerPlan) -> str:
