@@ -40,6 +40,11 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
     expect((await run(`cat ${paths.join(' ')}`)).stdout).toBe('1234')
   })
 
+  test('data that is set aside for its name comes with the reason', async () => {
+    const { stderr } = await createCluster().run('echo 1 >-0.5.csv')
+    expect(stderr).toContain('-0.5.csv is there because a command such as rm * would take its name for an option')
+  })
+
   test('data arrives through links within the run, and stays current', async () => {
     const { root, read, run } = createCluster()
     const { stderr } = await run(`mkdir -p work .cache results; echo 1 >work/a.csv; echo 2 >.cache/b

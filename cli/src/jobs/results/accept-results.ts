@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises'
-import { dirname, extname, relative } from 'node:path'
+import { basename, dirname, extname, relative } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -11,7 +11,7 @@ import {
   type Quarantine,
   quarantineResults,
 } from './merge-results.ts'
-import { isPlainData, openResultPolicy } from './result-policy.ts'
+import { explainDeceptiveName, isPlainData, openResultPolicy } from './result-policy.ts'
 
 /** What became of a job's results. */
 export interface Results extends MergedResults {
@@ -39,6 +39,8 @@ export async function acceptResults(deps: CliDeps, input: MergeInput, isAttended
       `These results could configure or run something on this computer, so they are in ${from}: ${abbreviate(quarantine.paths).join(', ')}`,
     ),
   )
+  for (const [reason, [path]] of Map.groupBy(quarantine.paths, (path) => explainDeceptiveName(basename(path))))
+    if (reason !== undefined) terminal.note(printable(`  ${path} is there because ${reason}.`))
   const prompt = 'If these are your own changes, move them into your folder?'
   if (!isAttended || !(await terminal.confirm(prompt, signal).catch(() => false))) {
     terminal.note(

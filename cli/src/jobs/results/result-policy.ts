@@ -108,9 +108,15 @@ function isCode(name: string): boolean {
   return CODE.has(extname(name)) || /\.so\.[\d.]+$/.test(name) || NAMES.some((pattern) => pattern.test(name))
 }
 
-/** Includes a name that `*` expands to an option, and a short name of Windows, such as `GIT~1`. */
 function isHiddenOrDeceptive(name: string): boolean {
-  return /^[.-]|^[^.]{1,6}~\d+(\.|$)|\\/.test(name) && !HIDDEN_DATA.test(name)
+  return (name.startsWith('.') && !HIDDEN_DATA.test(name)) || explainDeceptiveName(name) !== undefined
+}
+
+/** Returns why a name is unsafe, whatever the file contains. */
+export function explainDeceptiveName(name: string): string | undefined {
+  if (name.startsWith('-')) return 'a command such as rm * would take its name for an option'
+  if (name.includes('\\')) return 'a Windows drive would take its name for a path'
+  return /^[^.]{1,6}~\d+(\.|$)/.test(name) ? "on a Windows drive, it may be another file's short name" : undefined
 }
 
 function isExecutable(path: string): boolean {
