@@ -87,6 +87,12 @@ describe('a runner', { tags: ['python3'] }, () => {
     expect(/its own job, because the sweep uses ([^.,]+)/.exec(stderr)?.[1]).toBe(reason)
   })
 
+  test("that is killed leaves its task's log among the results", { tags: ['rsync'] }, async () => {
+    const { read, muster } = createCluster()
+    const { code } = await muster(['run', '--values', 'a', '--', 'sh', '-c', 'echo halfway; kill -KILL $PPID'])
+    expect([code, read('local/job-1/a.log')]).toEqual([1, 'halfway\n'])
+  })
+
   test('that was given up, but is still running, records nothing', () => {
     const a = `if mkdir once 2>/dev/null; then (cd ${RUN}; ${START.slurm(1)}); echo old; exit 3; fi; echo new`
     const { shell, read, ended } = createSweep({ a, b: '' })

@@ -10,6 +10,7 @@ from muster.encoding import escape_path
 from muster.files import is_below, is_folder, list_folder, read_json, walk, write_json
 from muster.manifest import FOLDER, Stamps, read_manifest
 from muster.run import Run
+from muster.sweep import claimed_tasks
 
 REPOSITORIES = (".git", ".hg", ".svn")
 
@@ -89,6 +90,8 @@ class Changes:
         for log in entries:
             if log.is_file():
                 self._add(f"{self._own_folder}/{log.name}", log)
+        if has_ended:
+            self._add_logs_of_killed_tasks()
         # One task cannot show yet which of its files collide.
         if len(folders) < 2 and not has_ended:
             return
@@ -113,6 +116,15 @@ class Changes:
             elif has_ended and name in self.sources:
                 self.unfinished.append(escape_path(name))
         write_json(run.folder / "taken", sorted(taken))
+
+    def _add_logs_of_killed_tasks(self) -> None:
+        """A runner that was killed could not add its last task's log to the results."""
+        run = self._run
+        killed = claimed_tasks(run).difference(run.task_codes())
+        for task in run.tasks() if killed else []:
+            log = run.folder / f"logs/{task.number}"
+            if task.number in killed and log.is_file() and log.stat().st_size > 0:
+                self._add(f"{self._own_folder}/{task.name}.log", log)
 
 
 def _is_git_cache(path: str) -> bool:
