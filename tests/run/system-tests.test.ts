@@ -63,3 +63,11 @@ test('options after the names of files go to vitest', () => {
 test('a suite can be followed by other tests', () => {
   expect(select('postgres', 'tour')).toMatchObject({ files: [TOUR], suites: [{ name: 'postgres' }] })
 })
+
+test.each([
+  ['openstack-boot', 'acceptance'],
+  ['openstack', 'doctor'],
+])('"%s %s" selects a part of that suite, and not the file of the same name', (suite, part) => {
+  const selection = selectSystemTests([suite, part], [`tests/up/${part}.system.test.ts`])
+  expect(selection).toMatchObject({ files: [], options: [part], suites: [{ name: suite }] })
+})

@@ -8,6 +8,8 @@ export interface Suite {
   readonly command: readonly [script: string, ...args: string[]]
   readonly summary: string
   readonly variant?: Variant
+  /** Whether names after it select its own parts, even if a test file elsewhere has the same name. */
+  readonly hasParts?: boolean
 }
 
 /** The command that runs system test files with vitest. */
@@ -24,18 +26,20 @@ export const SUITES: readonly Suite[] = [
     name: 'openstack',
     command: ['tests/clouds/openstack/main.ts'],
     summary: 'the driver and a cluster on a real OpenStack',
+    hasParts: true,
   },
   {
     name: 'openstack-boot',
     command: ['tests/clouds/openstack/main.ts', '--boot'],
     summary: 'the acceptance test, shelving and a lost worker on an OpenStack that boots emulated machines (two hours)',
+    hasParts: true,
   },
   {
     name: 'postgres',
     command: ['tests/run/test.ts', 'system', '--project', 'system-postgres'],
     summary: "the coordinator's route tests on PostgreSQL",
   },
-  { name: 'vm', command: ['tests/vm/main.ts'], summary: 'virtual machines under QEMU' },
+  { name: 'vm', command: ['tests/vm/main.ts'], summary: 'virtual machines under QEMU', hasParts: true },
   defineVariant('debian-12', 'the contexts on Debian 12 instead of 13', [
     'slurm/clients',
     'slurm/gpus',
@@ -146,7 +150,8 @@ export function selectSystemTests(
   tier: 'suite' | 'release' = 'suite',
 ): Selection | { readonly unknownName: string } {
   const suite = SUITES.find(({ name }) => name === args[0])
-  const isList = SUITES.some(({ name }) => name === args[1]) || files.some((file) => testName(file) === args[1])
+  const isFileNext = !suite?.hasParts && files.some((file) => testName(file) === args[1])
+  const isList = isFileNext || SUITES.some(({ name }) => name === args[1])
   if (suite !== undefined && !isList)
     return { files: [], options: args.slice(1), suites: [{ ...suite, command: [...suite.command, ...args.slice(1)] }] }
 
