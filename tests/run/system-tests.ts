@@ -31,7 +31,8 @@ export const SUITES: readonly Suite[] = [
   {
     name: 'openstack-boot',
     command: ['tests/clouds/openstack/main.ts', '--boot'],
-    summary: 'the acceptance test, shelving and a lost worker on an OpenStack that boots emulated machines (two hours)',
+    summary:
+      'the acceptance test, shelving and a lost worker on an OpenStack that boots emulated machines (three hours)',
     hasParts: true,
   },
   {

@@ -16,8 +16,8 @@ with its fake hypervisor, and cinder with its fake backend) and tests the driver
 (XDG_CACHE_HOME), which takes minutes; this machine itself is not changed. Needs root.
 
 openstack-boot has emulated QEMU guests, routers, security groups and real volumes, and
-runs the acceptance test, and a test that shelves a head and stops a worker. Each takes
-up to an hour on two cores, and 16 GiB of memory.
+runs the acceptance test, and a test that shelves a head and stops a worker. On two cores,
+the first takes about two hours and the second one hour. They need 18 GiB of memory.
 
   FILTER  part of a test file name: driver, cluster, doctor, infrastructure, up
   --open  runs no tests: prints how to connect, and stays up until Ctrl-C
