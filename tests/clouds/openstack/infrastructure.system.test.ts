@@ -63,7 +63,9 @@ async function up(user: User, stop = signal) {
   const id = (await cloud.find(tags, undefined, stop))[0]?.id ?? (await launch(cloud, { tags }, stop))
   await running(cloud, id, stop)
   const addresses = await infrastructure.expose(SPEC, id, stop)
-  const agent = await openAgent(await infrastructure.issueCredential(SPEC, id, stop), agentSettings)
+  const credential = await infrastructure.issueCredential(SPEC, id, stop)
+  const agent = await openAgent(credential, agentSettings)
+  await credential.revokeEarlier?.(stop)
   return { id, cloud, addresses, agent }
 }
 
@@ -89,7 +91,7 @@ test('an empty project gets everything once and loses it again, although each st
     subnets: [...before.subnets.map(() => expect.anything()), ...one],
     routers: [{ Name: NAME }],
     addresses: [{ 'Fixed IP Address': expect.stringMatching(/^192\.168\./) }],
-    credentials: [{ Name: NAME }],
+    credentials: [{ Name: expect.stringContaining(NAME) }],
   })
   expect([after.networks.length, after.groups.length]).toEqual([2, 3])
   expect((await plan(site)).resources.filter(({ action }) => action !== 'keep')).toEqual([])
