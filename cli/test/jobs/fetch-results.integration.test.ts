@@ -40,6 +40,22 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
     expect((await run(`cat ${paths.join(' ')}`)).stdout).toBe('1234')
   })
 
+  test.each([':', LARGE])("a sweep's names are escaped too, after %s", { tags: ['linux'] }, async (start) => {
+    const { read, muster } = createCluster()
+    const script = String.raw`${start}; name=$(printf 'caf\351'); printf {} | tee $name-{}.csv >$name.csv`
+    expect(await muster(['run', '--values', 'a,b', '--', 'sh', '-c', script])).toMatchObject({ code: 0 })
+    const paths = ['caf%E9-a.csv', 'caf%E9-b.csv', 'job-1/a/caf%E9.csv', 'job-1/b/caf%E9.csv']
+    expect(paths.map((path) => read(`local/${path}`)).join('')).toBe('abab')
+  })
+
+  test('a repository below an escaped name is kept on the cluster', { tags: ['linux'] }, async () => {
+    const { root, read, run } = createCluster()
+    const { stderr } = await run(String.raw`name=$(printf 'caf\351'); mkdir -p $name/.git; printf 1 >$name/.git/HEAD`)
+    expect(stderr).toContain('until you delete them: caf%E9/.git')
+    expect(globSync('cluster/muster-runs/*/kept/caf%E9/.git/HEAD', { cwd: root }).map(read)).toEqual(['1'])
+    expect(existsSync(join(root, 'local/caf%E9/.git'))).toBe(false)
+  })
+
   test('data that is set aside for its name comes with the reason', async () => {
     const { stderr } = await createCluster().run('echo 1 >-0.5.csv')
     expect(stderr).toContain('-0.5.csv is there because a command such as rm * would take its name for an option')
