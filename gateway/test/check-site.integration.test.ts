@@ -29,20 +29,20 @@ async function createGateway(lease: string) {
     `#!/bin/sh\ncd ${folder}; for last; do :; done; case $last in *boot_id) cat boots ;; *) sh -c "$last" ;; esac`,
   )
   write('systemctl', '[ $1 != reboot ] || { cp subnet lease; echo >>boots; }')
-  write('getent', 'grep -q good lease')
+  write('getent', '! grep -q silent lease || exec sleep 120; grep -q good lease')
   write('boots', '')
   write('lease', lease)
   write('apt.conf', `Dir::Etc "${folder}";`)
   const childEnv = { PATH: `${folder}:/usr/bin:/bin`, APT_CONFIG: join(folder, 'apt.conf') }
   /** @returns the warnings, or the error with its hint */
-  return async ({ api = open, mirror = open, nextDns = 'blocked' }) => {
+  return async ({ api = open, mirror = open, nextDns = 'blocked', timeoutFactor = 1 }) => {
     // As in Debian's cloud images.
     write('mirrors', mirror)
     write('sources.list', `deb mirror+file://${folder}/mirrors stable main`)
     const messages: string[] = []
     const emit: GatewayDeps['emit'] = (event) => void (event.type === 'warning' && messages.push(event.message))
     const environment = { configFolder: folder, stateFolder: folder, childEnv }
-    const deps = { environment, clock: systemClock, signal: new AbortController().signal, emit }
+    const deps = { environment, clock: { ...systemClock, timeoutFactor }, signal: new AbortController().signal, emit }
     const switchDns = async () => {
       write('subnet', nextDns)
       return nextDns
@@ -61,7 +61,7 @@ async function createGateway(lease: string) {
       { infrastructure: { switchDns } } as unknown as GatewayJob,
       record,
     )
-    await checkSite(run, { apiUrls: [api] } as unknown as Site, 5000).catch(({ message, hint }) =>
+    await checkSite(run, { apiUrls: [api] } as unknown as Site, 5000 / timeoutFactor).catch(({ message, hint }) =>
       messages.push(message, hint),
     )
     return messages.join(' ')
@@ -80,5 +80,10 @@ describe('a new gateway', { tags: ['apt'] }, () => {
     const check = await createGateway('blocked')
     expect(await check({})).toMatch(/cannot resolve.*DNS servers: .*--set dns_servers=/)
     expect(await check({ nextDns: 'good' })).toBe('')
+  })
+
+  test('does not wait for its resolver to give up on servers that never respond', async () => {
+    const check = await createGateway('silent')
+    expect(await check({ timeoutFactor: 1 / 15 })).toContain('cannot resolve')
   })
 })

@@ -30,7 +30,8 @@ mirror() {
 }
 probe() {
   while [ $# -gt 0 ]; do
-    getent ahosts "$1" >/dev/null || { echo "unresolved $1"; return; }
+    # systemd-resolved tries the next server every 5 s, but can take two minutes to give up.
+    timeout $limit getent ahosts "$1" >/dev/null || { echo "unresolved $1"; return; }
     timeout $limit bash -c ': <>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null || { echo "unreachable $1:$2"; return; }
     shift 2
   done
