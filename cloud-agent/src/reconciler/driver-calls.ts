@@ -39,7 +39,7 @@ type CloudEffect = Exclude<RecordEffect, 'drain' | 'resume' | 'read-console'>
 /**
  * Runs one effect of a record through the driver.
  *
- * @returns the resulting event, or undefined if a read failed and will be retried later
+ * @returns the resulting event, or undefined if the effect is obsolete, or a read failed and will be retried later
  */
 export async function callCloud(
   deps: CallDeps,
@@ -77,25 +77,30 @@ async function perform(
       const found = chooseInstance(record, await cloud.find(tags, record.reservation, signal))
       return found === undefined ? { type: 'not-found' } : { type: 'seen', instance: found }
     }
+    case 'release':
+      await cloud.release(tags, record.reservation, signal)
+      return { type: 'released' }
+  }
+  const { instance } = record
+  // The instance may have been confirmed gone while this effect was queued.
+  if (instance === undefined) return undefined
+  switch (effect) {
     case 'delete':
-      await cloud.delete(record.instance ?? '', signal)
-      return get(cloud, record, signal)
+      await cloud.delete(instance, signal)
+      return get(cloud, instance, signal)
     case 'get':
-      return get(cloud, record, signal)
+      return get(cloud, instance, signal)
     case 'start':
     case 'stop':
     case 'reboot':
       // The operation may have finished or been replaced while this effect was queued.
       if (record.power?.action !== effect) return undefined
-      await cloud[effect](record.instance ?? '', signal, shouldDeallocate(record))
+      await cloud[effect](instance, signal, shouldDeallocate(record))
       return { type: 'power-result', action: effect }
-    case 'release':
-      await cloud.release(tags, record.reservation, signal)
-      return { type: 'released' }
   }
 }
 
-async function get(cloud: Cloud, { instance = '' }: InstanceRecord, signal: AbortSignal): Promise<RecordEvent> {
+async function get(cloud: Cloud, instance: string, signal: AbortSignal): Promise<RecordEvent> {
   const found = await cloud.get(instance, signal)
   return found === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: found }
 }

@@ -94,7 +94,7 @@ async function executeForRecord(
   if (record === undefined) return
   if (effect === 'drain' || effect === 'resume') deps.notifyMachine(record, effect)
   else if (effect === 'read-console') {
-    const lines = await deps.cloud.console(record.instance ?? '', signal)
+    const lines = record.instance === undefined ? undefined : await deps.cloud.console(record.instance, signal)
     if (lines !== undefined) deps.onConsole(record, lines)
   } else {
     const event = await callCloud(deps, record, effect, signal)

@@ -106,6 +106,32 @@ test('creates the desired machines, journals their requests, and deletes those n
   journal.close()
 })
 
+test('drops the retries that were queued behind a slow deletion, once the machine is gone', async () => {
+  const { cloud, instances } = memoryCloud()
+  const response = Promise.withResolvers<void>()
+  const deleted: string[] = []
+  const slow: Cloud = {
+    ...cloud,
+    async delete(id, signal) {
+      deleted.push(id)
+      await response.promise
+      await cloud.delete(id, signal)
+    },
+  }
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(slow, journal)
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  const ids = [...instances.keys()]
+  desired(reconciler, 0)
+  await clock.advance(30_000)
+  response.resolve()
+  await clock.advance(60_000)
+  expect([deleted, phases(reconciler)]).toEqual([ids, []])
+  await stop()
+  journal.close()
+})
+
 test('after a restart, retries the journaled request byte for byte, and only if its response was lost', async () => {
   const { cloud, created, instances } = memoryCloud()
   const path = join(folder, 'journal.db')
