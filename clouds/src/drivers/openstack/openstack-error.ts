@@ -95,17 +95,21 @@ export function failureOf(fault: { readonly code?: number; readonly message?: st
 }
 
 /**
- * Extracts the message from `{"badRequest": {"message": …}}`, `{"NeutronError": {"type": …, "message": …}}`, or an HTML
- * page from Glance or a proxy.
+ * Extracts the message from `{"badRequest": {"message": …}}`, `{"NeutronError": {"type": …, "message": …}}`, WebOb's
+ * `{"message": …}`, or an HTML page from Glance or a proxy.
  */
 function extractMessage({ text }: CloudResponse, secrets: readonly string[]): string {
-  const [body] = Object.values(recordOf(parseJson(text)))
+  const json = recordOf(parseJson(text))
+  if (typeof json['message'] === 'string')
+    return sanitizeCloudMessage(redactBase64(stripTags(json['message'])), secrets)
+  const [body] = Object.values(json)
   const { type, message } = recordOf(body)
   const rawMessage = [type, message].filter((part) => typeof part === 'string').join(': ')
-  return sanitizeCloudMessage(
-    redactBase64(rawMessage === '' ? text.replaceAll(/<[^>]{0,200}>/g, ' ') : rawMessage),
-    secrets,
-  )
+  return sanitizeCloudMessage(redactBase64(rawMessage === '' ? stripTags(text) : rawMessage), secrets)
+}
+
+function stripTags(html: string): string {
+  return html.replaceAll(/<[^>]{0,200}>/g, ' ')
 }
 
 /** Redacts long base64 runs, because Nova echoes rejected user-data in whole or in part. */

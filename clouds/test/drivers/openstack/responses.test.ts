@@ -105,6 +105,15 @@ describe('an OpenStack error', () => {
     expect(refuse(409, 'x', true).code).toBe('unavailable')
   })
 
+  test("from a service's router shows only its message", () => {
+    const body = {
+      message: 'The resource could not be found.<br /><br />\n\n\n',
+      code: '404 Not Found',
+      title: 'Not Found',
+    }
+    expect(refuse(404, body).message).toBe('compute returned 404: The resource could not be found.')
+  })
+
   test('redacts user-data, even partial', () => {
     const data = Buffer.from('#cloud-config with a token that nobody may read').toString('base64')
     const message = `Invalid input for field/attribute user_data. Value: ${data.slice(0, 50)}...`
