@@ -70,7 +70,9 @@ test("a guest's volume follows its service, grows within the limit, outlives the
   await alice.muster('up', fileOf('lab', 'sizeGiB: 6'), '--yes')
   expect(await alice.muster('volume', 'list')).toContain(' 6 GiB ')
 
-  expect(await alice.muster('down', 'lab', '--yes')).toContain('Your files are kept on:\n  lab.data (6 GiB in here)')
+  const removal = await alice.muster('down', 'lab', '--yes')
+  expect(removal).toContain('Your files are kept on:\n  lab.data (6 GiB in here)')
+  expect(removal).toContain('"muster up lab" brings them back')
   expect(cloud.roots()).toEqual([])
   await cloud.agent().stop('SIGKILL')
   cloud.start()

@@ -245,11 +245,11 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
     const script = `case $1 in
       1) sleep 600 ;;
       2) python3 -c 'import time; data = b"x" * 300_000_000; time.sleep(600)' ;;
-      3) kill -9 $PPID; sleep 600 ;;
+      3) echo halfway; kill -9 $PPID; sleep 600 ;;
       4) sleep 15 ;;
       5) sleep 50 ;;
     esac`
-    const { run, starts, results } = startSweep(
+    const { folder, run, starts, results } = startSweep(
       'limits',
       script,
       '--array',
@@ -263,6 +263,7 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
       'failed in 3 of 9 tasks.\n  Task 1 reached its time limit\n  Task 2 ran out of memory\n  Task 3 was killed\n',
     )
     expect([starts(), results()]).toEqual([upTo(9), upTo(9).slice(3)])
+    expect(contentOf(folder)['job-N/3.log']).toContain('halfway\n')
   })
 
   test('after a worker is lost, only the claimed tasks run again, without the laptop or the login node', async () => {
