@@ -56,6 +56,9 @@ async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, s
     cluster.report(0, busy)
     await cluster.eventAfter(machine.createdAt, JOINED)
   }
+  // The early worker would take the first job, and no machine would be requested.
+  const head = await cluster.machineAfter(0)
+  await takeIn(await cluster.machineAfter(head.createdAt))
   for (let run = 0; run < runs; run += 1) {
     await settle(signal)
     const submittedAt = cluster.report(1, busy)
