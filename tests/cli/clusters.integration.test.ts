@@ -1,7 +1,9 @@
+import { once } from 'node:events'
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
@@ -179,6 +181,22 @@ describe('muster cluster', () => {
     expect(await machine('history', 'proxy-north-0')).toMatchObject({ code: 0, stderr: 'No events yet.\n' })
     for (const verb of ['show', 'history'])
       expect((await machine(verb, 'other')).stderr).toContain('has no machine "other"')
+  })
+
+  test.for([
+    { timeouts: 1, code: 0, stderr: /^$/ },
+    { timeouts: 2, code: 69, stderr: /does not respond/ },
+  ])('status exits with $code if $timeouts of its requests time out', async ({ timeouts, code, stderr }) => {
+    await create()
+    const clock = createVirtualClock(Date.now())
+    let requests = 0
+    const slowFetch: typeof fetch = async (url, init) => {
+      requests += 1
+      if (requests <= timeouts && init?.signal) await Promise.all([once(init.signal, 'abort'), clock.advance(20_000)])
+      return await fetch(url, init)
+    }
+    const ended = await cli.run(['status', named()], { ...options(), clock, fetch: slowFetch })
+    expect(ended).toMatchObject({ code, stderr: expect.stringMatching(stderr) })
   })
 
   test('status --services --watch shows changes until it is stopped', async () => {

@@ -45,3 +45,8 @@ export async function probeCoordinator(deps: CliDeps, timeoutMs = PROBE_TIMEOUT_
     limit.cancel()
   }
 }
+
+/** Whether the probe got no response in time, so that the coordinator or the network may only be slow. */
+export function hasTimedOut(coordinator: Coordinator): boolean {
+  return coordinator.state === 'failed' && coordinator.error === undefined
+}

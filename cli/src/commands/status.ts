@@ -5,7 +5,7 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { type Command, Option } from 'commander'
-import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, hasTimedOut, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import type { CommandHost } from '../command-host.ts'
@@ -25,6 +25,9 @@ interface StatusFlags {
   readonly network?: boolean
   readonly services?: boolean
 }
+
+/** A slow coordinator's second chance. It overlaps the wait for ssh, which takes as long if the gateway is lost. */
+const RETRY_TIMEOUT_MS = 20_000
 
 const HELP = `
 Jobs are listed over ssh, if "ssh CLUSTER" is set up on this computer. Without the coordinator, the command shows what
@@ -48,7 +51,7 @@ async function status(deps: CliDeps, named: string | undefined, flags: StatusFla
   const state = await loadUpState(deps)
   const known = named ?? deps.environment.cluster ?? defaultCluster(state)
   using early = flags.network || flags.services ? undefined : await startReadingJobs(deps, state, known)
-  const coordinator = await probeCoordinator(deps)
+  let coordinator = await probeCoordinator(deps)
   const name = known ?? (await findOnlyCluster(deps, coordinator, state))
   const isOwn = Object.hasOwn(state.clusters, name)
   if (!isOwn && (await isInvited(deps.environment.home, name))) {
@@ -58,9 +61,15 @@ async function status(deps: CliDeps, named: string | undefined, flags: StatusFla
   }
   if (coordinator.state !== 'ready') {
     const host = await findSshHost(deps, name, coordinator.state === 'failed' ? coordinator.server : undefined)
-    const screen = await readWithoutCoordinator(deps, state, { name, host })
-    if (screen !== undefined) printScreen(deps, screen)
-    throw coordinatorError(coordinator, state)
+    const [screen, retried] = await Promise.all([
+      readWithoutCoordinator(deps, state, { name, host }),
+      hasTimedOut(coordinator) ? probeCoordinator(deps, RETRY_TIMEOUT_MS) : coordinator,
+    ])
+    if (retried.state !== 'ready') {
+      if (screen !== undefined) printScreen(deps, screen)
+      throw coordinatorError(retried, state)
+    }
+    coordinator = retried
   }
   const control = await openCluster(deps, name, coordinator.api)
   const readMain = createMainScreen(

@@ -2,7 +2,7 @@ import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, hasTimedOut, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
@@ -15,7 +15,7 @@ const PATIENT_TIMEOUT_MS = 45_000
 export async function reachCoordinator(deps: CliDeps): Promise<Coordinator> {
   const { terminal } = deps
   let coordinator = await probeCoordinator(deps)
-  if (coordinator.state === 'failed' && coordinator.error === undefined) {
+  if (hasTimedOut(coordinator)) {
     terminal.note('The coordinator is slow to respond. Trying once more.')
     coordinator = await probeCoordinator(deps, PATIENT_TIMEOUT_MS)
   }
