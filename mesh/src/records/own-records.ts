@@ -83,11 +83,14 @@ export function nextWithdrawal(own: OwnRecords, kind: RecordKind, subject: strin
   return statements.delete(recordKey({ kind, subject })) ? withStatements(own, statements) : own
 }
 
-/** Makes all statements due now: after a network split, or to refute a suspicion. */
+/**
+ * Makes this member's statements about itself due now: after a network split, or to refute a suspicion. Its suspicions
+ * keep their schedule. Each would cause a refutation that repeats further suspicions, and the storm would sustain itself.
+ */
 export function nextRefresh(own: OwnRecords, now: number): OwnRecords {
-  const statements = new Map<string, Statement>()
+  const statements = new Map(own.statements)
   for (const [key, statement] of own.statements)
-    statements.set(key, { ...statement, dueAt: Math.min(statement.dueAt, now) })
+    if (statement.kind !== 'suspicion') statements.set(key, { ...statement, dueAt: Math.min(statement.dueAt, now) })
   return withStatements(own, statements)
 }
 

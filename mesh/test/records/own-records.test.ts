@@ -97,6 +97,13 @@ describe("A member's own records", () => {
     expect(publicationDueAt(nextRefresh(own, START + 7))).toBe(START + 7)
   })
 
+  it('is not repeated by a refresh if it is a suspicion', () => {
+    const payload = { reason: 'closed', bootId: 1, sequence: 0 } as const
+    const suspicion = { kind: 'suspicion', subject: fixed.peer, payload } as const
+    const { own } = run(nextStatement(startOwnRecords(fixed.peer, START), suspicion, START), START)
+    expect(publicationDueAt(nextRefresh(own, START + 7))).toBe(publicationDueAt(own))
+  })
+
   it('is refused when it is out of bounds, before anything is published', () => {
     const own = startOwnRecords(fixed.peer, START)
     expect(() => nextStatement(own, service('x'.repeat(5000)), START)).toThrow(

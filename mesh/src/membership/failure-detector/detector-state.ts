@@ -71,6 +71,7 @@ export interface DetectorOptions {
   readonly trustedSuspicions: number
   readonly suspicionTtlMs: number
   readonly maxHealthScore: number
+  readonly degradedHealthScore: number
   readonly healthRecoveryMs: number
   readonly pauseMs: number
   readonly isolationShare: number
@@ -147,6 +148,8 @@ export const DEFAULT_DETECTOR_OPTIONS: DetectorOptions = {
   suspicionTtlMs: 15_000,
   // Timeouts are multiplied by the health score plus one, as in Lifeguard. With more, deaths would be noticed too late.
   maxHealthScore: 4,
+  // From here on, a probe takes 9 s, which is no faster than waiting for a connection's next ping to fail.
+  degradedHealthScore: 2,
   healthRecoveryMs: 600_000,
   // Ticks come every second; five missing ones mean that this process was paused.
   pauseMs: 5_000,
@@ -190,4 +193,12 @@ export function statusOf(state: DetectorState, peer: PeerId): MemberStatus | und
 /** A timeout, scaled by the local health score. */
 export function scaled(state: DetectorState, ms: number): number {
   return ms * (1 + state.healthScore)
+}
+
+/**
+ * Whether this node has been wrong so often that it does not react to gossip with probes. Among overloaded members,
+ * those would time out and cause more suspicions, and the load would never fall.
+ */
+export function isDegraded({ healthScore, options }: DetectorState): boolean {
+  return healthScore >= options.degradedHealthScore
 }

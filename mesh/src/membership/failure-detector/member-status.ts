@@ -34,7 +34,7 @@ export function verifyAt(state: DetectorState, id: PeerId, peer: PeerState): num
 function verifyLoneSuspicionAt(state: DetectorState, id: PeerId, peer: PeerState): number | undefined {
   const since = suspectedSince(peer.suspicions)
   if (since === undefined || !peer.isFollowed || peer.suspicions.has(state.self)) return undefined
-  return since + state.options.loneSuspicionMs * (1 + hashFraction(state.self, id))
+  return since + scaled(state, state.options.loneSuspicionMs) * (1 + hashFraction(state.self, id))
 }
 
 /** Status by the evidence, not considering that this node may be isolated. */

@@ -5,6 +5,7 @@ import type { DetectorEffect, DetectorEvent, DetectorEventOf } from './detector-
 import { detectorIdleUntil, extendIdle, findIdle } from './detector-idle.ts'
 import {
   type DetectorState,
+  isDegraded,
   MAX_SUSPECTS_PER_MEMBER,
   MAX_SUSPICIONS,
   type PeerState,
@@ -20,6 +21,7 @@ import {
   onProbeOverdue,
   onReached,
   raiseHealthScore,
+  scheduleProbe,
   startProbe,
   startVerification,
 } from './probe.ts'
@@ -122,6 +124,7 @@ function onSeen(state: DetectorState, event: DetectorEventOf<'seen'>, now: numbe
   if (!wasOwnSuspicion || state.connected.has(id)) {
     return wasWrong || next.effects.length > 0 ? next : { ...next, state: extendIdle(state, next.state, id) }
   }
+  if (isDegraded(next.state)) return { ...next, state: scheduleProbe(next.state, id, now) }
   const again = startProbe(next.state, id, now)
   return { state: again.state, effects: [...next.effects, ...again.effects] }
 }
@@ -184,7 +187,7 @@ function onSuspected(state: DetectorState, event: DetectorEventOf<'suspected'>, 
   const newest = compareVersions(about, peer.version) > 0 ? about : peer.version
   const suspicions = withEntry(peer.suspicions, from, { about: newest, lastSeenAt: now })
   const next = updateStatus({ ...state, peers: withEntry(state.peers, id, { ...peer, suspicions }) }, id, now)
-  if (!state.connected.has(id)) return next
+  if (!state.connected.has(id) || isDegraded(state)) return next
   // A node connected with the suspect probes immediately: it either clears the suspect or confirms the suspicion.
   const probed = startProbe(next.state, id, now)
   return { state: probed.state, effects: [...next.effects, ...probed.effects] }

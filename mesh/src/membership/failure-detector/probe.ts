@@ -22,6 +22,13 @@ export function startProbe(state: DetectorState, id: PeerId, now: number, attemp
   return openProbe(state, id, peer, proxies, peer.probe?.requesters ?? [], attempt, now)
 }
 
+/** Probes a member later, unless it shows a sign of life first. */
+export function scheduleProbe(state: DetectorState, id: PeerId, now: number): DetectorState {
+  const peer = state.peers.get(id)
+  if (peer === undefined || peer.probe !== undefined) return state
+  return { ...state, peers: withEntry(state.peers, id, { ...peer, reprobeAt: nextReprobeAt(state, id, peer, now) }) }
+}
+
 /**
  * Probes a suspected member before it is declared gone, so that this node does not rely on others. If only one member
  * suspects it, proxies probe too, which reveals whether this node is isolated.
