@@ -64,7 +64,8 @@ function errorWithHint(code: CloudErrorCode, message: string): CloudError {
 function codeOf(status: number | undefined, message: string): CloudErrorCode {
   if (/reached maximum/i.test(message)) return 'quota'
   if (/already exists|is busy running a "create"/i.test(message)) return 'conflict'
-  if (/is busy running/i.test(message)) return 'unavailable'
+  // Reading the state of an instance fails with "Invalid PID" just after its process has exited (lxc/incus#3212).
+  if (/is busy running|invalid PID/i.test(message)) return 'unavailable'
   if (/no space left|cannot allocate memory|no (suitable|available) cluster member/i.test(message)) return 'capacity'
   // Incus 6.0 refuses a list in another project, or of the storage pools, with status 500.
   if (/is protected|does not have permission|certificate is restricted/i.test(message)) return 'denied'

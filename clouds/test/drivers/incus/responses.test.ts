@@ -172,6 +172,7 @@ describe('an Incus error', () => {
     ['Requested image\'s type "container" doesn\'t match instance type "virtual-machine"', 'invalid'],
     ['Unpack failed: write /rootfs/usr/bin/x: no space left on device', 'capacity'],
     ['Failed to create instance start operation: Instance is busy running a "stop" operation', 'unavailable'],
+    ['Invalid PID 0', 'unavailable'],
     ['Failed to run: lxd forkstart: exit status 1', 'unavailable'],
   ])('from an async operation, "%s", is %s', (error, code) => {
     expect(failureOf(error, [])).toMatchObject({ code })
