@@ -183,11 +183,8 @@ describe('muster cluster', () => {
       expect((await machine(verb, 'other')).stderr).toContain('has no machine "other"')
   })
 
-  test.for([
-    { timeouts: 1, code: 0, stderr: /^$/ },
-    { timeouts: 2, code: 69, stderr: /does not respond/ },
-  ])('status exits with $code if $timeouts of its requests time out', async ({ timeouts, code, stderr }) => {
-    await create()
+  /** Runs a command whose first requests time out. */
+  function runWithTimeouts(args: readonly string[], timeouts: number) {
     const clock = createVirtualClock(Date.now())
     let requests = 0
     const slowFetch: typeof fetch = async (url, init) => {
@@ -195,8 +192,25 @@ describe('muster cluster', () => {
       if (requests <= timeouts && init?.signal) await Promise.all([once(init.signal, 'abort'), clock.advance(20_000)])
       return await fetch(url, init)
     }
-    const ended = await cli.run(['status', named()], { ...options(), clock, fetch: slowFetch })
+    return cli.run(args, { ...options(), clock, fetch: slowFetch })
+  }
+
+  test.for([
+    { timeouts: 1, code: 0, stderr: /^$/ },
+    { timeouts: 2, code: 69, stderr: /does not respond/ },
+  ])('status exits with $code if $timeouts of its requests time out', async ({ timeouts, code, stderr }) => {
+    await create()
+    const ended = await runWithTimeouts(['status', named()], timeouts)
     expect(ended).toMatchObject({ code, stderr: expect.stringMatching(stderr) })
+  })
+
+  test.for(['status', 'volume list'])('"%s" retries a slow coordinator', async (command) => {
+    await create()
+    const { code, stderr } = await cli.run(command.split(' '), options())
+    expect(await runWithTimeouts(command.split(' '), 1)).toMatchObject({
+      code,
+      stderr: `The coordinator is slow to respond. Trying once more.\n${stderr}`,
+    })
   })
 
   test('status --services --watch shows changes until it is stopped', async () => {

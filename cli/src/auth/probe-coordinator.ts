@@ -22,9 +22,19 @@ export type Coordinator =
 
 /** A lost gateway drops packets, so the usual timeout would keep the user waiting. */
 const PROBE_TIMEOUT_MS = 10_000
+/** How long a coordinator gets when it is probed again, because a busy one is not a lost one. */
+const RETRY_TIMEOUT_MS = 45_000
 
-/** Finds out whether there is a coordinator, and whether it responds and accepts the token. */
-export async function probeCoordinator(deps: CliDeps, timeoutMs = PROBE_TIMEOUT_MS): Promise<Coordinator> {
+/** Finds out whether there is a coordinator, and whether it responds and accepts the token. Retries after a timeout. */
+export async function probeCoordinator(deps: CliDeps): Promise<Coordinator> {
+  const coordinator = await probeCoordinatorOnce(deps)
+  if (!hasTimedOut(coordinator)) return coordinator
+  deps.terminal.note('The coordinator is slow to respond. Trying once more.')
+  return await probeCoordinatorOnce(deps, RETRY_TIMEOUT_MS)
+}
+
+/** Like `probeCoordinator`, for callers that handle a timeout themselves. */
+export async function probeCoordinatorOnce(deps: CliDeps, timeoutMs = PROBE_TIMEOUT_MS): Promise<Coordinator> {
   const server = await findServer(deps).catch((error: unknown) => {
     if (error instanceof CliError && error.code === 'no-server') return undefined
     throw error

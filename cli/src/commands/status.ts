@@ -5,7 +5,7 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { type Command, Option } from 'commander'
-import { type Coordinator, hasTimedOut, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, hasTimedOut, probeCoordinator, probeCoordinatorOnce } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import type { CommandHost } from '../command-host.ts'
@@ -50,20 +50,21 @@ export function addStatus(parent: Command, host: CommandHost): void {
 async function status(deps: CliDeps, named: string | undefined, flags: StatusFlags): Promise<ExitCode> {
   const state = await loadUpState(deps)
   const known = named ?? deps.environment.cluster ?? defaultCluster(state)
-  using early = flags.network || flags.services ? undefined : await startReadingJobs(deps, state, known)
-  let coordinator = await probeCoordinator(deps)
+  const showsJobs = flags.network !== true && flags.services !== true
+  using early = showsJobs ? await startReadingJobs(deps, state, known) : undefined
+  // If the cluster is known, ssh and the clouds are queried during the retry.
+  let coordinator = await (known === undefined ? probeCoordinator(deps) : probeCoordinatorOnce(deps))
   const name = known ?? (await findOnlyCluster(deps, coordinator, state))
   const isOwn = Object.hasOwn(state.clusters, name)
   if (!isOwn && (await isInvited(deps.environment.home, name))) {
-    if (flags.network !== true && flags.services !== true)
-      return await show(deps, flags, () => readInvitedScreen(deps, name))
+    if (showsJobs) return await show(deps, flags, () => readInvitedScreen(deps, name))
     throw new CliError('not-allowed', `Only the administrators of ${name} can see that`, { hint: 'Omit the option.' })
   }
   if (coordinator.state !== 'ready') {
     const host = await findSshHost(deps, name, coordinator.state === 'failed' ? coordinator.server : undefined)
     const [screen, retried] = await Promise.all([
       readWithoutCoordinator(deps, state, { name, host }),
-      hasTimedOut(coordinator) ? probeCoordinator(deps, RETRY_TIMEOUT_MS) : coordinator,
+      known !== undefined && hasTimedOut(coordinator) ? probeCoordinatorOnce(deps, RETRY_TIMEOUT_MS) : coordinator,
     ])
     if (retried.state !== 'ready') {
       if (screen !== undefined) printScreen(deps, screen)

@@ -7,7 +7,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { probeCoordinator } from '../auth/probe-coordinator.ts'
+import { probeCoordinatorOnce } from '../auth/probe-coordinator.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, type UpState } from '../files/up-state.ts'
@@ -160,7 +160,7 @@ async function checkGateway(deps: CliDeps, { accounts }: Subject, id: string): P
 }
 
 async function checkCoordinator(deps: CliDeps): Promise<Finding> {
-  const coordinator = await probeCoordinator(deps, TIMEOUT_MS.step / 2)
+  const coordinator = await probeCoordinatorOnce(deps, TIMEOUT_MS.step / 2)
   if (coordinator.state === 'ready') return ok(`You are signed in as ${coordinator.login}`)
   if (coordinator.state === 'failed') throw coordinatorError(coordinator)
   return failed('This computer is not signed in', 'Run "muster up", or "muster login" for a team\'s coordinator.')

@@ -2,23 +2,16 @@ import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { type Coordinator, hasTimedOut, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 
-/** How long a coordinator gets when it is probed again, because a busy one is not a lost one. */
-const PATIENT_TIMEOUT_MS = 45_000
-
-/** Like `probeCoordinator`, but waits for a slow one, and renews a rejected token over ssh if a gateway runs it. */
+/** Like `probeCoordinator`, but renews a rejected token over ssh if a gateway runs it. */
 export async function reachCoordinator(deps: CliDeps): Promise<Coordinator> {
   const { terminal } = deps
-  let coordinator = await probeCoordinator(deps)
-  if (hasTimedOut(coordinator)) {
-    terminal.note('The coordinator is slow to respond. Trying once more.')
-    coordinator = await probeCoordinator(deps, PATIENT_TIMEOUT_MS)
-  }
+  const coordinator = await probeCoordinator(deps)
   if (coordinator.state !== 'failed' || !coordinator.isSignedOut) return coordinator
   const gateway = await findCoordinatorGateway(deps, coordinator.server)
   if (gateway === undefined || 'local' in gateway || deps.environment.token !== undefined) return coordinator
