@@ -98,11 +98,13 @@ export const STEPS: Steps<ClusterRig> = {
       await runOn(rig, 'gateway', 'systemctl stop muster-coordinator')
       // Slurm learns of an added cloud at the head's next poll, which may be a few seconds after `up`.
       await ssh(rig, 'lab', waitFor('scontrol --future show nodes | grep -q Features=cloud-b'))
+      // The second job keeps the worker from reaching its idle timeout before the next step.
       const runIn = (cloud: string) =>
         ssh(
           rig,
           'lab',
-          `sbatch --quiet --wait --constraint=${cloud} --output=${cloud} --wrap hostname >/dev/null; cat ${cloud}`,
+          `sbatch --quiet --wait --constraint=${cloud} --output=${cloud} --wrap hostname >/dev/null; cat ${cloud}
+           sbatch --constraint=${cloud} --job-name=keep-busy --wrap 'sleep 1d' >/dev/null`,
         )
       expect(await Promise.all([runIn('cloud-a'), runIn('cloud-b')])).toEqual([NEAR, FAR])
       const { code, stdout } = await laptop.start('muster status').ended
@@ -125,6 +127,7 @@ export const STEPS: Steps<ClusterRig> = {
         return links.find(({ clouds, mtu }) => clouds.join() === 'cloud-a,cloud-b' && mtu !== undefined)
       }
       expect(await until('the path to be measured', findLink, LONG)).toMatchObject({ latencyMs: expect.any(Number) })
+      await ssh(rig, 'lab', 'scancel --name=keep-busy')
     },
   },
 
