@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { anyEdit, strayChanges } from '../editing/any-edit.ts'
 import { PUBLIC_CONTEXTS, readPublicContext } from './public-context.ts'
 
-test('ten thousand form edits of published contexts change only the affected lines', () => {
+test('ten thousand form edits of published contexts change only the affected lines', { tags: ['outside-data'] }, () => {
   const texts = PUBLIC_CONTEXTS.map(readPublicContext)
   fc.assert(
     fc.property(fc.constantFrom(...texts), anyEdit, (text, edit) => {
