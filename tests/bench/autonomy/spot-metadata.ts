@@ -9,9 +9,7 @@ import { PROJECT_ROOT } from '../../program.ts'
 
 /** A fake EC2 metadata service for machines of the `process` driver. It reports them all as spot instances. */
 export interface SpotMetadata {
-  /**
-   * Value for `agent_program`: runs the agent on a machine that appears to be on EC2, with this service as its proxy.
-   */
+  /** Value for `agent_program`: runs the agent on a machine that appears to be on EC2, and uses this service. */
   readonly program: string
   /** Posts an eviction notice for the named machine. @param endsAt - epoch milliseconds */
   evict(name: string, endsAt: number): void
@@ -20,11 +18,11 @@ export interface SpotMetadata {
 /** Starts the service. Disposing of `stack` stops it. */
 export async function startSpotMetadata(stack: AsyncDisposableStack): Promise<SpotMetadata> {
   const notices = new Map<string, string>()
-  const responseTo = (request: IncomingMessage) => {
-    const { url = '' } = request
+  const responseTo = ({ url = '' }: IncomingMessage) => {
+    const [, machine = ''] = url.split('/')
     if (url.endsWith('/api/token')) return 'token'
     if (url.endsWith('/instance-life-cycle')) return 'spot'
-    return url.endsWith('/spot/instance-action') ? notices.get(askerOf(request)) : undefined
+    return url.endsWith('/spot/instance-action') ? notices.get(machine) : undefined
   }
   const server = createServer((request, response) => {
     const text = responseTo(request)
@@ -47,12 +45,7 @@ function scriptFor(port: number): string {
   return `#!/bin/sh
 mkdir -p root/sys/class/dmi/id
 echo 'Amazon EC2' >root/sys/class/dmi/id/sys_vendor
-export NODE_USE_ENV_PROXY=1 no_proxy=127.0.0.1 http_proxy="http://$(basename "$PWD"):none@127.0.0.1:${port}"
+export AWS_EC2_METADATA_SERVICE_ENDPOINT="http://127.0.0.1:${port}/$(basename "$PWD")"
 exec '${join(PROJECT_ROOT, 'bin/muster-agent')}' "$@"
 `
-}
-
-function askerOf({ headers }: IncomingMessage): string {
-  const [, credentials = ''] = (headers['proxy-authorization'] ?? '').split(' ')
-  return Buffer.from(credentials, 'base64').toString().split(':')[0] ?? ''
 }

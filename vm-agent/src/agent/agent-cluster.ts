@@ -75,6 +75,8 @@ export interface AgentClusterDeps {
   readonly openMesh?: (settings: JoinSettings) => Promise<MeshSession>
   /** Source of spot eviction notices. @default the EC2 metadata service, on EC2 machines */
   readonly evictions?: EvictionSource
+  /** URL of the EC2 metadata service. @default its link-local address */
+  readonly ec2Endpoint?: string | undefined
   /** Timeouts for requests to the cloud agent. @default DEFAULT_TIMEOUTS */
   readonly waits?: PollTimeouts
 }
@@ -287,12 +289,15 @@ function openNetwork(
   })
 }
 
-function openEvictions({ clock, log, settings, evictions }: AgentClusterDeps, membership: Membership): EvictionWatch {
+function openEvictions(
+  { clock, log, settings, evictions, ec2Endpoint }: AgentClusterDeps,
+  membership: Membership,
+): EvictionWatch {
   const reader = createTreeReader(settings.root)
   return createEvictionWatch({
     clock,
     log,
-    source: evictions ?? createEc2Evictions({ clock, fetch: createFetch(), reader }),
+    source: evictions ?? createEc2Evictions({ clock, fetch: createFetch(), reader, endpoint: ec2Endpoint }),
     leave: async () => membership.session()?.node.leave('evicted'),
   })
 }

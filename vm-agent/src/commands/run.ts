@@ -34,7 +34,7 @@ import { createUserData } from '../user-data/user-data-service.ts'
 import { reportFailure } from './run-failure.ts'
 
 /**
- * Flags of `run`. The five declared here come from environment variables set by systemd, the shell and the launcher.
+ * Flags of `run`. Those declared here come from environment variables set by systemd, the shell and the launcher.
  */
 interface RunFlags extends AgentFlags {
   readonly notifySocket?: string
@@ -42,6 +42,7 @@ interface RunFlags extends AgentFlags {
   readonly locale?: string
   readonly journalStream?: string
   readonly runs?: string
+  readonly ec2Endpoint?: string
 }
 
 /** Adds `muster-agent run`. */
@@ -74,6 +75,7 @@ export function registerRun(program: Command, io: CommandIo): void {
     .addOption(new Option('--locale <name>').env('LANG').hideHelp())
     .addOption(new Option('--journal-stream <id>').env('JOURNAL_STREAM').hideHelp())
     .addOption(new Option('--runs <folder>').env('MUSTER_RUNS').hideHelp())
+    .addOption(new Option('--ec2-endpoint <url>').env('AWS_EC2_METADATA_SERVICE_ENDPOINT').hideHelp())
     .action(async (flags: RunFlags) => {
       try {
         await run(flags, proxyVariablesOf(io.environment ?? {}))
@@ -127,7 +129,7 @@ async function runHere(flags: RunFlags, settings: AgentSettings, proxy: ProxyVar
   endAtSecondSignal(signals)
   const shared = { clock: systemClock, random: systemRandom, log }
   try {
-    const cluster = await createAgentCluster({ ...shared, settings, readFacts, proxy })
+    const cluster = await createAgentCluster({ ...shared, settings, readFacts, proxy, ec2Endpoint: flags.ec2Endpoint })
     const { applyDeps, gate } = cluster
     const history = await readAgentHistory(applyDeps, signals.drain)
     const identityNotices = await checkIdentity(shared, { ...settings, signal: signals.drain })

@@ -11,7 +11,7 @@ export interface Ec2EvictionsDeps {
   /** Reads the machine's files to detect EC2. Other machines never query the metadata service. */
   readonly reader: TreeReader
   /** @default the link-local address of the EC2 metadata service */
-  readonly endpoint?: string
+  readonly endpoint?: string | undefined
 }
 
 const ENDPOINT = 'http://169.254.169.254'
@@ -25,7 +25,8 @@ const FROM = 'EC2'
  * `instance-action` appears. A rebalance recommendation may arrive earlier, or not at all.
  * @see https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/spot-instance-termination-notices.html
  */
-export function createEc2Evictions({ clock, fetch, reader, endpoint = ENDPOINT }: Ec2EvictionsDeps): EvictionSource {
+export function createEc2Evictions({ clock, fetch, reader, endpoint }: Ec2EvictionsDeps): EvictionSource {
+  const base = (endpoint || ENDPOINT).replace(/\/$/, '')
   let token: string | undefined
 
   const send = async (
@@ -37,7 +38,7 @@ export function createEc2Evictions({ clock, fetch, reader, endpoint = ENDPOINT }
     const limit = timeoutSignal(clock, REQUEST_TIMEOUT_MS, signal)
     try {
       const options = { redirect: 'manual', credentials: 'same-origin' } as const
-      const response = await fetch(`${endpoint}/latest/${path}`, { method, headers, signal: limit.signal, ...options })
+      const response = await fetch(`${base}/latest/${path}`, { method, headers, signal: limit.signal, ...options })
       return { status: response.status, text: await readText(response.body) }
     } finally {
       limit.cancel()
