@@ -47,7 +47,10 @@ export async function deployWatched(
       signal.throwIfAborted()
       return (await poll()).toSorted((one, other) => timeOf(one) - timeOf(other))[0]
     }
-    return until(what, first, MAX_POLLS)
+    return until(what, first, MAX_POLLS).catch(async (cause: unknown) => {
+      signal.throwIfAborted()
+      throw new Error(`${String(cause)}\n${await muster('cluster', 'events', name)}`, { cause })
+    })
   }
   const timesOf = async (text: RegExp) => {
     const printed = await muster('cluster', 'events', name, '--json')
