@@ -1,7 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DEFAULT_PROBE_OPTIONS } from '@muster/mesh/internal/directory/probes.ts'
 import type { ClusterDefinition, ServiceProbe } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { TraceLine } from '@muster/vm-agent/control/messages.ts'
 import { until } from '../until.ts'
@@ -20,8 +19,6 @@ export interface MusterFleetParts {
 
 /** The service that broadcasts. The other agents run a service without a probe. */
 const SPEAKER = 'bell'
-/** Consecutive probe passes needed for a service to be healthy. */
-const PASSES = DEFAULT_PROBE_OPTIONS.passes
 
 let fleets = 0
 
@@ -55,8 +52,8 @@ export async function createMusterFleet({ coordinator, agent }: MusterFleetParts
       const [speaker] = machines.keys()
       if (speaker !== host.name) throw new Error(`${host.name} has nothing to say`)
       writeFileSync(marker, '')
-      const passedAt = await until('the probe to pass', () => passes(marker)[PASSES - 1], PATIENCE)
-      // The agent broadcasts on the second pass. Its own view of the service updates later.
+      const passedAt = await until('the probe to pass', () => passes(marker)[0], PATIENCE)
+      // The agent broadcasts on the first pass. Its own view of the service updates later.
       board.notify({ type: 'event', observer: host.name, about: SPEAKER, at: passedAt - performance.timeOrigin })
       return SPEAKER
     },
