@@ -114,16 +114,25 @@ export function createIncusCloud(
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */
   const creating = new Set<string>()
+  /** The order in which creates have ended. A slow read can return a state from before that. */
+  const createNumbers = new RecentIds<number>()
+  let endedCreates = 0
   const gpuPool = createGpuPool(client, settings)
   /** The image servers' part of the latest catalog. */
   let remoteImages: readonly RemoteImage[] = []
   const remoteImage = (image: string) => remoteImages.find(({ id }) => id === image)
   const { volumes, sharedDevices } = createCustomVolumes(client, settings, remoteImage)
-  const instanceOf = (row: unknown): IncusInstance => {
-    const instance = decodeInstance(decodeResponse(InstanceRow, row, SERVER_LABEL))
-    return instance.state === 'stopped' && creating.has(instance.id) ? { ...instance, state: 'starting' } : instance
+  /** Returns the decoder for a read that is about to be sent. */
+  const beginRead = () => {
+    const endedBefore = endedCreates
+    return (row: unknown): IncusInstance => {
+      const instance = decodeInstance(decodeResponse(InstanceRow, row, SERVER_LABEL))
+      const overlapsCreate = creating.has(instance.id) || (createNumbers.get(instance.id) ?? 0) > endedBefore
+      return instance.state === 'stopped' && overlapsCreate ? { ...instance, state: 'starting' } : instance
+    }
   }
   const fetchInstance = async (id: string, signal: AbortSignal) => {
+    const instanceOf = beginRead()
     const row = await client.call({ path: instancePath(id), query: { recursion: '1' } }, signal)
     return row === undefined ? undefined : instanceOf(row)
   }
@@ -218,6 +227,8 @@ export function createIncusCloud(
         return name
       } finally {
         creating.delete(name)
+        endedCreates += 1
+        createNumbers.set(name, endedCreates)
         gpuPool.release(name)
       }
     },
@@ -228,6 +239,7 @@ export function createIncusCloud(
     get,
     ...powerOperations({ get, send: (action, instance, signal) => sendPowerAction(client, action, instance, signal) }),
     async list(signal) {
+      const instanceOf = beginRead()
       const rows = await client.call({ path: '/instances', query: { recursion: '2' } }, signal)
       return decodeResponse(Type.Array(Type.Unknown()), rows, SERVER_LABEL)
         .map(instanceOf)

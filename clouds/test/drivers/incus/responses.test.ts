@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -270,6 +271,25 @@ describe('a server operation', () => {
     expect(await get(responseOf(200, ['/1.0/instances/xx?project=p']))).toBeUndefined()
     await expect(get(responseOf(200, ['/1.0/instances/x?project=p']))).rejects.toMatchObject({ code: 'unavailable' })
     await expect(get(notFound)).rejects.toMatchObject({ code: 'unavailable' })
+  })
+
+  test.for(['before', 'during'])('a slow list that began %s a launch shows it as starting', async (when) => {
+    const stopped = { ...INSTANCE, status: 'Stopped', state: null }
+    const slowList = Promise.withResolvers<CloudResponse>()
+    const client = createIncusClient('https://it', 'p', async ({ method, url }) => {
+      if (url.includes('recursion=2')) return await slowList.promise
+      return responseOf(200, method === 'GET' ? stopped : operation(200))
+    })
+    const settings = decodeConfigText('endpoint = https://it', 'it', INCUS_FIELDS)
+    const cloud = createIncusCloud(client, settings, NO_IMAGE_SERVERS)
+    const machine = { tags: TAGS, flavor: 'small', image: 'debian', userData: new Secret('') }
+    const earlier = when === 'before' ? cloud.list(signal) : undefined
+    const launch = cloud.create({ ...machine, isPublic: false, isSpot: false, reservation: undefined }, signal)
+    const listed = earlier ?? cloud.list(signal)
+    await launch
+    slowList.resolve(responseOf(200, [stopped]))
+    expect(await listed).toMatchObject([{ state: 'starting' }])
+    expect(await cloud.list(signal)).toMatchObject([{ state: 'stopped' }])
   })
 
   test('is ambiguous if a restarted server has lost it', async () => {
