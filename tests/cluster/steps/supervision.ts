@@ -46,7 +46,7 @@ async function confirmAddress({ mail }: TeamRig, page: Page): Promise<void> {
 export const STEPS: Steps<TeamRig> = {
   'catch-up': {
     title: 'the coordinator reports what has happened without it',
-    after: ['move-worker'],
+    after: ['lose-workers', 'move-worker'],
     async run(rig) {
       await rig.world.coordinator.start()
       await waitForEvents(
