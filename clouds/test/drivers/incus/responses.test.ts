@@ -282,7 +282,13 @@ describe('a server operation', () => {
     })
     const settings = decodeConfigText('endpoint = https://it', 'it', INCUS_FIELDS)
     const cloud = createIncusCloud(client, settings, NO_IMAGE_SERVERS)
-    const machine = { tags: TAGS, flavor: 'small', image: 'debian', userData: new Secret('') }
+    const machine = {
+      tags: TAGS,
+      flavor: 'small',
+      image: 'debian',
+      userData: new Secret(''),
+      reserve: async () => undefined,
+    }
     const earlier = when === 'before' ? cloud.list(signal) : undefined
     const launch = cloud.create({ ...machine, isPublic: false, isSpot: false, reservation: undefined }, signal)
     const listed = earlier ?? cloud.list(signal)
