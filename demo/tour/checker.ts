@@ -17,7 +17,7 @@ export interface Checker {
 export type Tour = RunningDemo & Checker
 
 /** Creates a checker that prints to `write`. */
-export function createChecker({ cli, write, signal }: RunningDemo): Checker {
+export function createChecker({ cli, slurm, write, signal }: RunningDemo): Checker {
   let failures = 0
   const check = (claim: string, passed: boolean) => {
     if (!passed) failures++
@@ -29,8 +29,9 @@ export function createChecker({ cli, write, signal }: RunningDemo): Checker {
       const startedAt = systemClock.monotonic()
       const passed = await pollUntil(isTrue, signal)
       check(`${claim} (${Math.round((systemClock.monotonic() - startedAt) / 1000)} s)`, passed)
-      if (!passed)
-        throw new DemoError('tour-failed', 'The tour cannot continue', { hint: 'To keep its logs, add --data DIR.' })
+      if (passed) return
+      if (slurm.site !== undefined) await cli.show('squeue; sinfo --Node --format="%.18N %.16o %.10T %E"')
+      throw new DemoError('tour-failed', 'The tour cannot continue', { hint: 'To keep its logs, add --data DIR.' })
     },
     async perform(command, folder) {
       write(`$ ${command}`)
