@@ -28,8 +28,14 @@ run_slurm() {
 }
 
 mkdir -p bin
-# The agent must never restart the services of the host.
-printf '#!/bin/sh\nexit 1\n' >bin/systemctl
+# The agent restarts slurmd when the head has lost its node. It must never restart the services of the host.
+cat >bin/systemctl <<'END'
+#!/bin/sh
+case $* in
+  *'try-restart slurmd') kill "$(cat "${0%/*}/../slurmd.pid")" ;;
+  *) exit 1 ;;
+esac
+END
 chmod +x bin/systemctl
 if [ -n "$DEMO_SLURM" ]; then
   echo "batch_commands = $PWD/bin" >agent.conf

@@ -41,5 +41,9 @@ else
   if scontrol update "NodeName=$name" State=DOWN 'Reason=replaced by Muster' >/dev/null 2>&1; then
     scontrol delete "NodeName=$name" || true
   fi
-  daemon slurmd -D -Z -d "$PACKAGES/usr/sbin/slurmstepd" --conf "$WORKER_SIZE Feature=$4"
+  ln -sf "$own/slurmd.pid" slurmd.pid
+  # slurmd exits with 0 when the machine's systemctl stops it for a restart, which its jobs survive.
+  while :; do
+    daemon slurmd -D -Z -d "$PACKAGES/usr/sbin/slurmstepd" --conf "$WORKER_SIZE Feature=$4"
+  done
 fi

@@ -117,6 +117,19 @@ describe('a newcomer', {
     await demo.printed(/(coordinator is back)/)
   })
 
+  test('a worker registers again after the head has deleted its node', async () => {
+    // The job keeps the autoscaler from deleting the worker, and can run on no other.
+    await run(`sbatch --output=/dev/null --constraint=meadow --wrap 'sleep 600'`)
+    const findNode = async () => /worker-meadow-\d+/.exec(await run('squeue --states=RUNNING --format=%N'))?.[0]
+    const node = await until('the job', findNode, LONG)
+    const readAddress = () => run(`sinfo --noheader --Node --nodes=${node} --format=%o`)
+    const address = await readAddress()
+    await run(`scontrol update NodeName=${node} State=DOWN Reason=test && scontrol delete NodeName=${node}`)
+    await until('the requeued job', findNode, LONG)
+    expect(await readAddress()).toBe(address)
+    await run('scancel --me')
+  })
+
   test('--cluster localhost submits from a login node', async () => {
     const home = join(work, 'login')
     mkdirSync(join(home, 'project'), { recursive: true })
