@@ -15,7 +15,7 @@ export interface ProviderPerson {
 
 /** Options for `startIdentityProvider`. */
 export interface IdentityProviderOptions {
-  /** Returns the allowed redirect URLs. Called once, on the first request. */
+  /** Returns the allowed redirect URLs. Called once, when the provider is loaded. */
   readonly returnUrls: () => readonly string[]
   /** Returns the current users, which may change at runtime. */
   readonly people: () => readonly ProviderPerson[]
@@ -33,6 +33,8 @@ export interface IdentityProvider {
   readonly port: number
   readonly clientId: string
   readonly clientSecret: string
+  /** Loads the provider's library now. That takes about a CPU second, which otherwise delays the first request. */
+  load(): Promise<unknown>
   /** Restarts the provider on the same port. */
   start(): Promise<void>
   stop(): Promise<void>
@@ -40,19 +42,19 @@ export interface IdentityProvider {
 
 const CLIENT_ID = 'muster'
 
-/**
- * Starts an in-process provider for tests and `npm start`. It listens immediately and loads its library on the first
- * request.
- */
+/** Starts an in-process provider for tests and `npm start`. It listens immediately, and loads its library later. */
 export async function startIdentityProvider(options: IdentityProviderOptions): Promise<IdentityProvider> {
   const server = createServer()
   const port = await listen(server, options.port ?? 0).catch(() => listen(server, 0))
   const issuer = `http://localhost:${port}`
   const clientSecret = randomBytes(24).toString('base64url')
   let callback: Promise<RequestListener> | undefined
-  server.on('request', async (request, response) => {
+  const load = () => {
     callback ??= createCallback(issuer, clientSecret, options)
-    const handler = await callback
+    return callback
+  }
+  server.on('request', async (request, response) => {
+    const handler = await load()
     handler(request, response)
   })
   return {
@@ -60,6 +62,7 @@ export async function startIdentityProvider(options: IdentityProviderOptions): P
     port,
     clientId: CLIENT_ID,
     clientSecret,
+    load,
     async start() {
       await listen(server, port)
     },

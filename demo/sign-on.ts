@@ -48,6 +48,8 @@ export async function startDemoProvider(folder: string, password: string): Promi
     configFile,
     serve(url) {
       coordinatorUrl = url
+      // On a busy computer, loading on the first sign-in could exceed the coordinator's timeout.
+      void provider.load()
     },
     stop: provider.stop,
   }
