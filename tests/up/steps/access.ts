@@ -1,3 +1,5 @@
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { EXEMPT_FROM_SSH_LOCKOUTS } from '@muster/contexts/cluster/ssh-lockouts.ts'
 import { expect } from 'vitest'
 import { CONTROL_GATEWAY } from '../../clouds/lxd/networks.ts'
 import type { Steps } from '../../scenario/step-runner.ts'
@@ -25,6 +27,17 @@ export const STEPS: Steps<ClusterRig> = {
     async run(rig) {
       await runOn(rig, 'gateway', "firewall-status; iptables -S FORWARD | grep -x -e '-P FORWARD DROP'")
       expect(listOpenPorts(rig)).toEqual([NEAR_PORT])
+    },
+  },
+
+  lockouts: {
+    title: 'the exemption from ssh lockouts can run several times at once, as in a first boot',
+    after: ['up'],
+    async run(rig) {
+      const exempt = `sh -ec ${quoteShell(EXEMPT_FROM_SSH_LOCKOUTS)} sh 0.0.0.0/0`
+      // Runs that start together stay in step, and so never see each other's intermediate states.
+      const staggered = `seq 0 0.2 1 | xargs -P6 -IDELAY sh -c ${quoteShell(`sleep DELAY; ${exempt}`)}`
+      await runOn(rig, 'gateway', `${staggered}; firewall-status`)
     },
   },
 

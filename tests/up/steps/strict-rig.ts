@@ -16,7 +16,7 @@ const FIREWALLS = {
     installed: ['ufw', 'fail2ban', 'python3-systemd'],
     atFirstBoot: 'ufw limit 22/tcp; ufw --force enable',
     commands: {
-      'firewall-status': 'ufw status | grep LIMIT && fail2ban-client status sshd',
+      'firewall-status': 'ufw status | grep LIMIT && fail2ban-client get sshd ignoreip | grep -F 0.0.0.0',
       'firewall-trust': 'ufw allow from $1',
     },
   },
