@@ -26,7 +26,7 @@ const CONTEXT = `[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=${'01
 const HOST_KEY = hostKeySecret(new Secret('A'.repeat(43)), 'head')
 const LIST_FILES = `cd /home && find . -mindepth 1 ! -type d -printf '%p %U:%G %m %s %l\\n' -o -printf '%p %U:%G %m\\n' | sort; sha256sum ada/data`
 
-describe('backups of a volume', { tags: ['trees', 'conda'] }, () => {
+describe('backups of a volume', { tags: ['nspawn-machines', 'conda'] }, () => {
   let [first, second] = [] as unknown as [StockMachine, StockMachine]
   let [folder, files] = ['', '']
   let deps: SshDeps

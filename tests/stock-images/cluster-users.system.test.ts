@@ -29,7 +29,7 @@ const MACHINES = {
 } as const
 type Service = keyof typeof MACHINES
 
-describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['trees'] }, () => {
+describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['nspawn-machines'] }, () => {
   let [first, head, worker] = [] as unknown as [StockMachine, StockMachine, StockMachine]
   let [folder, key, seed] = ['', '', new Secret('A'.repeat(43))]
   let roster: Roster

@@ -6,7 +6,7 @@ import { until } from '../until.ts'
 import { startStockMachine } from './stock-machine.ts'
 
 test('stock machines that are joined by hand install WireGuard, and their owner sees their path', {
-  tags: ['trees'],
+  tags: ['nspawn-machines'],
   timeout: 1_200_000,
 }, async () => {
   await using head = await startStockMachine({ packages: ['wireguard-tools', 'wireguard-go'] })

@@ -20,7 +20,7 @@ const UNITS = {
   'good-second-try': 'ExecStart=/bin/sh -c "mkdir /run/tried && exit 1; sleep infinity"\nRestart=on-failure',
 }
 
-describe('"applied" means that it works, on a stock Debian', { tags: ['trees'] }, () => {
+describe('"applied" means that it works, on a stock Debian', { tags: ['nspawn-machines'] }, () => {
   let stock: StockMachine
   beforeAll(async () => {
     stock = await startStockMachine({ packages: ['nginx-light', 'jq'] })

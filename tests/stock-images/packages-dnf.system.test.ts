@@ -38,7 +38,7 @@ const BECOME_EL = `apt-get update && apt-get install --yes --no-install-recommen
   rm /etc/os-release && printf 'ID=almalinux\\nVERSION_ID=9.6\\n' > /etc/os-release
   mkdir -p /etc/dnf/vars /etc/yum.repos.d && echo 9 > /etc/dnf/vars/releasever`
 
-describe('dnf', { tags: ['nspawn-machines', 'createrepo_c'], timeout: 600_000 }, () => {
+describe('dnf', { tags: ['nspawn-machines', 'rpmbuild', 'createrepo_c'], timeout: 600_000 }, () => {
   let stock: StockMachine
   let vendor: TestRepository
   let other: TestRepository

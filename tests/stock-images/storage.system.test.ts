@@ -13,7 +13,7 @@ const APPLIED = { outcome: 'applied', reasons: [] }
 const USER_DATA =
   '#cloud-config\nlocale: C.UTF-8\nssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl owner]\n'
 
-describe('volumes and the home on a stock Debian', { tags: ['trees'] }, () => {
+describe('volumes and the home on a stock Debian', { tags: ['nspawn-machines'] }, () => {
   let [stock, folder, loop] = [undefined as unknown as StockMachine, '', '']
   const stack = new AsyncDisposableStack()
   beforeAll(async () => {
