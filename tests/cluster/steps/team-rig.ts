@@ -31,8 +31,8 @@ export type Machine = Awaited<ReturnType<typeof listMachines>>[number]
 
 /** The price of a machine in each cloud, in EUR per hour. */
 export const PRICES = [0.12, 0.3] as const
-/** Far more than an idle host needs, so that a slow one does not fail. */
-export const LONG = { timeoutMs: 6 * 60_000, everyMs: 1000 }
+/** A wait that takes a minute on an idle host has taken more than six in the suite, beside three other tests. */
+export const LONG = { timeoutMs: 12 * 60_000, everyMs: 1000 }
 
 export const TEAM_RIG: RigDefinition<TeamRig> = {
   needs: ['lxd-clouds', 'conda-channel', 'chromium'],
