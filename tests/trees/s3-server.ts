@@ -5,6 +5,19 @@ import { installFromConda } from './conda.ts'
 /** The port of the server. */
 export const S3_PORT = 8333
 
+/**
+ * Runs its other arguments with a private /tmp, which keeps only the folder in the first. SeaweedFS names its sockets
+ * there by port, so two servers break each other even in separate networks.
+ *
+ * @see https://github.com/seaweedfs/seaweedfs/pull/8858
+ */
+const WITH_PRIVATE_TMP = `cd "$1"
+mount -t tmpfs none /tmp
+mkdir -p "$1"
+mount --no-canonicalize --bind . "$1"
+shift
+exec "$@"`
+
 /** Installs SeaweedFS into a folder. */
 export function installS3Server(folder: string): void {
   installFromConda({ folder: '/conda', packages: ['seaweedfs'], links: {} }, folder, () => undefined)
@@ -19,8 +32,9 @@ export function prepareS3Server(
   writeFileSync(join(folder, 's3.json'), JSON.stringify({ identities: [identity] }))
   mkdirSync(join(folder, 's3'))
   return (address) => [
-    join(folder, 'conda/bin/weed'),
+    'unshare',
     [
+      ...['--mount', 'sh', '-ec', WITH_PRIVATE_TMP, 'sh', folder, join(folder, 'conda/bin/weed')],
       ...['-logtostderr', 'server', `-dir=${folder}/s3`, `-ip=${address}`, '-master.volumeSizeLimitMB=64'],
       ...['-volume.max=20', '-volume.minFreeSpace=0', '-s3', `-s3.port=${S3_PORT}`, `-s3.config=${folder}/s3.json`],
     ],
