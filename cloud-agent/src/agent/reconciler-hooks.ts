@@ -4,15 +4,12 @@ import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployment
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import { eventOfChange } from '../events/instance-events.ts'
-import { type InstanceRecord, machineNameOf, type Phase } from '../lifecycle/instance-record.ts'
+import { type InstanceRecord, machineNameOf, mayExist } from '../lifecycle/instance-record.ts'
 import { buildLaunchSpec } from '../provisioning/launch-spec.ts'
 import type { ReconcilerHooks } from '../reconciler/reconciler.ts'
 import { trackEvictions } from '../scaling/evicted-workers.ts'
 import { launchVolumes, machineStorage } from '../volumes/machine-volumes.ts'
 import type { AgentComponents, AgentDeps } from './agent-components.ts'
-
-/** Phases that a record enters when its machine has just consumed or freed quota. */
-const QUOTA_CHANGING_PHASES: ReadonlySet<Phase> = new Set(['booting', 'gone'])
 
 /**
  * Connects the reconciler's callbacks to the other components.
@@ -101,8 +98,9 @@ export function createReconcilerHooks(
       scaling.fizzles.observe(change, services, clock.now())
       scaling.deletedMachineAddresses.observe(change, services, deployment?.network)
       if (after.phase === 'gone') removeFromMesh(after)
-      if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
-        getComponents().catalogPoller.refresh()
+      if (after.phase === 'booting' && before?.phase !== 'booting') getComponents().catalogPoller.refresh()
+      if (after.phase === 'gone' && before !== undefined && mayExist(before))
+        getComponents().catalogPoller.refreshAfterDeletion()
       changeNotifier.notify()
     },
     onOrphans(cluster, instances) {

@@ -8,7 +8,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { type Clock, intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
@@ -35,8 +35,14 @@ export interface CatalogPoller {
   /** The flavor sizes. Until the first successful poll, these are the ones stored by the previous run. */
   flavors(): readonly MachineSize[]
   problem(): CatalogProblem | undefined
-  /** Triggers an early poll, for example after a launch or deletion has changed the quota. */
+  /** Triggers an early poll, for example after a launch has changed the quota. */
   refresh(): void
+  /**
+   * Like `refresh`, but once the last deletion in progress has ended, the poll follows within seconds. Until then, the
+   * cloud looks fuller than it is, so plans are refused and workers go to another cloud. The freed quota cannot simply
+   * be added, because a poll during the deletion may have included it already.
+   */
+  refreshAfterDeletion(): void
 }
 
 /** Hourly prices by flavor name or ID, for clouds that do not publish prices. */
@@ -72,6 +78,8 @@ export interface CatalogPollerDeps {
 const POLL_INTERVAL_MS = 60_000
 /** Minimum interval between polls, even if `refresh` is called more often. */
 const MIN_INTERVAL_MS = 30_000
+/** Replaces `MIN_INTERVAL_MS` when deletions have freed quota. */
+const MIN_INTERVAL_AFTER_DELETION_MS = 3000
 const READ_TIMEOUT_MS = 120_000
 const FLAVORS = defineEntry('flavors', Type.Unsafe<readonly MachineSize[]>(Type.Array(Type.Object({}))))
 
@@ -79,6 +87,8 @@ const FLAVORS = defineEntry('flavors', Type.Unsafe<readonly MachineSize[]>(Type.
 export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
   const { cloud, journal, clock, log } = deps
   const refreshRequested = createNotifier()
+  const quotaFreed = createNotifier()
+  let isQuotaFreed = false
   let flavors = FLAVORS.get(journal) ?? []
   let last: { readonly catalog: CloudCatalog; readonly requestedAt: number } | undefined
   let problem: CatalogProblem | undefined
@@ -126,6 +136,14 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
     deps.onChange()
   }
 
+  const pause = async (signal: AbortSignal) => {
+    await clock.sleep(problem === undefined ? MIN_INTERVAL_AFTER_DELETION_MS : MIN_INTERVAL_MS, signal)
+    if (problem !== undefined || isQuotaFreed) return
+    const rest = intervalSignal(clock, MIN_INTERVAL_MS - MIN_INTERVAL_AFTER_DELETION_MS, signal)
+    await quotaFreed.next(rest.signal).catch(() => undefined)
+    rest.cancel()
+  }
+
   return {
     current() {
       if (last === undefined) return undefined
@@ -142,13 +160,21 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
     flavors: () => flavors,
     problem: () => problem,
     refresh: () => refreshRequested.notify(),
+    refreshAfterDeletion() {
+      refreshRequested.notify()
+      const hasQuota = Object.values(last?.catalog.quota ?? {}).some((amount) => amount !== undefined)
+      if (!hasQuota || [...deps.records()].some(({ phase }) => phase === 'deleting')) return
+      isQuotaFreed = true
+      quotaFreed.notify()
+    },
     service: {
       name: 'catalog',
       async run({ signal, ready }) {
         ready()
         const runOnce = async () => {
+          isQuotaFreed = false
           await poll(signal)
-          await clock.sleep(MIN_INTERVAL_MS, signal)
+          await pause(signal)
           if (problem !== undefined) refreshRequested.notify()
         }
         await runOnNotify(runOnce, { notifier: refreshRequested, intervalMs: POLL_INTERVAL_MS, clock, signal })

@@ -1,4 +1,5 @@
 import { workerLimit } from '@muster/clusters/definition/surge.ts'
+import type { StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect } from 'vitest'
 import { routerOf } from '../../clouds/lxd/private-networks.ts'
@@ -37,6 +38,14 @@ export const STEPS: Steps<TeamRig> = {
       expect((await listMachines(rig)).map(({ name }) => name)).toEqual(['head-0'])
       const events = await rig.world.musterJson('cluster', 'events', 'batch')
       expect(events.match(/worker-\S+(?= +was created)/g), events).toEqual(['worker-cloud-a-0'])
+      // The next step depends on it: while the worker still counts, its place would go to the second cloud.
+      const isFreed = async () => {
+        const { catalog } = JSON.parse(
+          await rig.world.musterJson('cloud', 'show', 'cloud-a', '--json'),
+        ) as StoredCatalog
+        return catalog.quota.instances === QUOTA_IN_A - 1 || undefined
+      }
+      await until("the worker's quota to be free", isFreed, LONG)
     },
   },
 
