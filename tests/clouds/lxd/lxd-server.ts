@@ -22,6 +22,8 @@ const FOLDER = /^muster-lxd-(\d+)-/
 const READY_SECONDS = 60
 const DISK = '/var/tmp'
 const TMPFS_MAGIC = 0x01021994
+/** From LXD's "Server settings for a production setup". */
+const KEY_QUOTA = { maxkeys: 2000, maxbytes: 2_000_000 }
 
 /**
  * Joins a control group in each tree, below which LXD makes those of its containers, and becomes the first process of a
@@ -99,6 +101,7 @@ export interface LxdServer {
  */
 export async function startLxdServer(network: string, product: Product): Promise<LxdServer> {
   const tree = product === 'incus' ? await debianTree(INCUS) : undefined
+  raiseKeyQuota()
   for (const parent of [tmpdir(), DISK]) removeOldFolders(parent)
   const folder = mkdtempSync(join(tmpdir(), `muster-lxd-${process.pid}-`))
   for (const part of ['lxd', 'lxc']) mkdirSync(join(folder, part))
@@ -161,6 +164,17 @@ export async function startLxdServer(network: string, product: Product): Promise
       await keepVolumesOnDisk()
     },
     stop,
+  }
+}
+
+/**
+ * All containers have the same root on the host, and so share one user's quota of kernel keys. The default of 200 is used
+ * up by about nine of them, and then HTCondor exits at its start. The setting has no namespace, and lasts until a reboot.
+ */
+function raiseKeyQuota(): void {
+  for (const [name, least] of Object.entries(KEY_QUOTA)) {
+    const path = `/proc/sys/kernel/keys/${name}`
+    if (existsSync(path) && Number(readFileSync(path, 'utf8')) < least) writeFileSync(path, `${least}`)
   }
 }
 
