@@ -1,4 +1,5 @@
 import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { runInInstance } from '../clouds/lxd/run-in-instance.ts'
 import { startProgram } from '../program.ts'
 import type { Bed } from './bed.ts'
 import type { ClusterWorld } from './cluster-world.ts'
@@ -20,14 +21,12 @@ export async function machinesOf(
 }
 
 /** Runs a shell command as root in a machine. @returns what it printed @throws when it fails */
-export async function runIn(
+export function runIn(
   bed: Bed,
   { cloud, instance = '' }: Pick<ClusterMachine, 'cloud' | 'instance'>,
   command: string,
 ): Promise<string> {
-  const { code, stdout, stderr } = await lxc(bed, ['exec', instance, '--project', cloud, '--', 'sh', '-c', command])
-  if (code !== 0) throw new Error(`${command}\nended with ${code} in ${instance}:\n${stdout}${stderr}`)
-  return stdout
+  return runInInstance({ folder: bed.folder, project: cloud, instance }, ['sh', '-c', command])
 }
 
 /** Lists the instances of all projects. */

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { CLOUDS } from '../clouds/lxd/networks.ts'
+import { runInInstance } from '../clouds/lxd/run-in-instance.ts'
 import { MIRROR_ADDRESS } from '../image/recipe.ts'
 import { runTool } from '../image/run-tool.ts'
 import { startProgram } from '../program.ts'
@@ -49,7 +50,7 @@ export function useLhcSite(cluster: string) {
     return Promise.all(
       names.map(async (name) => {
         const run = async (script: string) =>
-          (await site.lxc(['exec', '--project', cloud, name, '--', 'sh', '-c', script])).trim()
+          (await runInInstance({ folder: site.folder, project: cloud, instance: name }, ['sh', '-c', script])).trim()
         return { hostname: await run('hostname').catch(() => name), run }
       }),
     )

@@ -1,3 +1,4 @@
+import { runInInstance } from '../clouds/lxd/run-in-instance.ts'
 import type { Site } from './site.ts'
 
 /** An instance, as LXD reports it. */
@@ -32,19 +33,28 @@ export async function listInstances({ site }: OnSite): Promise<readonly Instance
 
 /** Finds `gateway`, or a running machine by its host name, without asking Muster. */
 export async function findInstance(rig: OnSite, machine: string): Promise<Instance> {
-  for (const one of await listInstances(rig))
-    if ((one.isGateway ? 'gateway' : await hostNameOf(rig, one)) === machine) return one
-  throw new Error(`the cloud has no ${machine}`)
+  const others: string[] = []
+  for (const one of await listInstances(rig)) {
+    const name = one.isGateway ? 'gateway' : await hostNameOf(rig, one)
+    if (name === machine) return one
+    others.push(name)
+  }
+  throw new Error(`the cloud has no ${machine}, but only: ${others.join('; ')}`)
 }
 
-/** Returns the host name of an instance, or says that it is off. */
-export async function hostNameOf(rig: OnSite, { name }: Instance): Promise<string> {
-  return (await inCloud(rig, 'exec', name, '--', 'uname', '-n').catch(() => `${name}, which is off`)).trim()
+/** Returns the host name of an instance, or says why it cannot be read. */
+export function hostNameOf(rig: OnSite, { name }: Instance): Promise<string> {
+  return inInstance(rig, name, 'uname -n').catch((error: unknown) => `${name}, which does not answer (${error})`)
+}
+
+/** Runs a script as root in an instance of the first cloud. */
+export async function inInstance({ site }: OnSite, instance: string, script: string): Promise<string> {
+  return (await runInInstance({ folder: site.folder, project: 'cloud-a', instance }, ['sh', '-ec', script])).trim()
 }
 
 /** Runs a script as root on `gateway` or another machine, through the cloud. */
 export async function runOn(rig: OnSite, machine: string, script: string): Promise<string> {
-  return (await inCloud(rig, 'exec', (await findInstance(rig, machine)).name, '--', 'sh', '-ec', script)).trim()
+  return await inInstance(rig, (await findInstance(rig, machine)).name, script)
 }
 
 /** The rig's disks may be on a tmpfs, where a second version's executables would count against the gateway's memory. */

@@ -15,6 +15,7 @@ import { until } from '../../until.ts'
 import { type ImageServer, startImageServer } from '../lxd/image-server.ts'
 import { type LxdCloud, type LxdClouds, startLxdClouds } from '../lxd/lxd-clouds.ts'
 import type { Product } from '../lxd/lxd-server.ts'
+import { runInInstance } from '../lxd/run-in-instance.ts'
 import { chosenImage } from './chosen-image.ts'
 import { describeCloud, withSetting } from './conformance.ts'
 import { newOrder } from './instance-steps.ts'
@@ -72,6 +73,8 @@ function defineTests(product: Product): void {
     image = await bed.addImage(archive, 'debian-12')
   }, IMAGE_LIMIT_MS)
   afterAll(() => bed?.remove())
+  const runIn = ({ name: project }: LxdCloud, instance: string, ...command: readonly string[]) =>
+    runInInstance({ folder: bed.folder, project, instance }, command)
 
   describeCloud(product, async () => {
     const [cloud] = bed.clouds
@@ -91,7 +94,7 @@ function defineTests(product: Product): void {
       isDropping = false
       throw new CloudError('ambiguous', 'The response was lost')
     }
-    const shell = (id: string, script: string) => inProject('exec', id, '--', 'sh', '-ec', script)
+    const shell = (id: string, script: string) => runIn(cloud, id, 'sh', '-ec', script)
     return {
       cloud: openCloud(cloud, { spoil }),
       volumes: {
@@ -131,7 +134,7 @@ function defineTests(product: Product): void {
       },
       flavor: 'tiny',
       image,
-      userDataOf: (id) => bed.lxc(['exec', id, '--project', cloud.name, '--', ...read]),
+      userDataOf: (id) => runIn(cloud, id, ...read),
       async leftovers() {
         const listed = await bed.lxc(['list', '--all-projects', '--format', 'csv', '--columns', 'n'])
         return listed.split('\n').filter((name) => name !== '')
@@ -185,7 +188,7 @@ function defineTests(product: Product): void {
     await inProject('exec', first.id, '--', 'install', '-d', '-o', '4321', `${path}/alice`)
     await first.end()
     await steps.attach(volume.id, second.id)
-    expect(await inProject('exec', second.id, '--', 'stat', '-c', '%u', `${path}/alice`)).toBe('4321\n')
+    expect(await runIn(cloud, second.id, 'stat', '-c', '%u', `${path}/alice`)).toBe('4321\n')
     await second.end()
     await steps.delete(volume.id)
   })

@@ -1,6 +1,6 @@
 import { expect, vi } from 'vitest'
 import type { Steps } from '../../scenario/step-runner.ts'
-import { allowForUpgrade, findInstance, inCloud, listInstances } from '../instances.ts'
+import { allowForUpgrade, findInstance, inInstance, listInstances } from '../instances.ts'
 import { type ClusterRig, ssh, waitFor } from './cluster-rig.ts'
 
 const SLOWLY = { timeout: 5 * 60_000, interval: 2000 }
@@ -11,10 +11,6 @@ async function listNames(rig: ClusterRig): Promise<readonly string[]> {
 
 async function findServers(rig: ClusterRig) {
   return { gateway: (await findInstance(rig, 'gateway')).name, head: (await findInstance(rig, 'head-0')).name }
-}
-
-async function inInstance(rig: ClusterRig, name: string, command: string): Promise<string> {
-  return (await inCloud(rig, 'exec', name, '--', 'sh', '-ec', command)).trim()
 }
 
 /** Lists the ID, state and start time of each job. A job that was requeued has another start time. */
