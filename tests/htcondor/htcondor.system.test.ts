@@ -30,6 +30,11 @@ import { type CondorMachine, type CondorMachineParts, QUEUE_FOLDER, startCondorM
 
 const SECRET = '0f'.repeat(32)
 const EVERY = { everyMs: 500 }
+/**
+ * Keeps negotiation cycles 5 s apart, as they are in a cluster. A cycle that comes before a worker's update matches its
+ * slot again, and the scheduler of parallel jobs then loses both claims.
+ */
+const NEGOTIATION = 'NEGOTIATOR_MIN_INTERVAL = 5\n'
 /** In the order in which they are started in each cloud. */
 const HOSTS = {
   boss: '10.77.1.10',
@@ -63,7 +68,7 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     const host = lab.addHost(cloud, name)
     expect(host.address).toBe(HOSTS[name])
     const hosts = ['127.0.0.1 localhost', ...Object.entries(HOSTS).map(([one, address]) => `${address} ${one}`), '']
-    const parts = { context, values: valuesIn(cloud, secret), hosts: hosts.join('\n') }
+    const parts = { context, values: valuesIn(cloud, secret), hosts: hosts.join('\n'), settings: NEGOTIATION }
     const machine = startCondorMachine(host, { tree: tree.root, folder }, parts)
     machines.push(machine)
     return machine
