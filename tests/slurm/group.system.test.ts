@@ -35,7 +35,9 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
 
   const { signal } = new AbortController()
   const run = (argv: readonly string[]) => head.must(argv.map(quoteShell).join(' '))
-  const queue = createSlurmQueue({ clock: systemClock, log: silentLog, run, connect: async () => undefined })
+  const createQueue = () =>
+    createSlurmQueue({ clock: systemClock, log: silentLog, run, connect: async () => undefined })
+  const queue = createQueue()
   const read = () => queue.read({ source: 'slurm' }, signal)
 
   beforeAll(async () => {
@@ -71,6 +73,8 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     await head.must(`apt-get install --yes --no-install-recommends slurmd; systemctl stop slurmd
       mkdir -p /var/lib/slurm/slurmd; echo CgroupPlugin=${release === 'trixie' ? 'disabled' : 'cgroup/v1'} >/etc/slurm/cgroup.conf
       echo ProctrackType=proctrack/linuxproc >>/etc/slurm/muster/detected.conf
+      printf '%s\\n' '#!/bin/sh' 'while [ -e /run/hold-epilog ]; do sleep 1; done' >/etc/slurm/epilog
+      chmod +x /etc/slurm/epilog; echo Epilog=/etc/slurm/epilog >>/etc/slurm/muster/detected.conf
       systemd-run slurmd -D -Z --conf 'CPUs=1 RealMemory=1000'`)
     await untilTrue(head, 'sinfo | grep " idle "')
     await read()
@@ -96,5 +100,20 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     const [files, each = 0, all = 0] = sizes.split(/\s+/).map(Number)
     expect(files).toBeLessThan(each / 4)
     expect(each).toBeLessThan(all)
+  })
+
+  test("needs no second worker while a limited user's last job is in its epilog", async () => {
+    await head.must('scancel --user=ada')
+    await untilTrue(head, 'sinfo | grep " idle "')
+    await head.must('touch /run/hold-epilog; sacctmgr --immediate modify user ada set MaxJobs=1')
+    await untilTrue(head, 'scontrol show assoc_mgr flags=assoc | grep MaxJobs=1')
+    await as('ada', 'sbatch --array=1-4 --wrap true')
+    await untilTrue(head, 'squeue --noheader --states=COMPLETING | grep .')
+    // Slurm has released the limit, but not the job slot.
+    await untilTrue(head, 'squeue --noheader --states=PENDING --format=%r | grep -v Limit')
+
+    const report = await createQueue().read({ source: 'slurm' }, signal)
+    await head.must('rm /run/hold-epilog')
+    expect(report).toMatchObject({ waiting: [], machines: [{ slots: 1, usedSlots: 1 }], totals: { pending: 3 } })
   })
 })

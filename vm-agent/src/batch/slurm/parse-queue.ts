@@ -21,6 +21,14 @@ export interface SlurmSnapshot {
   readonly unexplained: Unexplained
 }
 
+const DEFAULT_CONTEXT: QueueContext = {
+  policy: DEFAULT_POLICY,
+  shapes: [],
+  unserved: new Set(),
+  demands: new Map(),
+  stuck: new Set(),
+}
+
 /**
  * Parses the output of `SLURM_JOBS` and `SLURM_NODES`, run in that order. It reports what it does not recognize.
  * @param before - `unexplained` from the previous poll
@@ -29,8 +37,10 @@ export function decodeSlurmQueue(
   jobText: string,
   nodeText: string,
   before: Unexplained = new Map(),
-  { policy = DEFAULT_POLICY, shapes = [], unserved = new Set(), demands = new Map() }: Partial<QueueContext> = {},
+  known: Partial<QueueContext> = {},
 ): SlurmSnapshot {
+  const context = { ...DEFAULT_CONTEXT, ...known }
+  const { policy } = context
   const malformed: string[] = []
   const parseLines = <T>(text: string, parse: (line: string) => T | undefined) =>
     // Slurm's tools print warnings about their configuration first.
@@ -50,7 +60,7 @@ export function decodeSlurmQueue(
   const retained = retainedOf(jobs, nodes, new Set([...policy.reservedNodes, ...kept]))
   const notices = noticesOf(jobs, malformed)
   const report = {
-    ...decodePendingJobs(jobs, { policy, shapes, unserved, demands }),
+    ...decodePendingJobs(jobs, context),
     machines: [...machines.values()],
     totals: totalsOf(jobs),
     ...(retained.length > 0 && {

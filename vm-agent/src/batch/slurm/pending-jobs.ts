@@ -28,6 +28,8 @@ export interface QueueContext {
   readonly unserved: ReadonlySet<string>
   /** See `parseSweepDemands`. */
   readonly demands: ReadonlyMap<number, number>
+  /** See `createStuckJobFinder`. */
+  readonly stuck: ReadonlySet<string>
 }
 
 /** Backfill considers only the first 500 jobs. In a longer queue, a job may stall just because of its position. */
@@ -168,7 +170,7 @@ function createRequestDecoder(started: readonly SlurmJob[], { policy, shapes }: 
 }
 
 /** @returns a function that counts how many of a job's tasks its limits allow, after those of the earlier calls */
-function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserved, demands }: QueueContext) {
+function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserved, demands, stuck }: QueueContext) {
   const tracker = createLimitTracker(policy.limits)
   const mostSlots = Math.max(0, ...shapes.map(({ service }) => service.slots)) || Number.POSITIVE_INFINITY
   const submitterOf = ({ user, association, qos, partitions }: SlurmJob): Submitter => ({
@@ -185,7 +187,8 @@ function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserve
     mem: totalMebibytesOf(job),
     node: job.sharing === 'NO' ? nodes : Math.min(nodes, Number(job.cpus) / mostSlots),
   })
-  const running = started.filter(({ phase }) => phase === 'running')
+  // Slurm releases a job's share of a limit before its job slots. The next job takes those, and needs no new worker.
+  const running = started.filter(({ phase, id }) => phase === 'running' || (phase === 'ending' && !stuck.has(id)))
   for (const job of running) tracker.add(submitterOf(job), sizeOf(job, Number(job.nodes)), 1)
   const runningTasks = Map.groupBy(running, mainIdOf)
   return (job: SlurmJob, { machines = 1 }: WaitingJobs, { digest }: Origin): number => {

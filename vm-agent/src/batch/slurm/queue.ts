@@ -19,6 +19,7 @@ import { decodeSlurmQueue } from './parse-queue.ts'
 import { parseSweepDemands, SLURM_SWEEPS } from './parse-sweeps.ts'
 import { createCloudNodeReconciler, createPlaceholderReconciler } from './placeholders.ts'
 import { createPolicyReader } from './policy.ts'
+import { createStuckJobFinder } from './stuck-jobs.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 import { readSlurmUsage } from './usage.ts'
 
@@ -44,6 +45,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const reconcilePlaceholders = createPlaceholderReconciler(deps)
   const reconcileCloudNodes = createCloudNodeReconciler(deps)
   const readPolicy = createPolicyReader(deps)
+  const findStuckJobs = createStuckJobFinder(deps.clock)
   let workers: KnownWorkers = { machines: [], shapes: [] }
   let unexplained: Unexplained = new Map()
   return {
@@ -55,7 +57,8 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       const demands = parseSweepDemands(sweeps, deps.clock.now())
       const nodes = await run(SLURM_NODES, signal)
       const policy = await readPolicy(/^PENDING/m.test(jobs), signal)
-      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained, { policy, shapes: workers.shapes, unserved, demands })
+      const context = { policy, shapes: workers.shapes, unserved, demands, stuck: findStuckJobs(jobs) }
+      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained, context)
       unexplained = snapshot.unexplained
       if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
       const history = await run(SLURM_ENDED, signal, listOptions)

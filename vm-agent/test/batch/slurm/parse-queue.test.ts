@@ -159,6 +159,18 @@ test.each([
   expect(read([{ id: '2_[1-40]', ...size }, running(size)], limitsOf(limits)).waiting).toMatchObject([{ jobs }])
 })
 
+test.each([
+  ['its user', '2_[2-9]', 'MaxJobs=1(0)'],
+  ['its array', '2_[2-9%1]', ''],
+])('a completing job counts against the limit of %s, unless it is stuck', (_, id, user) => {
+  const jobs = jobLine({ id, reason: 'Resources' }) + jobLine(running({ id: '2_1', state: 'COMPLETING' }))
+  const policy = policyOf(limitsOf({ user }))
+  const waitingWith = (...stuck: readonly string[]) =>
+    decodeSlurmQueue(jobs, node('w1', 0, 'comp'), undefined, { policy, stuck: new Set(stuck) }).report.waiting
+  expect(waitingWith()).toEqual([])
+  expect(waitingWith('2_1')).toMatchObject([{ jobs: 1 }])
+})
+
 test("a job that gets no worker does not use up its user's limit", () => {
   const [jobs, limits] = [[{ constraint: 'gone' }, { id: 2 }], limitsOf({ user: 'MaxJobs=1(0)' })]
   const digests = read(jobs, limits).waiting.flatMap(({ origin }) => origin?.digest ?? [])
