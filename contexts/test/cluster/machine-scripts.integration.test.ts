@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { planSetup } from '../../src/cluster/plan-setup.ts'
 import type { DistributionId } from '../../src/distributions/distribution.ts'
-import { detectIsolation } from '../../src/plugins/slurm/isolation.ts'
+import { detectIsolation, NAMESPACES_SCRIPT, PREPARE_NAMESPACES } from '../../src/plugins/slurm/isolation.ts'
 import { factsOf } from '../example-facts.ts'
 import { contentOf } from '../plugins/plan-text.ts'
 
@@ -63,7 +63,12 @@ describe('the GPU driver', () => {
 
 describe("Slurm's isolation", () => {
   const EXAMPLE = 'ConstrainCores=no\nConstrainRAMSpace=no\n'
-  const WORKER = { 'etc/slurm/cgroup.conf': EXAMPLE, 'bin/slurmd': 'echo slurm 25.11.2', 'bin/unshare': 'true' }
+  const WORKER = {
+    'etc/slurm/cgroup.conf': EXAMPLE,
+    'bin/slurmd': 'echo slurm 25.11.2',
+    'bin/unshare': 'true',
+    'bin/systemd-detect-virt': 'false',
+  }
 
   test.each([
     ["a package's unchanged", false, '[ $1 = -qf ] || echo "S.5....T.  c /etc/slurm/slurm.conf"'],
@@ -76,5 +81,43 @@ describe("Slurm's isolation", () => {
 
   test('uses the name that the plugin for a private /tmp has since 25.11', () => {
     expect(runOn(WORKER, detectIsolation('tmp')).stdout).toContain('NamespaceType=namespace/tmpfs')
+  })
+
+  const container = (script: string) => ({ ...WORKER, 'bin/systemd-detect-virt': 'true', [NAMESPACES_SCRIPT]: script })
+
+  test('in a container, prepares the namespaces before each job', () => {
+    const { root } = runOn(container('true'), detectIsolation('tmp'))
+    expect(readFileSync(join(root, 'etc/slurm/job_container.conf'), 'utf8')).toContain(
+      ` InitScript=${root}${NAMESPACES_SCRIPT}\n`,
+    )
+  })
+
+  test('in a container that cannot bind a namespace, jobs share /tmp', () => {
+    expect(runOn(container('false'), detectIsolation('tmp'))).toMatchObject({
+      status: 0,
+      stdout: expect.not.stringContaining('tmpfs'),
+    })
+  })
+
+  // On Linux 6.18, at least one of two CPUs has newer namespace IDs than the other.
+  test("a job's namespace can be bound on any CPU, wherever the container was created", {
+    tags: ['root', 'namespaces'],
+  }, () => {
+    const script = `cpus=$(sed -n 's/^Cpus_allowed_list://p' /proc/self/status | grep -oE '[0-9]+' | head -n 2)
+      allowed=$(echo $cpus | tr ' ' ,)
+      for first in $cpus; do
+        taskset -c $first unshare --mount taskset -c $allowed sh -e container $cpus
+      done`
+    const inContainer = `mount -t tmpfs tmpfs /run
+      sh prepare
+      sh prepare
+      touch /run/job
+      for cpu; do taskset -c $cpu unshare --mount=/run/job true; umount /run/job; done
+      ! grep -w nsfs /proc/self/mounts | grep muster-slurm`
+    expect(runOn({ prepare: PREPARE_NAMESPACES, container: inContainer }, script)).toMatchObject({
+      status: 0,
+      stdout: '',
+      stderr: '',
+    })
   })
 })

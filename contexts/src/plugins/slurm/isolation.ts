@@ -1,8 +1,11 @@
-import { DETECTED_CONFIG, NO_LIMITS_COMMENT, releaseOf } from './layout.ts'
+import { DETECTED_CONFIG, NO_LIMITS_COMMENT, releaseOf, SCRIPT_FOLDER } from './layout.ts'
 
 /** Has one file per running job, named `UID.JOB`. */
 export const JOBS_FOLDER = '/run/muster-slurm-jobs'
 const GENERATED = '# Generated whenever slurmd starts. Remove this line to keep your own version.'
+
+/** Where a worker has `PREPARE_NAMESPACES`. */
+export const NAMESPACES_SCRIPT = `${SCRIPT_FOLDER}/prepare-namespaces`
 
 /**
  * Returns shell commands that find out how this machine can isolate jobs. They print lines for `slurm.conf`, and write
@@ -47,14 +50,54 @@ else
 fi
 
 mkdir -p -m 755 ${tmpFolder}
+# Incus moves a container to other CPUs at any time, so the script also runs before each job.
+if systemd-detect-virt --container --quiet; then init_script=${NAMESPACES_SCRIPT}; else init_script=; fi
 # Before 23.02, a job with a private /tmp cannot use an automounter, which CernVM-FS needs.
 if { [ "$release" -ge 2302 ] || ! command -v automount >/dev/null; } &&
-  unshare --mount sh -c 'mount --bind ${tmpFolder} /tmp && mount -t tmpfs tmpfs /dev/shm' 2>/dev/null; then
+  unshare --mount sh -c 'mount --bind ${tmpFolder} /tmp && mount -t tmpfs tmpfs /dev/shm' 2>/dev/null &&
+  { [ -z "$init_script" ] || "$init_script"; }; then
   if [ "$release" -ge 2511 ]; then echo NamespaceType=namespace/tmpfs; else echo JobContainerType=job_container/tmpfs; fi
   if [ "$release" -ge 2302 ]; then options='Shared=true Dirs=/tmp,/var/tmp,/dev/shm'; else options=; fi
-  generate job_container.conf AutoBasePath=true "BasePath=${tmpFolder} $options"
+  generate job_container.conf AutoBasePath=true "BasePath=${tmpFolder} $options\${init_script:+ InitScript=$init_script}"
 fi`
 }
+
+/**
+ * Makes sure that Slurm can bind-mount a job's mount namespace, on whichever CPU it creates it, and fails otherwise.
+ *
+ * Linux allows that only if the namespace has a higher ID than the caller's. Since 6.18, each CPU takes IDs from its own
+ * batch of 4096, so in a container a CPU with an older batch fails every job (see canonical/snapd#17376). The script uses
+ * up such a batch, which takes about a second. IDs only grow, so a CPU that has passed once is not checked again.
+ */
+export const PREPARE_NAMESPACES = `folder=/run/muster-slurm-namespaces
+# A namespace cannot be bound below a shared mount.
+mountpoint -q $folder || { mkdir -p $folder && mount -t tmpfs --make-private -o mode=700 tmpfs $folder; } || exit
+
+prepare_cpu() {
+  probe=$(mktemp $folder/probe.XXXXXX) || return
+  # All types of namespace share the IDs, so each round uses 512.
+  use_ids=$(printf 'unshare --uts --cgroup %.0s' $(seq 256))
+  for round in $(seq 10); do
+    if taskset -c "$1" unshare --mount="$probe" true 2>/dev/null; then
+      umount "$probe" && mv "$probe" "$folder/cpu-$1"
+      return
+    fi
+    taskset -c "$1" $use_ids true || break
+  done
+  rm -f "$probe"
+  echo "A job on CPU $1 cannot have a private /tmp, because its mount namespace cannot be bound." >&2
+  return 1
+}
+
+pids=
+for range in $(sed -n 's/^Cpus_allowed_list://p' /proc/self/status | tr , ' '); do
+  for cpu in $(seq "\${range%-*}" "\${range#*-}"); do
+    [ ! -e "$folder/cpu-$cpu" ] || continue
+    prepare_cpu "$cpu" &
+    pids="$pids $!"
+  done
+done
+for pid in $pids; do wait "$pid" || exit; done`
 
 /**
  * Gives Ubuntu the default of the other distributions. An AppArmor profile would be no narrower, because it would have to

@@ -7,7 +7,15 @@ import { afterSetup, planRequeue, type RequeueCommands } from '../batch-worker.t
 import { accountingLines } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
 import { planGpus } from './gpus.ts'
-import { ALLOW_USER_NAMESPACES, CLEAN_UP, detectIsolation, JOBS_FOLDER, RECORD_JOB } from './isolation.ts'
+import {
+  ALLOW_USER_NAMESPACES,
+  CLEAN_UP,
+  detectIsolation,
+  JOBS_FOLDER,
+  NAMESPACES_SCRIPT,
+  PREPARE_NAMESPACES,
+  RECORD_JOB,
+} from './isolation.ts'
 import {
   DETECTED_CONFIG,
   DRAIN_REASON,
@@ -69,6 +77,7 @@ export function planWorker(
       `# The head is at ${head}.`,
       ...slurmConfig({ name: 'head', address, roleLines, ownLines: otherLines }),
     ]),
+    scriptFile(NAMESPACES_SCRIPT, PREPARE_NAMESPACES),
     scriptFile(
       PREPARE_SCRIPT,
       prepareScript(otherLines),
