@@ -92,9 +92,15 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
   async function expectUpdateOnDashboard(): Promise<void> {
     await page.goto('/')
     const machines = page.getByRole('table', { name: 'Machines' })
-    const update = await machines.getByRole('link', { name: /^Update .* to version 2$/ }).boundingBox()
-    const present = await machines.getByRole('link', { name: 'lab, version 1' }).boundingBox()
-    expect(update?.y).toBeGreaterThanOrEqual((present?.y ?? Number.NaN) + (present?.height ?? 0))
+    const update = await machines.getByRole('link', { name: /^Update .* to version 2$/ }).elementHandle()
+    // Both links are measured at once, because the reminder about a recovery key loads later and moves the page.
+    const gap = await machines
+      .getByRole('link', { name: 'lab, version 1' })
+      .evaluate(
+        (present, below) => (below?.getBoundingClientRect().top ?? Number.NaN) - present.getBoundingClientRect().bottom,
+        update,
+      )
+    expect(gap).toBeGreaterThanOrEqual(0)
     await page.goto('/contexts')
     const context = page.getByRole('table', { name: 'Contexts' }).getByRole('row', { name: /^lab/ })
     expect(await context.getByRole('cell').nth(2).textContent()).toBe('1 machine')
