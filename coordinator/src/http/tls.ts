@@ -6,11 +6,11 @@ import { createSecureContext, createServer } from 'node:tls'
 import { createPrivateFile, openPrivateFolder, readPrivateFile } from '@muster/mesh/storage/private-file.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { certificatePin, createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
+import { certificatePin, createSelfSignedCertificate, splitCertificates } from '@muster/runtime/http/certificate.ts'
 import { DEFAULT_LIMITS } from '../limits.ts'
 import { boundConnections } from './throttling/connections.ts'
 
-const MAX_FILE_BYTES = 16 * 1024
+const MAX_FILE_BYTES = 96 * 1024
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
 /** The coordinator's self-signed certificate. */
@@ -18,6 +18,8 @@ export interface TlsIdentity {
   /** The private key and the certificate. */
   readonly pem: Secret
   readonly pin: string
+  /** The pin of its first key, by which the owner's computers know this coordinator. That key has signed its successors. */
+  readonly firstPin: string
 }
 
 /**
@@ -34,7 +36,11 @@ export async function openTlsIdentity(path: string): Promise<TlsIdentity> {
   const pem = Buffer.from((await readPrivateFile(path, MAX_FILE_BYTES)) ?? []).toString()
   try {
     createSecureContext({ key: pem, cert: pem })
-    return { pem: new Secret(pem), pin: certificatePin(pem) }
+    return {
+      pem: new Secret(pem),
+      pin: certificatePin(pem),
+      firstPin: certificatePin(splitCertificates(pem).at(-1) ?? pem),
+    }
   } catch (cause) {
     throw new StorageError('damaged', `${path} does not contain a key and its certificate`, {
       cause,

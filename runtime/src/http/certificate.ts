@@ -38,23 +38,54 @@ const OID = {
  * @see https://www.rfc-editor.org/rfc/rfc5280#section-4.1
  */
 export function createSelfSignedCertificate(commonName: string): KeyAndCertificate {
+  return createCertificate(commonName)
+}
+
+/**
+ * Replaces a key. The former one signs the new certificate, so a client that has pinned it can follow.
+ *
+ * @param pem - the key and its chain of certificates, newest first
+ * @returns the same for the new key
+ */
+export function replaceCertificate(pem: Secret): Secret {
+  const chain = splitCertificates(pem.reveal())
+  const name = new X509Certificate(pem.reveal()).subject.replace(/^CN=/, '')
+  // TLS libraries link a chain by its names, so each needs its own.
+  const { key, cert } = createCertificate(name.replace(/( \d+)?$/, ` ${chain.length + 1}`), { name, key: pem })
+  return new Secret([key.reveal(), cert, ...chain].join(''))
+}
+
+/** The certificates in a PEM text, in their order. */
+export function splitCertificates(pem: string): readonly string[] {
+  return pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n/g) ?? []
+}
+
+/** Whether a chain in DER, newest first, starts with the pinned key or with a successor that it has signed. */
+export function leadsToPin(chain: readonly Uint8Array[], pin: string): boolean {
+  const end = chain.findIndex((certificate) => certificatePin(certificate) === pin)
+  const links = chain.slice(0, end + 1).map((certificate) => new X509Certificate(certificate))
+  return end >= 0 && links.slice(1).every((signer, index) => links[index]?.verify(signer.publicKey))
+}
+
+function createCertificate(commonName: string, issuer?: { readonly name: string; readonly key: Secret }) {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const spki = publicKey.export({ type: 'spki', format: 'der' })
   const algorithm = sequence(oid('ecdsaWithSha256'))
-  const name = sequence(der(TAG.set, sequence(oid('commonName'), der(TAG.utf8String, Buffer.from(commonName)))))
+  const nameOf = (text: string) =>
+    sequence(der(TAG.set, sequence(oid('commonName'), der(TAG.utf8String, Buffer.from(text)))))
   const usage = sequence(oid('extendedKeyUsage'), der(TAG.octetString, sequence(oid('serverAuth'), oid('clientAuth'))))
   const body = sequence(
     der(TAG.version, der(TAG.integer, Buffer.of(2))),
     // The leading 1 keeps the serial number positive and minimally encoded.
     der(TAG.integer, Buffer.of(1), createHash('sha256').update(spki).digest().subarray(0, 15)),
     algorithm,
-    name,
+    nameOf(issuer?.name ?? commonName),
     sequence(der(TAG.utcTime, Buffer.from('700101000000Z')), der(TAG.generalizedTime, Buffer.from('99991231235959Z'))),
-    name,
+    nameOf(commonName),
     spki,
     der(TAG.extensions, sequence(usage)),
   )
-  const signature = der(TAG.bitString, Buffer.of(0), sign('sha256', body, privateKey))
+  const signature = der(TAG.bitString, Buffer.of(0), sign('sha256', body, issuer?.key.reveal() ?? privateKey))
   return {
     cert: new X509Certificate(sequence(body, algorithm, signature)).toString(),
     key: new Secret(privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()),

@@ -64,11 +64,16 @@ interface BufferedFetchOptions extends Pick<HttpRequest, 'method' | 'signal'> {
   readonly body?: { toString(): string } | null | undefined
 }
 
+/** Accepts the pinned key and its successors. After it has seen a successor, it no longer accepts the keys before that. */
 async function verifierFor(pin: string): Promise<TransportOptions['verifyCertificate']> {
-  const { certificatePin } = await import('./certificate.ts')
-  return (certificate) => {
+  const { certificatePin, leadsToPin } = await import('./certificate.ts')
+  let newest = pin
+  return (certificate, issuers) => {
     try {
-      if (certificatePin(certificate) === pin) return
+      if (leadsToPin([certificate, ...issuers], newest)) {
+        newest = certificatePin(certificate)
+        return
+      }
     } catch {
       // A key that cannot be decoded is not the pinned one.
     }

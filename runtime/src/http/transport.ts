@@ -18,8 +18,8 @@ export interface TransportOptions {
   /** `{}` makes every connection direct. @default the environment of this process */
   readonly proxies?: ProxyEnvironment | undefined
   readonly tls?: Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'> | undefined
-  /** Checks the server's certificate (DER) in place of an authority. If it throws, nothing is sent. */
-  readonly verifyCertificate?: ((certificate: Uint8Array) => void) | undefined
+  /** Checks the server's certificate and the rest of its chain (DER) in place of an authority. If it throws, nothing is sent. */
+  readonly verifyCertificate?: ((certificate: Uint8Array, issuers: readonly Uint8Array[]) => void) | undefined
   /** Must return all addresses. A proxy is then given one of those, instead of the name. */
   readonly lookup?: LookupFunction | undefined
   /** Either replaces TCP and any proxy. */
@@ -187,6 +187,14 @@ async function establish(dial: Dial, isTls: boolean, args: DialArgs): Promise<Du
   }
 }
 
+function chainOf(socket: TLSSocket): readonly [Uint8Array, readonly Uint8Array[]] {
+  const own = socket.getPeerCertificate(true)
+  // A self-signed certificate is its own issuer.
+  const chain = new Set([own])
+  for (const { issuerCertificate } of chain) if (issuerCertificate !== undefined) chain.add(issuerCertificate)
+  return [own.raw, [...chain].slice(1).map(({ raw }) => raw)]
+}
+
 async function exchange(
   pending: ClientRequest,
   { body, signal, onSend }: HttpRequest,
@@ -204,7 +212,7 @@ async function exchange(
   pending.once('socket', (socket) => {
     const send = () => {
       try {
-        verifyCertificate?.((socket as TLSSocket).getPeerCertificate().raw)
+        verifyCertificate?.(...chainOf(socket as TLSSocket))
       } catch (error) {
         pending.destroy(error as Error)
         return
