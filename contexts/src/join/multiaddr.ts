@@ -66,3 +66,13 @@ function readDirect(text: string): PeerAddress | undefined {
 function isIpv6(text: string): boolean {
   return /^[0-9A-Fa-f:.]{2,45}$/.test(text) && text.includes(':') && URL.canParse(`http://[${text}]/`)
 }
+
+/** Converts multiaddrs to HTTP origins. It leaves out relayed addresses, and loopback ones if there are others. */
+export function originsOf(addresses: readonly string[]): readonly string[] {
+  const origins = addresses.flatMap((address) => {
+    const [, protocol, host, port] = /^\/(ip[46]|dns[46]?)\/([\w.:-]+)\/tcp\/(\d+)$/.exec(address) ?? []
+    return host === undefined ? [] : [`http://${protocol === 'ip6' ? `[${host}]` : host}:${port}`]
+  })
+  const remote = origins.filter((origin) => !/^http:\/\/(127\.[\d.]+|\[::1\]):/.test(origin))
+  return remote.length > 0 ? remote : origins
+}

@@ -1,3 +1,5 @@
+import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { findSuccessor } from '@muster/protocol/orders/succession.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { ServiceScope } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
@@ -16,6 +18,7 @@ import {
 } from '../trust/definition.ts'
 import type { Joined } from '../trust/join-messages.ts'
 import type { PeerId } from '../trust/membership.ts'
+import { peerIdOf, publicKeyOf } from '../trust/peer-id.ts'
 import type { Credentials, IssuerAddress, Joining } from './joining.ts'
 import {
   type JoiningEffect,
@@ -37,6 +40,8 @@ import { mergeRevocations, type Restored, restoreCredentials } from './restore-c
 
 /** Maximum sleep before the wall clock is checked again, because it may jump. */
 const MAX_SLEEP_MS = 60_000
+/** Interval at which a machine that has lost its agent checks whether that has a new key. */
+const SUCCESSOR_POLL_MS = 5000
 
 const NOTHING_RESTORED: Restored = { outcome: 'none', cause: 'no-certificate', definition: undefined }
 
@@ -50,6 +55,12 @@ export interface JoiningDeps extends CertificateRequestDeps {
   readonly issuer: IssuerAddress
   /** The machine's token, used or not. */
   readonly token?: Secret
+  /**
+   * Fetches the unverified list of `withSuccession` from an agent's addresses. It is empty if there is no response.
+   * Without this, the machine does not follow an agent whose key is replaced.
+   */
+  readonly readSuccessions?: ((addresses: readonly string[], signal: AbortSignal) => Promise<string>) | undefined
+  readonly isConnected?: (peer: PeerId) => boolean
 }
 
 /** Mutable state of joining. */
@@ -117,6 +128,7 @@ async function runJoining(
   { signal, ready }: ServiceScope,
 ): Promise<void> {
   const { clock, random, log } = deps
+  const maxSleepMs = deps.readSuccessions === undefined ? MAX_SLEEP_MS : SUCCESSOR_POLL_MS
   ready()
   const take = (event: JoiningEvent) => {
     const before = phaseOf(progress.state)
@@ -136,8 +148,8 @@ async function runJoining(
         continue
       }
       const waitMs = joiningDueAt(progress.state) - clock.now()
-      if (waitMs > 0) await clock.sleep(Math.min(waitMs, MAX_SLEEP_MS), signal)
-      take({ type: 'time' })
+      if (waitMs > 0) await clock.sleep(Math.min(waitMs, maxSleepMs), signal)
+      take((await renewAtSuccessor(deps, token, progress, signal)) ?? { type: 'time' })
     }
   } catch (error) {
     if (!signal.aborted) throw error
@@ -160,7 +172,8 @@ async function request(
     const current = progress.definition
     // Whoever can give the machine a new `[muster]` section can also give it a new owner.
     if (current === undefined || isNewSection) return verifyDefinition(text, deps.trust)
-    return verifySuccessor(current, text, isOwnAgent(issuer.peer, { issuer: deps.issuer.peer, key: deps.key }, current))
+    const admittedBy = progress.credentials?.membership.issuer ?? deps.issuer.peer
+    return verifySuccessor(current, text, deps.key === undefined && isOwnAgent(issuer.peer, admittedBy, current))
   }
   const result = await requestCertificate(issuer, right, { ...deps, verifyDefinition: verify }, signal)
   progress.tries = result.type === 'failed' ? progress.tries + 1 : 0
@@ -168,17 +181,48 @@ async function request(
 }
 
 /**
- * Whether a peer is the cloud agent that created this machine. That agent is root on it anyway, so it may replace the
+ * Renews the certificate at an agent whose key has been replaced. That agent's connections are refused until then, so
+ * the machine cannot learn of it through the mesh.
+ *
+ * @returns undefined unless the certificate was renewed
+ */
+async function renewAtSuccessor(
+  deps: JoiningDeps,
+  token: Secret | undefined,
+  progress: JoiningProgress,
+  signal: AbortSignal,
+): Promise<JoiningEvent | undefined> {
+  const { credentials, definition } = progress
+  if (progress.state.phase !== 'certified' || credentials === undefined || definition === undefined) return undefined
+  const [former, listed] = issuersFor(deps.issuer, credentials, definition)
+  if (deps.readSuccessions === undefined || deps.key !== undefined || former === undefined) return undefined
+  // Once the owner has dropped the former key, only her definition counts: a thief may have that key.
+  const isVouched = namedMembership(definition, former.peer)?.role === 'cloud-agent'
+  if (isVouched && deps.isConnected?.(former.peer) === true) return undefined
+  const successor = isVouched ? successorIn(await deps.readSuccessions(former.addresses, signal), former) : listed
+  if (successor === undefined) return undefined
+  const result = await requestCertificate(
+    successor,
+    { kind: 'renew', certificate: credentials.certificate },
+    { ...deps, verifyDefinition: (text) => verifySuccessor(progress.definition ?? definition, text, isVouched) },
+    signal,
+  )
+  if (result.type !== 'joined') return undefined
+  const event = await saveCredentials(deps, token, progress, result.joined)
+  return event.type === 'admitted' ? event : undefined
+}
+
+function successorIn(successions: string, { peer, addresses }: IssuerAddress): IssuerAddress | undefined {
+  const key = findSuccessor(successions, encodeBase64url(publicKeyOf(peer)))
+  return key === undefined ? undefined : { peer: peerIdOf(decodeBase64url(key)), addresses }
+}
+
+/**
+ * Whether a peer is the cloud agent that has admitted this machine. That agent is root on it anyway, so it may replace the
  * owner's keys. This is the way back for a machine that has missed too many versions of the keyring.
  */
-export function isOwnAgent(
-  peer: PeerId,
-  configured: { readonly issuer: PeerId; readonly key?: Secret | undefined },
-  current: SignedDefinition,
-): boolean {
-  return (
-    configured.key === undefined && peer === configured.issuer && namedMembership(current, peer)?.role === 'cloud-agent'
-  )
+export function isOwnAgent(peer: PeerId, admittedBy: PeerId | undefined, current: SignedDefinition): boolean {
+  return peer === admittedBy && namedMembership(current, peer)?.role === 'cloud-agent'
 }
 
 function credentialFor(

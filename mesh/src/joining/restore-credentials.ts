@@ -35,7 +35,8 @@ export async function restoreCredentials(kept: StoredDocuments, context: Restore
       return { outcome: 'none', cause: 'no-certificate', definition }
     }
     const revocations = await mergeRevocations(NO_REVOCATIONS, kept.revocations, definition)
-    const membership = await verifyForRenewal(certificate, { definition, revocations, now })
+    // If its agent's key has been replaced, the certificate admits the machine nowhere, but can still be renewed.
+    const membership = await verifyForRenewal(certificate, { definition, revocations, now, isIssuerIgnored: true })
     if (membership.peer !== self) return { outcome: 'none', cause: 'certificate-other-peer', definition }
     return { outcome: 'restored', credentials: { membership, certificate, definition, revocations } }
   } catch (error) {

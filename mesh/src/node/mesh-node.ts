@@ -4,6 +4,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { ProbeSpec } from '../directory/probes.ts'
+import type { JoiningDeps } from '../joining/create-joining.ts'
 import type { RememberedPeer } from '../membership/dialing/dialing-state.ts'
 import type { Mesh } from '../mesh.ts'
 import type { DeparturePayload, PresencePayload } from '../records/payloads.ts'
@@ -29,6 +30,7 @@ export type NodeAdmission =
       readonly key?: Secret | undefined
       /** The cloud's identifier of this machine. */
       readonly instance?: string
+      readonly readSuccessions?: JoiningDeps['readSuccessions']
     }
   /**
    * The definition names this node's key: a coordinator or a cloud agent. `definition` is the newest one that the
@@ -37,7 +39,7 @@ export type NodeAdmission =
   | { readonly kind: 'named'; readonly definition: string }
 
 /** Options of an issuer; its journal is in `storage`. */
-export type NodeIssuer = Pick<IssuerDeps, 'approve'>
+export type NodeIssuer = Pick<IssuerDeps, 'approve' | 'isRecorded'>
 
 /** Dependencies of a node. */
 export interface MeshNodeDeps {

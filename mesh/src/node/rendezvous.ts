@@ -26,7 +26,8 @@ export function rendezvousOf(node: NodeState, definition: SignedDefinition): Dia
   const own = ownMembership(node)
   const isNear = (cloud: string) => own?.role !== 'worker' || own.slot.cloud === cloud
   const agents = definition.clouds.filter((cloud) => isNear(cloud.name)).flatMap((cloud) => cloud.agents)
-  const issuer = admission.kind === 'join' ? [{ peer: admission.issuer, addresses: admission.addresses }] : []
+  const issuer =
+    admission.kind === 'join' ? [{ peer: own?.issuer ?? admission.issuer, addresses: admission.addresses }] : []
   const merged = new Map<PeerId, Set<string>>([[definition.coordinator, new Set()]])
   // Their addresses come from their records.
   const owners = demandOwnersOf(node, definition).map((peer) => ({ peer, addresses: [] }))

@@ -7,6 +7,7 @@ import { MeshError } from '../mesh-error.ts'
 import type { ClusterLink, MemberTransportEvent } from '../transport/network-host.ts'
 import { verifySignature } from '../trust/identity.ts'
 import { createIssuer, type Issuer } from '../trust/issuer.ts'
+import type { PeerId } from '../trust/membership.ts'
 import { dispatch } from './dispatch.ts'
 import { rosterOf } from './documents.ts'
 import { type NodeState, timesOf } from './node-state.ts'
@@ -117,10 +118,11 @@ export async function openIssuer(node: NodeState, link: ClusterLink): Promise<Is
 function joiningDeps(node: NodeState, { link }: NodeServices) {
   const { clock, random, log, identity, trust, storage, admission } = node.deps
   if (admission.kind !== 'join') throw new TypeError('this node does not join through an issuer')
-  const { issuer: peer, addresses, token, key, instance } = admission
+  const { issuer: peer, addresses, token, key, instance, readSuccessions } = admission
   const issuer = { peer, addresses }
   const shared = { clock, random, log, identity, trust, storage, streams: link.streams, issuer, token, key }
-  return instance === undefined ? shared : { ...shared, instance }
+  const isConnected = (other: PeerId) => node.connections.has(other)
+  return { ...shared, isConnected, readSuccessions, ...(instance === undefined ? {} : { instance }) }
 }
 
 async function startIfDue(node: NodeState): Promise<void> {

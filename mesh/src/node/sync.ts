@@ -135,9 +135,8 @@ async function applyAnnouncement(node: NodeState, announcement: Announcement, pe
 }
 
 async function applyDocument(node: NodeState, { kind, token }: SyncDocument, peer: PeerId): Promise<void> {
-  const { admission } = node.deps
   try {
-    const isVouched = admission.kind === 'join' && isOwnAgent(peer, admission, rosterOf(node).definition())
+    const isVouched = isOwnAgent(peer, node.joining?.credentials()?.membership.issuer, rosterOf(node).definition())
     await (kind === 'definition' ? acceptDefinition(node, token, isVouched) : acceptRevocations(node, token))
   } catch (error) {
     if (!(error instanceof StorageError)) return countRefusal(node.monitor, error, peer)

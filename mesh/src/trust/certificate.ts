@@ -42,6 +42,8 @@ export interface CertificateContext {
   readonly now: number
   /** Also accepts certificates that expired up to this many milliseconds ago; for renewal only. @default 0 */
   readonly expiredForMs?: number
+  /** Also accepts an issuer that the definition does not name, such as an agent's former key; for renewal only. */
+  readonly isIssuerIgnored?: boolean
 }
 
 /** Signs a certificate. Times are truncated to whole seconds. @param ttlMs - at most 24 h, which is the default */
@@ -69,7 +71,7 @@ export function issueCertificate(
 export async function verifyCertificate(token: string, context: CertificateContext): Promise<Membership> {
   // The certificate itself names its issuer, so it is parsed before its signature can be verified.
   const member = membershipOf(readClaims(KIND, token))
-  await verifySignature(KIND, token, checkIssuer(member, context.definition))
+  await verifySignature(KIND, token, checkIssuer(member, context))
   verifyAdmission(member)
   checkMembership(member, context)
   return member
@@ -82,7 +84,7 @@ export async function verifyCertificate(token: string, context: CertificateConte
  * @throws {MeshError} bad-certificate, wrong-role - as `verifyCertificate`
  */
 export function checkMembership(member: Membership, context: CertificateContext): void {
-  checkIssuer(member, context.definition)
+  checkIssuer(member, context)
   const role = roleOf(context.definition, member.slot.service)
   if (role !== member.role) {
     throw refusal('wrong-role', `The certificate gives ${member.slot.service} the role ${member.role}`, {
@@ -96,11 +98,11 @@ export function checkMembership(member: Membership, context: CertificateContext)
   checkAdmission(member, context.definition)
 }
 
-function checkIssuer(member: Membership, definition: SignedDefinition): PeerId {
+function checkIssuer(member: Membership, { definition, isIssuerIgnored }: CertificateContext): PeerId {
   if (member.cluster !== definition.cluster) {
     throw refusal('certificate-other-cluster', 'The certificate belongs to another cluster')
   }
-  if (!mayAdmit(definition, member.issuer, member.slot.cloud)) {
+  if (isIssuerIgnored !== true && !mayAdmit(definition, member.issuer, member.slot.cloud)) {
     throw refusal('issuer-unknown', `The issuer of the certificate may not admit members in ${member.slot.cloud}`)
   }
   return member.issuer

@@ -61,6 +61,11 @@ export interface IssuerDeps {
    * @returns the reason for a refusal, or undefined to admit
    */
   readonly approve?: (applicant: Applicant) => Promise<RefusalCause | undefined>
+  /**
+   * Whether this issuer's own records have this peer in the slot. After its key was replaced, that takes the place of the
+   * certificate, which anybody with the former key could have signed.
+   */
+  readonly isRecorded?: (applicant: Pick<Applicant, 'peer' | 'slot'>) => boolean
 }
 
 /** Admits members: a cloud agent in its cloud, the coordinator for machines that the owner has authorized. */
@@ -185,9 +190,12 @@ async function checkCertificate(join: JoinRequest, deps: IssuerDeps): Promise<Me
     definition: deps.definition(),
     revocations: deps.revocations(),
     now: deps.clock.now(),
+    isIssuerIgnored: true,
   })
   if (member.peer !== join.peer) throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
-  return member
+  if (mayAdmit(deps.definition(), member.issuer, member.slot.cloud)) return member
+  if (deps.isRecorded?.(member) === true) return { ...member, issuer: deps.identity.peer }
+  throw refusal('issuer-unknown', `The issuer of the certificate may not admit members in ${member.slot.cloud}`)
 }
 
 /**

@@ -6,7 +6,7 @@ import { createSimulatedHosts, type SimulatedHost, type SimulatedHosts } from '.
 import type { DefinitionContent } from '../../simulator/owner.ts'
 import type { ProbeSpec } from '../../src/directory/probes.ts'
 import { createMeshNode } from '../../src/node/create-mesh-node.ts'
-import type { MeshNode, MeshNodeDeps } from '../../src/node/mesh-node.ts'
+import type { MeshNode, MeshNodeDeps, NodeIssuer } from '../../src/node/mesh-node.ts'
 import type { MeshStorage } from '../../src/storage/mesh-storage.ts'
 import type { SignedDefinition } from '../../src/trust/definition.ts'
 import type { Identity } from '../../src/trust/identity.ts'
@@ -34,6 +34,17 @@ export interface MachineOptions {
   readonly key?: Secret
   /** IP address for users. */
   readonly address?: string
+  /** Its multiaddrs. @default one of its own */
+  readonly listensAt?: readonly string[]
+  readonly readSuccessions?: () => Promise<string>
+}
+
+/** Options of a node that the definition names. */
+export interface NamedOptions extends MachineOptions {
+  readonly isIssuer?: boolean
+  readonly issuer?: NodeIssuer
+  /** A signed definition. @default the first one */
+  readonly definition?: string
 }
 
 /**
@@ -52,7 +63,7 @@ export interface NodeWorld {
   agent: Machine
   /** Creates a machine with the numbered key. It presents a token for the slot, unless it is given another. */
   machine(number: number, slot: Slot, options?: MachineOptions): Promise<Machine>
-  named(identity: Identity, options?: MachineOptions & { readonly isIssuer?: boolean }): Promise<Machine>
+  named(identity: Identity, options?: NamedOptions): Promise<Machine>
   token(slot: Slot): Promise<Secret>
 }
 
@@ -109,7 +120,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
     options: MachineOptions,
     more = {},
   ) => {
-    const host = hosts.start(identity.peer)
+    const host = hosts.start(identity.peer, options.listensAt)
     const storage = options.storage ?? createMemoryStorage()
     seed += 1
     const node = createMeshNode({
@@ -142,8 +153,10 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
     const machine: Machine = { node, host, identity, storage, address: options.address, stop }
     return machine
   }
-  const named: NodeWorld['named'] = (identity, { isIssuer = false, ...options } = {}) =>
-    start(identity, { kind: 'named', definition: definition.token }, options, isIssuer ? { issuer: {} } : {})
+  const named: NodeWorld['named'] = (
+    identity,
+    { isIssuer = false, issuer = isIssuer ? {} : undefined, ...options } = {},
+  ) => start(identity, { kind: 'named', definition: options.definition ?? definition.token }, options, { issuer })
   const token = async (slot: Slot) => {
     const issuer = world.agent.node.issuer()
     if (issuer === undefined) throw new Error('the agent has not begun')
@@ -169,7 +182,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
       const address = `10.0.0.${number}`
       return start(
         identityOf(number),
-        { kind: 'join', issuer, addresses, token: shown, key: options.key },
+        { kind: 'join', issuer, addresses, token: shown, key: options.key, readSuccessions: options.readSuccessions },
         { address, ...options },
       )
     },

@@ -9,9 +9,14 @@ export const TRUST: DefinitionTrust = { cluster: CLUSTER, owner: OWNER_PIN }
 
 /** The same identity for the same number. */
 export function identityOf(number: number): Identity {
+  return createIdentity(seedOf(number))
+}
+
+/** The secret key of that identity. */
+export function seedOf(number: number): Uint8Array {
   const seed = new Uint8Array(32)
   new DataView(seed.buffer).setUint32(0, number)
-  return createIdentity(seed)
+  return seed
 }
 
 export const coordinator: Identity = identityOf(1)

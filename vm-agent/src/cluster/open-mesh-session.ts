@@ -1,18 +1,23 @@
 import { join } from 'node:path'
 import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
+import { originsOf } from '@muster/contexts/join/multiaddr.ts'
 import type { Mesh, MeshTunnels, NetworkHost, NetworkHostOptions } from '@muster/mesh/mesh.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { wireguardSecretOf } from '@muster/mesh/trust/wireguard-key.ts'
+import { MAX_SUCCESSIONS_BYTES, SUCCESSIONS_PATH } from '@muster/protocol/orders/succession.ts'
+import { createTransport, readBody } from '@muster/runtime/http/transport.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
+import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { AGENT_VERSION } from '../machine/agent-version.ts'
 import type { MeshSession } from './mesh-session.ts'
 import { performProbe } from './perform-probe.ts'
 import { firstUserAddress } from './user-address.ts'
+
+const SUCCESSIONS_TIMEOUT_MS = 5000
 
 /** Starts a network host. */
 export type CreateHost = (parts: {
@@ -47,12 +52,16 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
   const folder = join(deps.stateDir, 'mesh', settings.cluster)
   const storage = await openMeshStorage(folder, { clock, random, log })
   const seed = await storage.seed()
-  const { relays, ...options } = hostOptionsOf(settings, deps.address)
   let mesh: Mesh | undefined
   // Other clouds must reach a hub, even if its cloud agent is behind NAT too.
   const isFixed = () => mesh?.definition()?.network !== undefined && (mesh.membership()?.role ?? 'worker') !== 'worker'
-  const allRelays = () => (isFixed() ? [...relays, ...issuerRelaysOf(settings)] : relays)
-  const host = await deps.createHost({ seed, options: { ...options, relays: allRelays }, clock, random, log })
+  const relays = () => {
+    // The agent's key may have been replaced since the machine was launched.
+    const current = { ...settings, issuer: mesh?.membership()?.issuer ?? settings.issuer }
+    return [...hostOptionsOf(current, deps.address).relays, ...(isFixed() ? issuerRelaysOf(settings) : [])]
+  }
+  const options = { ...hostOptionsOf(settings, deps.address), relays }
+  const host = await deps.createHost({ seed, options, clock, random, log })
   const announcedAddress = settings.announce.map((one) => /^\/ip4\/([^/]+)\/tcp\/\d+$/.exec(one)?.[1]).find(Boolean)
   const userAddress = () => settings.address ?? deps.address ?? firstUserAddress()
   try {
@@ -70,9 +79,10 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
         addresses: settings.addresses,
         token: settings.token,
         key: settings.key,
+        readSuccessions: (addresses, signal) => readSuccessions(clock, addresses, signal),
         ...(settings.instance === undefined ? {} : { instance: settings.instance }),
       },
-      rendezvous: [{ peer: settings.issuer, addresses: settings.addresses }, ...settings.rendezvous],
+      rendezvous: settings.rendezvous,
       program: `muster-agent ${AGENT_VERSION}`.slice(0, 24),
       userAddress,
       performProbe: (spec, signal) => performProbe({ clock }, spec, signal),
@@ -90,6 +100,18 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
     await host.stop()
     throw error
   }
+}
+
+/** Fetches the list of an agent's replaced keys. Any address that responds will do, because the statements are signed. */
+async function readSuccessions(clock: Clock, addresses: readonly string[], signal: AbortSignal): Promise<string> {
+  const limit = timeoutSignal(clock, SUCCESSIONS_TIMEOUT_MS, signal)
+  const read = async (origin: string) => {
+    const response = await createTransport({ proxies: {} })(origin + SUCCESSIONS_PATH, { signal: limit.signal })
+    return (await readBody(response, MAX_SUCCESSIONS_BYTES)).toString()
+  }
+  return await Promise.any(originsOf(addresses).map(read))
+    .catch(() => '')
+    .finally(limit.cancel)
 }
 
 /**
