@@ -57,6 +57,14 @@ export function createCommands(world: CommandEnvironment, setExit: (code: ExitCo
     .option('--without-mesh-key', 'do not restore the mesh key; members of all clusters must rejoin')
     .action((file: string, options: RestoreCommandOptions) => runRestore(world, file, options))
 
+  withStoreOptions(program.command('replace-keys'))
+    .description('replace the mesh key and the TLS key of a stopped coordinator; "muster device remove" runs this')
+    .action(async (options: CommandOptions) => {
+      const config = await readConfig(options, world.facts)
+      const { replaceKeys } = await import('./operator/replace-keys.ts')
+      await withStore(world, { ...options, mustExist: true }, (store) => replaceKeys(store, config))
+    })
+
   withStoreOptions(program.command('doctor'))
     .description('check the store and configuration for problems')
     .option('--json', 'print JSON')

@@ -71,7 +71,7 @@ async function runBootstrap(world: CommandEnvironment, options: CommandOptions &
   }
   await withStore(world, options, async (store) => {
     await store.migrate()
-    const { pin } = await openTlsIdentity(tls.file)
+    const { firstPin: pin } = await openTlsIdentity(tls.file)
     const system = { clock: systemClock, random: systemRandom }
     const deps = { ...system, ids: createIds(system), limits: DEFAULT_LIMITS }
     const owner = await bootstrapOwner(deps, store, { ...options, tokenName: options.tokenName.slice(0, 100) })

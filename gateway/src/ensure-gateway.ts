@@ -19,6 +19,8 @@ import { RENEW_WITHIN_MS } from './renew-token.ts'
 import { waitFor } from './retries.ts'
 
 const CATALOG_TIMEOUT_MS = 180_000
+/** The `details.reason` of the error for a gateway that runs, but whose account has not linked this computer. */
+export const NOT_LINKED = 'not-linked'
 
 /** What to do so that a gateway's agent serves a cloud. */
 type EnrollmentDecision =
@@ -164,7 +166,8 @@ async function openLinkedClient({ device }: GatewayDeps, host: GatewayHost, { ap
       'not-allowed',
       'The gateway is running. One step remains: this computer is not linked to your account',
       {
-        hint: 'Run "muster device link", or "muster device import FILE". If you have lost all linked devices and have no such file, run "muster device reset".',
+        hint: 'Run "muster device export FILE" on a linked computer, and "muster device import FILE" here. If you have lost all devices, run "muster device recover".',
+        details: { reason: NOT_LINKED },
       },
     )
   }

@@ -9,13 +9,13 @@ import {
   createBootstrapServer,
   MAX_DOWNLOADS_PER_MACHINE,
   MAX_DOWNLOADS_PER_USER,
-  originsOf,
 } from '@muster/cloud-agent/bootstrap/bootstrap-server.ts'
 import { lastErrorIn } from '@muster/cloud-agent/bootstrap/bootstrap-watch.ts'
 import { extraTemplate } from '@muster/clouds/drivers/opennebula/virtual-machines.ts'
 import { plainScriptOf } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_USER_DATA_BYTES } from '@muster/contexts/bootstrap/user-data.ts'
 import { renderPreinstall } from '@muster/contexts/cluster/preinstall.ts'
+import { originsOf } from '@muster/contexts/join/multiaddr.ts'
 import { MAX_HANDSHAKES_PER_NETWORK } from '@muster/mesh/internal/transport/libp2p/limits.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
 import { Secret } from '@muster/protocol/secret.ts'

@@ -273,15 +273,14 @@ test('host keys survive down and up, unless a device has been removed or new sec
   const down = ['down', '--yes']
   const up = ['up', '--yes', '--no-ssh']
   const addDevice = (name: string) => ['device', 'export', '--new-key', name]
-  const removeDevice = (name: string) => ['device', 'remove', name, '--yes']
+  const removeDevice = (name: string) => ['device', 'remove', name, '--keep', 'all', '--yes']
   const survives = async (...commands: readonly (readonly string[])[]) => {
     const before = await invitation()
     for (const command of commands) await succeed(muster(...command))
     return (await invitation()) === before
   }
   expect(await survives(addDevice('one'), addDevice('two'), down, up, down, up)).toBe(true)
-  await succeed(muster(...removeDevice('one')))
-  expect(await survives(down, up)).toBe(false)
+  expect(await survives(removeDevice('one'))).toBe(false)
   expect(agent.bundles.at(-1)?.replacesHostKeys).toBe(true)
   expect(await survives(down, up)).toBe(true)
   expect(await survives(down, removeDevice('two'), up)).toBe(false)

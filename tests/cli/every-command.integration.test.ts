@@ -43,7 +43,7 @@ const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor', 'vm register'],
   ...['context user-data', 'machine replace', 'machine stop', 'cluster move'],
   ...['volume delete', 'volume restore'],
-  ...['device import', 'notify test', 'doctor'],
+  ...['device import', 'device recover', 'notify test', 'doctor'],
   ...['run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 

@@ -1,4 +1,5 @@
 import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { withoutClient } from '@muster/protocol/orders/keyring.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -61,7 +62,7 @@ describe('the clients of an account', () => {
       open('desk'),
     ])
     for (const client of [stolen, phone, desktop]) await laptop.admit(decodeLink(client.link()))
-    await laptop.remove(stolen.party.keys.signing, [])
+    await laptop.amend((keyring) => withoutClient(keyring, stolen.party.keys.signing))
     for (const client of [phone, desktop, laptop]) {
       expect(await client.synchronize()).toBe(true)
       expect(namesIn(client)).toEqual(['laptop', 'phone', 'desk'])
@@ -98,7 +99,7 @@ describe('the clients of an account', () => {
     await laptop.admit(decodeLink(desktop.link()))
     await desktop.synchronize()
     await laptop.synchronize()
-    await laptop.remove(desktop.party.keys.signing, [])
+    await laptop.amend((keyring) => withoutClient(keyring, desktop.party.keys.signing))
     expect(await desktop.synchronize()).toBe(false)
     expect(namesIn(laptop)).toEqual(['laptop'])
     expect(await failureCode(desktop.admit(decodeLink((await openFor(person, 'phone')).link())))).toBe('unknown-client')

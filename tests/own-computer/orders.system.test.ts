@@ -12,7 +12,7 @@ import { removeVm } from '@muster/local-vm/vm/lifecycle.ts'
 import { planVm } from '@muster/local-vm/vm/plan-vm.ts'
 import { saveVm } from '@muster/local-vm/vm/vm-folder.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
-import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { signKeyring, withoutClient } from '@muster/protocol/orders/keyring.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { type OwnedComputer, openComputer } from '@muster/protocol/orders/owned-computer.ts'
 import { openMachine } from '@muster/protocol/orders/owned-machine.ts'
@@ -162,7 +162,7 @@ describe('a registered computer', { tags: ['qemu-system-x86_64', 'qemu-img', 'ss
     await owner.admit(decodeLink(phone.link()))
     await phone.synchronize()
     expect(await openComputer(phone, keys, WAITING).list()).toMatchObject({ vms: [] })
-    await owner.remove(phone.party.keys.signing, [])
+    await owner.amend((keyring) => withoutClient(keyring, phone.party.keys.signing))
     expect(await deliver(await sealCreation(phone))).toBe('ignored')
 
     const [used, withheld] = [await sealCreation(), await sealCreation()]

@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import { removeClient, reviewRemoval } from '@muster/clusters/deploy/sync-clusters.ts'
+import { planRemoval, type RemovalPlan, revokeAccess } from '@muster/clusters/devices/remove-device.ts'
 import { readCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
@@ -47,13 +47,19 @@ async function createOwner(login: string) {
   await phone.synchronize()
   const { id } = (await person.api.clouds.create({ name: 'north' })).cloud
   await shareCloud(phone, id, 'bob', () => ({ machines: 2 }))
-  const review = async () => (await reviewRemoval(laptop, phone.party.keys.signing, {})).accessLists
-  const remove = async (approved: Awaited<ReturnType<typeof review>>) =>
-    (await removeClient(laptop, phone.party.keys.signing, approved, { now: Date.now() })).accessLists
+  await laptop.synchronize()
+  const review = () =>
+    planRemoval(
+      laptop,
+      laptop.keyring().clients.filter(({ name }) => name === 'phone'),
+      {},
+    )
+  const remove = (plan: RemovalPlan) =>
+    revokeAccess(laptop, plan, { kept: new Set(plan.suspects.map((suspect) => suspect.id)) }, { now: Date.now() })
   return { person, laptop, phone, id, review, remove }
 }
 
-test('after a recovery, removing the lost device shows what it signed, and the agent keeps its guests', async () => {
+test('a recovery shows what the lost device has signed, and the agent keeps the guests that she recognizes', async () => {
   const alice = await signUp(coordinator.url, 'alice')
   const [lost, replacement] = [await deviceOf(alice), await deviceOf(alice)]
   const { key } = await lost.json(['device', 'export', '--new-key', 'recovery'])
@@ -63,63 +69,26 @@ test('after a recovery, removing the lost device shows what it signed, and the a
   const [{ id } = { id: '' }] = (await alice.api.clouds.list()).items
   await until('the catalog', () => alice.api.clouds.catalog(id).catch(() => undefined))
   await lost.json(['share', 'cloud', 'here', 'bob', '--machines', '2'])
-  const { clients } = await lost.json(['device', 'list'])
-  const lostKey = clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
-  await replacement.json(['device', 'import', '--recovery-key', '-'], key)
+  await lost.json(['share', 'cloud', 'here', 'mallory'])
 
-  // The lost client's change is signed again too, so it has to be named.
-  const definition = `apiVersion: muster/v1
-kind: Cluster
-metadata: { name: farm }
-services: [{ name: worker, type: scalable, min: 0, max: 1 }]
-clouds: [{ agent: here }]
-`
-  await replacement.json(['up', replacement.cli.file('farm.yaml', definition), '--yes'])
-  const [{ id: clusterId } = { id: '' }] = (await alice.api.clusters.list()).items
-  await until('the agent to have the deployment', async () => {
-    const { clouds } = await alice.api.clusters.deployment(clusterId)
-    return clouds[0]?.revision
-  })
-  await lost.json(['cluster', 'pause', 'farm'])
-
-  const remove = (...flags: readonly string[]) =>
-    replacement.run(['device', 'remove', '--yes', ...flags, '--', lostKey])
-  const removed = await remove()
-  expect(removed.code, removed.stderr).toBe(0)
-  expect(removed.stderr).toContain('cloud here: bob (2 machines).')
-  expect(removed.stderr).toContain('made the latest change to farm')
+  const recovered = await replacement.run(['device', 'recover', '--key', '-', '--keep', 'recovery,bob', '--yes'], key)
+  expect(recovered.code, recovered.stderr).toBe(0)
+  expect(recovered.stderr).toMatch(/bob: guest of the cloud here \(2 machines\), since .*mallory: guest/s)
   const report = await until('the agent to have the new list', async () => {
-    const { report } = await alice.api.clouds.get(id)
-    return report?.access === 2 ? report : undefined
+    const { report } = (await replacement.json(['cloud', 'show', 'here'])).cloud
+    return report?.access === 3 ? report : undefined
   })
   expect(report.users).toMatchObject([{ account: 'bob', allowance: { machines: 2 } }])
   expect(await replacement.json(['share', 'cloud', 'here'])).not.toHaveProperty('staleReason')
 }, 300_000)
 
-test('a script that suspects a theft must choose whether the guests stay', async () => {
-  const person = await signUp(coordinator.url, 'carol')
-  const desktop = await deviceOf(person)
-  await desktop.json(['device', 'list'])
-  const phone = await openClientOf(person.api, 'phone')
-  await desktop.json(['device', 'link', '--yes', `#client=${phone.link()}`])
-  await phone.synchronize()
-  const { id } = (await person.api.clouds.create({ name: 'north' })).cloud
-  await shareCloud(phone, id, 'mallory', () => ({}))
-  const remove = ['device', 'remove', 'phone', '--yes', '--rotate-secrets']
-  expect(await desktop.run(remove)).toMatchObject({ code: 64, stderr: expect.stringContaining('mallory (no limit') })
-  expect((await desktop.json([...remove, '--suspend-guests'])).accessLists).toMatchObject({
-    updated: [],
-    failed: [{ name: 'the access list of cloud north' }],
-  })
-  expect(await desktop.json(['share', 'cloud', 'north'])).toMatchObject({ staleReason: 'unknown-signer' })
-})
-
-test('a list that changes after the review is not signed, and does not block the removal', async () => {
+test('a guest who is added after the review, or whose limits have risen since, is not kept', async () => {
   const { laptop, phone, id, review, remove } = await createOwner('erin')
-  const lists = await review()
+  const plan = await review()
   await shareCloud(phone, id, 'mallory', () => ({}))
-  expect(await remove(lists)).toMatchObject([{ isUpdated: false }])
-  expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: 'unknown-signer', users: [] })
+  await shareCloud(phone, id, 'bob', () => ({ machines: 200 }))
+  await remove(plan)
+  expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: undefined, users: [] })
 })
 
 test('an outdated list is not signed', async () => {
@@ -137,5 +106,5 @@ test('the review exposes a stranger who is listed under a familiar name', async 
   const users = [{ account: 'bob', id: mallory, allowance: {} }]
   const statement = phone.signAccess({ accountId: phone.accountId, cloudId: id, version: 2, users })
   await person.api.clouds.setAccess(id, { version: 2, statement })
-  expect((await review())[0]?.grants).toEqual([expect.stringContaining(`unknown user ${mallory}`)])
+  expect((await review()).suspects).toMatchObject([{ name: expect.stringContaining(`unknown user ${mallory}`) }])
 })

@@ -34,7 +34,7 @@ async function start() {
   const agent = stack.use(await startFakeAgent(url, (await laptop.muster('cloud', 'add', 'here')).token))
   await laptop.deploy()
   await laptop.muster('device', 'link', (await desktop.muster('device', 'link')).link, '--yes')
-  return { laptop, desktop, agent }
+  return { desktop, agent }
 }
 
 test('a device that is linked later can change the contexts of a running cluster, and keeps its secrets', {
@@ -43,14 +43,4 @@ test('a device that is linked later can change the contexts of a running cluster
   const { desktop, agent } = await start()
   await desktop.deploy(', context: worker')
   expect(agent.bundles.at(-1)).toMatchObject({ contexts: [{ reference: 'worker@1' }], seed: agent.bundles[0]?.seed })
-})
-
-test('removing a client can rotate the secrets that it knew', { tags: ['slow'] }, async () => {
-  const { laptop, agent } = await start()
-  const { clients } = await laptop.muster('device', 'list')
-  const { signing } = clients.find(({ isThis }: { isThis: boolean }) => !isThis)
-  await laptop.muster('device', 'remove', '--yes', '--rotate-secrets', '--', signing)
-  // Scaling waits for the agent, which then has the latest bundle.
-  await laptop.muster('cluster', 'scale', 'farm', 'worker=2')
-  expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
 })

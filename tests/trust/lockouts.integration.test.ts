@@ -1,8 +1,9 @@
 import { readCluster, type VerifiedCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { signCluster } from '@muster/clusters/deploy/sign-cluster.ts'
-import { linkWith } from '@muster/clusters/deploy/sync-clusters.ts'
+import { linkWith } from '@muster/clusters/devices/sync-clusters.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { withoutClient } from '@muster/protocol/orders/keyring.ts'
 import { MAX_REVISION, type SignedCluster } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { expect, test } from 'vitest'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
@@ -43,7 +44,7 @@ test('the owner takes a cluster back from a removed client that has pushed its n
   expect.soft(skips).toBe(4)
 
   // Her client has seen none of this, so it has only the coordinator's word for the numbers.
-  await owner.remove(thief.party.keys.signing, [])
+  await owner.amend((keyring) => withoutClient(keyring, thief.party.keys.signing))
   const current = await readCluster(owner, cluster, { force: true })
   expect(current.problem).toMatchObject({ code: 'unverified' })
   const { active, deployment } = await readCluster(thief, cluster, {})

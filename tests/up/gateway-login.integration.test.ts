@@ -1,10 +1,14 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readEnvironment } from '@muster/cli/environment.ts'
+import { SUCCESSIONS_USER } from '@muster/clouds/cloud/gateway-setup.ts'
+import { signerOfHostKey } from '@muster/contexts/cluster/host-key.ts'
 import { createGatewayClient } from '@muster/gateway/access/gateway-commands.ts'
 import { createGatewayLogins, ensureLoginKey, runOnGateway } from '@muster/gateway/access/gateway-ssh.ts'
+import { withSuccession } from '@muster/protocol/orders/succession.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -62,6 +66,25 @@ describe('the login to a gateway', { tags: ['namespaces', 'sshd'] }, () => {
     expect(await connect()).toEqual(await connect())
     await expect(client.call('backup', {})).rejects.toThrow('The disk is gone')
     expect(logins()).toHaveLength(1)
+  })
+
+  test('follows a host key that the trusted one has signed, and no other, and never goes back', async () => {
+    const { env, computer, gateway } = await createSite()
+    const read = (name: string) => readFileSync(join(env.HOME, name), 'utf8')
+    const signerOf = (privateKey: string) => signerOfHostKey(new Secret(privateKey))
+    const logInTo = async (hostKey: string, signedBy: string) => {
+      writeFileSync(join(env.HOME, 'host_key'), hostKey)
+      writeFileSync(join(env.HOME, 'banner'), withSuccession('', signerOf(signedBy), signerOf(hostKey).publicKey))
+      using logins = createGatewayLogins(computer)
+      return await runOnGateway({ ...computer, logins }, gateway, 'true')
+    }
+    appendFileSync(join(env.HOME, 'sshd_config'), `Match User ${SUCCESSIONS_USER}\nBanner "${env.HOME}/banner"\n`)
+    const first = read('host_key')
+    const [second, thief] = [(await generateSshKey(computer)).privateKey, (await generateSshKey(computer)).privateKey]
+    const intercepted = { code: 'gateway-intercepted' }
+    await expect(logInTo(thief, thief)).rejects.toMatchObject(intercepted)
+    expect(await logInTo(second, first)).toMatchObject({ exitCode: 0 })
+    for (const key of [first, thief]) await expect(logInTo(key, first)).rejects.toMatchObject(intercepted)
   })
 
   test("leaves root's key out of the user's agent", async () => {

@@ -5,6 +5,7 @@ import { CLUSTER_RIG } from './steps/cluster-rig.ts'
 await defineScenario('maintenance', CLUSTER_RIG, [
   import.meta.resolve('./steps/first-start.ts'),
   import.meta.resolve('./steps/recovery.ts'),
+  import.meta.resolve('./steps/theft.ts'),
   import.meta.resolve('./steps/upgrades.ts'),
   import.meta.resolve('./steps/last-days.ts'),
 ])

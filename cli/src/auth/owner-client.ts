@@ -1,10 +1,11 @@
-import { join } from 'node:path'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
+import { readLoginKey } from '@muster/gateway/access/gateway-ssh.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import {
   type ClientKeys,
-  ClientRecord,
-  type ClientStore,
+  type ClientRecord,
   generateClientKeys,
   linkOfKeys,
   type OwnerClient,
@@ -15,28 +16,39 @@ import { openKeyClient } from '@muster/protocol/orders/client-key.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
 import { openParty } from '@muster/protocol/orders/party.ts'
+import { withOwnSshKeys, withRevokedSshKeys } from '@muster/protocol/orders/ssh-keys.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
-import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
-import { Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
+import { findLocalKeys } from '../ssh/public-keys.ts'
+import { createKeyStore, readRevokedSshKeys, readStoredRecords } from './key-file.ts'
 import { readSecretLine } from './read-secret.ts'
 import { accountOf } from './server.ts'
-
-/** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
-const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Type.String(), ClientRecord) })
-
-const KEYS_FILE = 'keys.json'
-
-const REMEDY = 'Restore the file from a backup. Or delete it and approve this CLI again with "muster device link".'
 
 /** Opens this CLI as a client of the account and syncs the keyring with the account's other clients. */
 export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
   const client = await openReadingClient(deps, api)
-  await client.synchronize(deps.signal)
+  if ((await client.synchronize(deps.signal)) && client.hasMemory) await listSshKeys(deps, client)
   return client
+}
+
+/**
+ * Adds this computer's ssh keys to the keyring, so that its removal can revoke them. It also adds the keys that were
+ * revoked at another coordinator, such as one that `muster down` has deleted.
+ */
+async function listSshKeys(deps: CliDeps, client: OwnerClient): Promise<void> {
+  try {
+    const keys = [(await readLoginKey(deps)) ?? [], (await findLocalKeys(deps)).map(({ key }) => key)].flat()
+    const revoked = await readRevokedSshKeys(deps)
+    const change = (keyring: Keyring) =>
+      withOwnSshKeys(withRevokedSshKeys(keyring, revoked), client.party.signer, keys.map(keyFingerprint))
+    if (change(client.keyring()) !== client.keyring()) await client.amend(change, deps.signal)
+  } catch (error) {
+    // The token may not allow it. A key that is not listed is shown for review when a device is removed.
+    if (!(error instanceof CodedError)) throw error
+  }
 }
 
 /** `openOwnerClient` for pairing, which only a linked device may do. @throws {OrderError} unknown-client */
@@ -53,8 +65,14 @@ export async function openReadingClient(deps: CliDeps, api: ApiClient): Promise<
 /** Opens the keys in this CLI's configuration folder. @param keys - used if it has none for the account */
 export async function openStoredClient(deps: CliDeps, api: ApiClient, keys?: ClientKeys): Promise<OwnerClient> {
   const options = await optionsOf(deps, api)
-  const store = createStore(deps.environment.configFolder, `${coordinatorIdentity(api.baseUrl)} ${options.accountId}`)
+  const store = createKeyStore(deps, `${coordinatorIdentity(api.baseUrl)} ${options.accountId}`)
   return await openClient({ ...options, name: nameOf(deps), store, keys })
+}
+
+/** Opens the keys with which this CLI can be linked. If it turns out to have been removed, those are new ones. */
+export async function openLinkableClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
+  await (await openStoredClient(deps, api)).synchronize(deps.signal)
+  return await openStoredClient(deps, api)
 }
 
 /** Opens the client of a key. Nothing is stored. @throws {OrderError} unknown-client */
@@ -75,12 +93,9 @@ export async function readClientKey(deps: CliDeps): Promise<Secret | undefined> 
  */
 export async function keysToLink(deps: CliDeps, server: string) {
   const [record] = await storedRecords(deps, server)
-  const isLinked =
-    record !== undefined &&
-    record.keyring.version > 0 &&
-    knowsClient(record.keyring, (await openParty(record.party)).keys.signing)
-  if (isLinked) return undefined
-  const keys: ClientKeys = record ?? (await generateClientKeys(deps.random))
+  const isListed = record !== undefined && knowsClient(record.keyring, (await openParty(record.party)).keys.signing)
+  if (isListed && record.keyring.version > 0) return undefined
+  const keys: ClientKeys = isListed ? record : await generateClientKeys(deps.random)
   return { keys, link: await linkOfKeys(keys, nameOf(deps)) }
 }
 
@@ -94,9 +109,8 @@ function nameOf({ environment }: CliDeps): string {
 }
 
 /** This CLI's keys for each account on a server, or on all servers. */
-export async function storedRecords({ environment }: CliDeps, server?: string): Promise<readonly ClientRecord[]> {
-  const stored = await readKeys(environment.configFolder)
-  return Object.entries(stored?.clients ?? {}).flatMap(([entry, record]) =>
+export async function storedRecords(deps: CliDeps, server?: string): Promise<readonly ClientRecord[]> {
+  return Object.entries(await readStoredRecords(deps)).flatMap(([entry, record]) =>
     server === undefined || entry.startsWith(`${coordinatorIdentity(server)} `) ? [record] : [],
   )
 }
@@ -107,22 +121,4 @@ export const APPROVE_CLIENT_HINT = 'Run "muster device link" to approve it.'
 /** Opens a channel for sending orders to a machine. @throws {OrderError} unknown-machine */
 export function connectToMachine(deps: CliDeps, client: OwnerClient, machine: Machine): OwnedMachine {
   return openMachine(client, client.keysOf(machine), { clock: deps.clock, signal: deps.signal })
-}
-
-function readKeys(configFolder: string) {
-  return readPrivateFile(join(configFolder, KEYS_FILE), KeysFile, REMEDY)
-}
-
-function createStore(configFolder: string, entry: string): ClientStore {
-  return {
-    withLock: (work) => withFileLock(join(configFolder, KEYS_FILE), work),
-    load: async () => (await readKeys(configFolder))?.clients[entry],
-    async save(record) {
-      const stored = (await readKeys(configFolder)) ?? { version: 1, clients: {} }
-      await writePrivateFile(join(configFolder, KEYS_FILE), {
-        ...stored,
-        clients: { ...stored.clients, [entry]: record },
-      })
-    },
-  }
 }

@@ -60,3 +60,10 @@ export async function probeCoordinatorOnce(deps: CliDeps, timeoutMs = PROBE_TIME
 export function hasTimedOut(coordinator: Coordinator): boolean {
   return coordinator.state === 'failed' && coordinator.error === undefined
 }
+
+/** The error for a command that cannot do without a coordinator that has failed. */
+export function coordinatorError({ server, error }: Extract<Coordinator, { state: 'failed' }>): CodedError<string> {
+  return (
+    error ?? new CliError('agent-silent', `The coordinator ${server} does not respond`, { hint: 'Try again later.' })
+  )
+}

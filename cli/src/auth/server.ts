@@ -1,6 +1,6 @@
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { hasBrokenPin } from '@muster/protocol/api/pinned-url.ts'
-import { DEFAULT_TIMEOUT_MS } from '@muster/protocol/api/requester.ts'
+import { DEFAULT_TIMEOUT_MS, type Fetch } from '@muster/protocol/api/requester.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
@@ -76,11 +76,34 @@ export function connect(deps: CliDeps, server: string, token?: Secret): ApiClien
 export async function openServer(deps: CliDeps): Promise<ApiClient> {
   const server = await findServer(deps)
   const stored = await loadCredentials(deps.environment.configFolder)
-  const token = deps.environment.token ?? stored.signIns[server]?.token
-  if (token !== undefined) return connect(deps, server, new Secret(token))
+  if (deps.environment.token !== undefined) return connect(deps, server, new Secret(deps.environment.token))
+  const token = stored.signIns[server]?.token
+  if (token !== undefined)
+    return connect({ ...deps, fetch: renewingFetch(deps, server, token) }, server, new Secret(token))
   throw new CliError('not-signed-in', `You are not signed in to ${server}`, {
     hint: `Run: muster login --server ${server}`,
   })
+}
+
+/** Replaces a stored token that a gateway's coordinator rejects. Removing a device ends the tokens of all the others. */
+function renewingFetch(deps: CliDeps, server: string, first: string): Fetch {
+  let renewed: Promise<string | undefined> | undefined
+  return async (url, init) => {
+    if (init.headers['authorization'] !== `Bearer ${first}`) return await deps.fetch(url, init)
+    const send = (token = first) =>
+      deps.fetch(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${token}` } })
+    if (renewed !== undefined) return await send(await renewed)
+    const response = await send()
+    if (response.status !== 401) return response
+    // Imported lazily, because it needs this module.
+    renewed ??= import('../gateway/upkeep.ts').then(({ replaceRejectedToken }) =>
+      replaceRejectedToken(deps, server, first),
+    )
+    const token = await renewed
+    if (token === undefined) return response
+    await response.body?.cancel()
+    return await send(token)
+  }
 }
 
 type Account = Awaited<ReturnType<ApiClient['accounts']['session']>>['account']

@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import {
@@ -14,7 +17,14 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { acceptInvitation } from '../ssh/accept-invitation.ts'
-import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../ssh/format-config.ts'
+import {
+  formatHosts,
+  formatKnownHosts,
+  formatRefreshing,
+  isQuotable,
+  parseRefreshing,
+  type SshTarget,
+} from '../ssh/format-config.ts'
 import { INVITATION_PREFIX, isInvited, keyId, parseInvitation } from '../ssh/invitation.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 import { openCluster } from './cluster-control.ts'
@@ -71,6 +81,20 @@ export async function installSshConfig(deps: CliDeps, name: string, user: string
     host: name.replace(/^.*\//, ''),
     config,
     ...(user === undefined ? {} : { user }),
+  })
+}
+
+/** Brings the ssh settings of a cluster up to date at once. They keep their user and their key file, if that is valid. */
+export async function refreshSshConfig(deps: CliDeps, name: string): Promise<void> {
+  const config = join(deps.environment.home, '.ssh', 'config')
+  const { user, identity } = parseRefreshing(await readIfPresent(sshFilesOf(config, name).entry))
+  const { key } = (await findLocalKeys(deps)).find((one) => one.identity === identity) ?? {}
+  const isRevoked = key === undefined && existsSync(`${identity}.pub`)
+  const quiet = { ...deps, terminal: { ...deps.terminal, print: () => undefined, printJson: () => undefined } }
+  await install(quiet, name, {
+    host: name,
+    config,
+    ...withoutUndefined({ user, identity: isRevoked ? undefined : identity }),
   })
 }
 

@@ -1,4 +1,4 @@
-import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
+import { admitClient } from '@muster/clusters/devices/sync-clusters.ts'
 import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'

@@ -1,20 +1,6 @@
-import { formatReviewedList, type ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
-import {
-  admitClient,
-  formatPairedMachines,
-  formatRemainingAccess,
-  linkWith,
-  removeClient,
-  reviewRemoval,
-  rotateSecrets,
-  syncClusters,
-} from '@muster/clusters/deploy/sync-clusters.ts'
-import { revokeOnGateways, trustOnGateways } from '@muster/gateway/access/authorize-clients.ts'
+import { admitClient, syncClusters } from '@muster/clusters/devices/sync-clusters.ts'
 import { listGatewaysOf } from '@muster/gateway/access/gateway-records.ts'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
-import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { createClientKey } from '@muster/protocol/orders/client-key.ts'
 import { formatKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
 import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
@@ -25,49 +11,55 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Command } from 'commander'
 import { Value } from 'typebox/value'
-import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
-import {
-  APPROVE_CLIENT_HINT,
-  openClientOfKey,
-  openOwnerClient,
-  openReadingClient,
-  openStoredClient,
-  readClientKey,
-} from '../auth/owner-client.ts'
-import { readSecretLine } from '../auth/read-secret.ts'
+import { addConfirmation } from '../auth/confirmed-session.ts'
+import { APPROVE_CLIENT_HINT, openLinkableClient, openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
+import { listFormerDevices } from '../devices/former-devices.ts'
+import type { RecoverFlags } from '../devices/recover.ts'
+import type { RemoveFlags } from '../devices/remove-device.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
-import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { ApproveOptions } from './approve-sign-in.ts'
 import { approveSignIn } from './approve-sign-in.ts'
+import { addAccountFlags } from './up.ts'
 
 interface ConfirmOptions {
   readonly yes?: boolean
 }
 
-interface RemoveOptions extends ConfirmOptions {
-  readonly keepOthers?: boolean
-  readonly rotateSecrets?: boolean
-  readonly suspendGuests?: boolean
-}
-
 const EXPORT_HELP = `
 Examples:
-  muster device export desktop.muster    # Gives another computer your account, gateways and clusters
+  muster device export desktop.muster        # Links one computer to your account, gateways and clusters
   muster device export --new-key ci ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
-  muster device export --new-key recovery    # Print it, and keep it offline for "muster device import --recovery-key"
+  muster device export --new-key recovery    # Print it, and keep it offline for "muster device recover --key"
 
-The key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
+A key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
 
-const RESET_HELP = `
-Use this only if you have no linked device and no recovery key. It changes what the coordinator lists, which convinces no
-cloud agent or machine: each of them needs a command on its own host afterward. On your gateways, it is run for you.`
+const REMOVE_HELP = `
+Examples:
+  muster device remove "muster on laptop"                   # Shows the plan, and asks whom you recognize
+  muster device remove "muster on laptop" --keep all --yes  # The same in a script
+
+It always assumes that the device was stolen: its keys, tokens and connections end, and your clusters and gateways get new
+secrets. If the command is interrupted, run it again.`
+
+const RECOVER_HELP = `
+Examples:
+  muster device recover --cloud site --gateway ID                # With only the credentials of your cloud
+  muster device recover --server https://muster.example.org --key   # At a team's coordinator, with your recovery key
+
+Use this if you have no linked device left. It links this computer, and removes all the others as "muster device remove"
+does. If a step needs a shell on another host, it prints that step and waits. If it is interrupted, run it again.`
+
+const KEEP_OPTION = [
+  '--keep <names>',
+  'Whom you recognize on its list: "all", "none", or names separated by commas',
+] as const
 
 /** `muster device …`: manages the browsers, CLIs and keys that can change an account's machines and clusters. */
 export function addDeviceCommands(parent: Command, host: CommandHost): void {
@@ -87,25 +79,39 @@ export function addDeviceCommands(parent: Command, host: CommandHost): void {
     }),
   )
 
+  addFileCommands(parent, host)
+
   const remove = parent
     .command('remove')
-    .description('Stop trusting a browser, CLI or key')
+    .description('Lock out a browser, CLI or key, and replace the secrets that it could read')
     .argument('<name>', 'Device name or key prefix')
-    .option('--rotate-secrets', 'Also replace the secrets of all running clusters')
-    .option(
-      '--keep-others',
-      'With --yes and --rotate-secrets, keep the devices that it linked, guests and co-administrators',
-    )
-    .option('--suspend-guests', 'Do not re-sign its access lists of clouds')
-    .option('-y, --yes', 'Skip the confirmation prompts')
-  remove.action((name: string, options: RemoveOptions) => host.run(remove, (deps) => removeByName(deps, name, options)))
+    .option(...KEEP_OPTION)
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', REMOVE_HELP)
+  addConfirmation(remove)
+  // The drivers are imported lazily, to keep them out of startup.
+  remove.action((name: string, flags: RemoveFlags) =>
+    host.run(remove, async (deps) => (await import('../devices/remove-device.ts')).removeDevice(deps, name, flags)),
+  )
 
-  const sync = parent.command('sync').description('Update your clusters after a device was linked or removed')
-  sync.action(() => host.run(sync, syncAll))
-  addRecoveryCommands(parent, host)
+  const recover = parent
+    .command('recover')
+    .description('Get your clusters back after losing all devices')
+    .option('--key [file]', 'Use your recovery key; without a file, you are prompted for it')
+    .option('--cloud <name>', 'The cloud of your gateway')
+  addAccountFlags(recover)
+  recover
+    .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
+    .option(...KEEP_OPTION)
+    .option('-y, --yes', 'Skip the confirmation prompts')
+    .addHelpText('after', RECOVER_HELP)
+  addConfirmation(recover)
+  recover.action((flags: RecoverFlags) =>
+    host.run(recover, async (deps) => (await import('../devices/recover.ts')).recoverAccount(deps, flags)),
+  )
 }
 
-function addRecoveryCommands(parent: Command, host: CommandHost): void {
+function addFileCommands(parent: Command, host: CommandHost): void {
   const exporting = parent
     .command('export')
     .description('Write a file that links another computer, or create a key for CI or recovery')
@@ -116,66 +122,67 @@ function addRecoveryCommands(parent: Command, host: CommandHost): void {
     host.run(exporting, async (deps) =>
       newKey !== undefined
         ? createKey(deps, newKey, file)
-        : (await import('../up/access-file.ts')).exportAccess(deps, requireFile(file)),
+        : (await import('../devices/linking-file.ts')).exportAccess(deps, requireFile(file)),
     ),
   )
 
   const importing = parent
     .command('import')
-    .description('Link this computer with a file or key from "muster device export"')
-    .argument('[file]', 'The file ("-" for standard input)')
-    .option('--recovery-key', 'Use a recovery key; without a file, you are prompted for it')
-  importing.action((file: string | undefined, { recoveryKey }: { readonly recoveryKey?: boolean }) =>
-    host.run(importing, async (deps) =>
-      recoveryKey === true
-        ? recoverWithKey(deps, file)
-        : (await import('../up/access-file.ts')).importAccess(deps, requireFile(file)),
-    ),
+    .description('Link this computer with a file from "muster device export"')
+    .argument('<file>', 'The file ("-" for standard input)')
+  importing.action((file: string) =>
+    host.run(importing, async (deps) => (await import('../devices/linking-file.ts')).importAccess(deps, file)),
   )
-
-  const reset = parent
-    .command('reset')
-    .description('Start a new list of devices after losing all of them')
-    .option('-y, --yes', 'Skip the confirmation prompt')
-    .addHelpText('after', RESET_HELP)
-  addConfirmation(reset)
-  reset.action((options: ConfirmOptions & Confirmation) => host.run(reset, (deps) => resetKeyring(deps, options)))
 }
 
 async function showClients(deps: CliDeps): Promise<ExitCode> {
-  const client = await openReadingClient(deps, await openServer(deps))
-  const isKnown = await client.synchronize(deps.signal)
-  const { clients } = client.keyring()
-  const self = client.party.keys.signing
-  if (!isKnown) {
-    deps.terminal.note(
-      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster device import --recovery-key".`,
+  const { terminal } = deps
+  const api = await openServer(deps).catch(async (error: unknown) => {
+    const isDown = error instanceof CliError && error.code === 'no-server' && (await listFormerDevices(deps)).length > 0
+    if (!isDown) throw error
+    return undefined
+  })
+  const client = api && (await openReadingClient(deps, api))
+  const isKnown = await client?.synchronize(deps.signal)
+  const { clients = [], removal } = client?.keyring() ?? {}
+  const self = client?.party.keys.signing
+  if (isKnown === false) {
+    terminal.note(
+      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} If you have lost all devices, run "muster device recover".`,
     )
   }
-  const rows = clients.map(({ name, signing, addedAt }) => [
-    signing === self ? `${name} (this one)` : name,
-    signing.slice(0, 8),
-    timeAgo(deps, addedAt),
+  const former = (await listFormerDevices(deps)).filter(({ name }) => !clients.some((one) => one.name === name))
+  const remarkOf = (one: Client) => {
+    if (one.signing === self) return ' (this one)'
+    if (former.includes(one)) return ' (before "muster down")'
+    return one.kind === 'file' ? ' (unused linking file)' : ''
+  }
+  const rows = [...clients, ...former].map((one) => [
+    one.name + remarkOf(one),
+    one.signing.slice(0, 8),
+    timeAgo(deps, one.addedAt),
   ])
-  deps.terminal.print(formatTable(deps.terminal, ['NAME', 'KEY', 'ADDED'], rows))
-  const fingerprint = keysFingerprint(clients)
-  deps.terminal.print(`Fingerprint of these keys: ${fingerprint}`)
-  const pin = isKnown ? formatKeyringPin(client.keyring()) : undefined
-  if (pin !== undefined) deps.terminal.note(`For "muster-cloud-agent trust":\n${pin}`)
+  terminal.print(formatTable(terminal, ['NAME', 'KEY', 'ADDED'], rows))
+  const fingerprint = client && keysFingerprint(clients)
+  if (fingerprint !== undefined) terminal.print(`Fingerprint of these keys: ${fingerprint}`)
+  const pin = isKnown === true && client !== undefined ? formatKeyringPin(client.keyring()) : undefined
+  if (pin !== undefined) terminal.note(`For "muster-cloud-agent trust":\n${pin}`)
+  if (removal?.isFinished === false)
+    terminal.warn(printable(`a removal is not finished. To finish it, run: muster device remove "${removal.names[0]}"`))
   const listed = clients.map((one) => ({ ...one, isThis: one.signing === self }))
-  deps.terminal.printJson({ fingerprint, pin, clients: listed })
+  terminal.printJson({ fingerprint, pin, clients: listed, former, removal })
   return EXIT.done
 }
 
 async function showLink(deps: CliDeps): Promise<ExitCode> {
   const api = await openServer(deps)
-  const client = await openStoredClient(deps, api)
+  const client = await openLinkableClient(deps, api)
   const isKnown = await client.synchronize(deps.signal)
   const link = `${api.baseUrl}/settings#client=${client.link()}`
   deps.terminal.note(
     isKnown
       ? 'Your machines and cloud agents already trust this CLI. You do not need to open the link below.'
-      : 'Open this link in a browser that is already linked, or pass it to "muster device link" on a linked CLI. If you have neither, run "muster device import --recovery-key" with your recovery key, or else "muster device reset".',
+      : 'Open this link in a browser that is already linked, or pass it to "muster device link" on a linked CLI. If you have neither, run "muster device recover".',
   )
   deps.terminal.print(link)
   deps.terminal.printJson({ link, isKnown })
@@ -204,6 +211,10 @@ async function admitLink(deps: CliDeps, text: string, options: ConfirmOptions): 
   await confirmOrFail(deps, options, `Trust "${name}"?`)
   const results = await admitClient(client, newcomer, signingOptions(deps))
   deps.terminal.print(`Your machines now trust "${name}".`)
+  if ((await listGatewaysOf(deps, client.api.baseUrl)).length > 0)
+    deps.terminal.note(
+      'If it is a computer, link it with "muster device export FILE" too, which includes your gateways.',
+    )
   deps.terminal.printJson({
     name: newcomer.name,
     signing: newcomer.signing,
@@ -211,93 +222,6 @@ async function admitLink(deps: CliDeps, text: string, options: ConfirmOptions): 
     ...reportSync(deps, results),
   })
   return EXIT.done
-}
-
-async function removeByName(deps: CliDeps, reference: string, options: RemoveOptions): Promise<ExitCode> {
-  const { terminal, signal } = deps
-  const client = await openOwnerClient(deps, await openServer(deps))
-  const { name: listed, signing } = findClient(client.requireAdmitted().clients, reference)
-  if (signing === client.party.keys.signing) {
-    throw new CliError('usage', 'This CLI cannot remove itself', {
-      hint: 'Remove it under Settings in a browser that your machines trust.',
-    })
-  }
-  const name = printable(listed)
-  const review = await reviewRemoval(client, signing, { signal })
-  const { lastChanged } = review
-  if (lastChanged.length > 0) {
-    terminal.note(
-      `"${name}" made the latest change to ${lastChanged.join(', ')}. That change stays in effect. If it was not you, deploy your own file again.`,
-    )
-  }
-  const remaining = formatRemainingAccess(review)
-  // Rotating secrets suggests a theft, and with --yes nobody reads the review in time.
-  const isUnreviewed = options.rotateSecrets === true && options.yes === true && options.keepOthers !== true
-  if (remaining !== undefined && isUnreviewed) {
-    throw new CliError('usage', printable(remaining), {
-      hint: 'Nothing was changed. Use "muster device remove NAME" and "muster unshare cluster CLUSTER USER", or add --keep-others if you trust them all.',
-    })
-  }
-  if (remaining !== undefined) terminal.warn(printable(remaining))
-  const paired = formatPairedMachines(review)
-  if (paired !== undefined) terminal.note(printable(paired))
-  const approved = await approveLists(deps, review.accessLists, options, isUnreviewed)
-  await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
-  const { clusters: results, accessLists } = await removeClient(client, signing, approved, signingOptions(deps))
-  terminal.print(`Your machines no longer trust "${name}".`)
-  await revokeOnGateways(gatewayDeps(deps), client)
-  const report = reportSync(deps, results)
-  const lists = reportSync(deps, accessLists, 'Re-signed')
-  const rotated = results.length > 0 ? await rotateIfConfirmed(deps, client, options) : []
-  terminal.printJson({ name: listed, signing, isKnown: false, lastChanged, ...report, accessLists: lists, rotated })
-  return EXIT.done
-}
-
-/** Shows the access lists that the leaving client has signed. @returns those to sign again */
-async function approveLists(
-  { terminal, signal }: CliDeps,
-  lists: readonly ReviewedList[],
-  options: RemoveOptions,
-  isUnreviewed: boolean,
-): Promise<readonly ReviewedList[]> {
-  if (lists.length === 0) return []
-  terminal.note('It signed these access lists. If it was stolen, it may have added users or raised their limits:')
-  for (const list of lists) terminal.note(`  ${printable(formatReviewedList(list))}`)
-  if (options.suspendGuests === true) return []
-  if (lists.every(({ grants }) => grants.length === 0)) return lists
-  if (isUnreviewed) {
-    throw new CliError('usage', 'These access lists need your review', {
-      hint: 'Nothing was changed. Add --keep-others to keep these users, or --suspend-guests to suspend the lists.',
-    })
-  }
-  const prompt = 'Keep these users? Otherwise the lists are suspended until you sign them again.'
-  return options.yes === true || (await terminal.confirm(prompt, signal)) ? lists : []
-}
-
-/** @returns the names of the clusters that have new secrets */
-async function rotateIfConfirmed(
-  deps: CliDeps,
-  client: OwnerClient,
-  options: RemoveOptions,
-): Promise<readonly string[]> {
-  const { terminal, signal } = deps
-  const prompt =
-    'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'
-  const mayPrompt = terminal.isInteractive && options.yes !== true
-  if (options.rotateSecrets !== true && !(mayPrompt && (await terminal.confirm(prompt, signal)))) {
-    terminal.note('It could read the secrets of your clusters. To replace them: muster up FILE --rotate-secrets')
-    return []
-  }
-  return reportSync(deps, await rotateSecrets(client, signingOptions(deps)), 'Replaced the secrets of').updated
-}
-
-async function syncAll(deps: CliDeps): Promise<ExitCode> {
-  const client = await openOwnerClient(deps, await openServer(deps))
-  const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
-  await revokeOnGateways(gatewayDeps(deps), client)
-  if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your devices.')
-  deps.terminal.printJson(report)
-  return report.failed.length === 0 ? EXIT.done : EXIT.failed
 }
 
 async function createKey(deps: CliDeps, name: string, out: string | undefined): Promise<ExitCode> {
@@ -313,86 +237,6 @@ async function createKey(deps: CliDeps, name: string, out: string | undefined): 
   const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
   deps.terminal.printJson({ name, ...(out === undefined ? { key } : { file: out }), ...report })
   return EXIT.done
-}
-
-async function recoverWithKey(deps: CliDeps, keyFile: string | undefined): Promise<ExitCode> {
-  const api = await openServer(deps)
-  const client = await openStoredClient(deps, api)
-  if (await client.synchronize(deps.signal)) return reportLinked(deps)
-  const key =
-    keyFile === undefined
-      ? ((await readClientKey(deps)) ??
-        (await deps.terminal.promptHidden('Client key: ', deps.signal, 'a file name, or "-"')))
-      : await readSecretLine(deps, keyFile, 'client key')
-  const results = await linkWith(await openClientOfKey(deps, api, key), client, signingOptions(deps))
-  deps.terminal.print('This CLI is now linked. Remove the devices that you lost with "muster device remove".')
-  deps.terminal.printJson({ isKnown: true, ...reportSync(deps, results) })
-  return EXIT.done
-}
-
-async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmation): Promise<ExitCode> {
-  const { terminal, signal } = deps
-  const client = await openStoredClient(deps, await openServer(deps))
-  if (await client.synchronize(signal)) {
-    // Completes a reset that did not reach every gateway.
-    await trustOnGateways(gatewayDeps(deps), client)
-    return reportLinked(deps)
-  }
-  const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
-  terminal.note(
-    `Only these devices will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster device import --recovery-key" instead.`,
-  )
-  await confirmOrFail(deps, options, 'Replace the list of devices?')
-  await inConfirmedSession(deps, options, 'replace your list of devices', (api) => client.reset(api, signal))
-  const pin = formatKeyringPin(client.keyring())
-  terminal.print(
-    ['The list was replaced. What remains to be done:', ...(await listResetSteps(deps, client, pin))].join('\n'),
-  )
-  await trustOnGateways(gatewayDeps(deps), client)
-  terminal.printJson({ isKnown: true, pin })
-  return EXIT.done
-}
-
-/** The steps that apply to this account. What its token may not list is assumed to exist. */
-async function listResetSteps(deps: CliDeps, { api }: OwnerClient, pin: string): Promise<readonly string[]> {
-  const call = { signal: deps.signal }
-  const unknown = (error: unknown) => {
-    if (!(error instanceof ApiError)) throw error
-    return undefined
-  }
-  const clouds = await allItems((page) => api.clouds.list(page), call).catch(unknown)
-  const machines = await api.machines.list(call).catch(unknown)
-  const gateways = await listGatewaysOf(deps, api.baseUrl)
-  const hasOtherAgent = clouds?.some(({ gateway }) => !gateways.some(({ id }) => id === gateway?.id)) ?? true
-  const isSharing = clouds?.some(({ owner, report }) => owner === undefined && (report?.access ?? 0) > 0) ?? true
-  return [
-    hasOtherAgent && `  On the host of each cloud agent:  muster-cloud-agent trust ${pin}`,
-    '  For each cluster:                 muster up FILE --force',
-    isSharing &&
-      '  For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)',
-    machines?.items.length !== 0 && '  On each paired machine:           muster-agent pair --add',
-  ].filter((step) => step !== false)
-}
-
-function reportLinked({ terminal }: CliDeps): ExitCode {
-  terminal.print('This CLI is already linked. Nothing was changed.')
-  terminal.printJson({ isKnown: true })
-  return EXIT.done
-}
-
-function findClient(clients: readonly Client[], reference: string): Client {
-  const found = clients.filter(({ name, signing }) => name === reference || signing.startsWith(reference))
-  const [first, second] = found
-  if (first === undefined) {
-    throw new CliError('not-found', `No browser or CLI is named "${reference}"`, {
-      hint: 'Run "muster device list" to see trusted devices.',
-    })
-  }
-  if (second !== undefined) {
-    const keys = found.map(({ signing }) => signing.slice(0, 8)).join(', ')
-    throw new CliError('usage', `Multiple devices are named "${reference}"`, { hint: `Specify one by key: ${keys}` })
-  }
-  return first
 }
 
 async function confirmOrFail(deps: CliDeps, options: ConfirmOptions, prompt: string): Promise<void> {

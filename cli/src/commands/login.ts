@@ -3,6 +3,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { runDeviceFlow } from '../auth/device-flow.ts'
 import { APPROVE_CLIENT_HINT, keysToLink, openStoredClient } from '../auth/owner-client.ts'
+import { coordinatorError, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { readSecretLine } from '../auth/read-secret.ts'
 import { connect, findServer } from '../auth/server.ts'
 import { inSession } from '../auth/session.ts'
@@ -10,6 +11,7 @@ import { issueOwnToken, storeToken, warnIfUnencrypted } from '../auth/sign-in.ts
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
+import { asStep } from '../steps.ts'
 
 interface LoginOptions {
   readonly tokenStdin?: boolean
@@ -34,6 +36,14 @@ export function addLogin(parent: Command, host: CommandHost): void {
     .option('--login <name>', 'Username for --password-stdin')
     .addHelpText('after', EXAMPLES)
   command.action((options: LoginOptions) => host.run(command, (deps) => login(deps, options)))
+}
+
+/** Signs in through a browser, unless this CLI has a token that the coordinator accepts. */
+export async function ensureSignedIn(deps: CliDeps): Promise<void> {
+  const coordinator = await probeCoordinator(deps)
+  if (coordinator.state === 'ready') return
+  if (coordinator.state === 'failed' && !coordinator.isSignedOut) throw coordinatorError(coordinator)
+  await login(asStep(deps), {})
 }
 
 async function login(deps: CliDeps, options: LoginOptions): Promise<ExitCode> {

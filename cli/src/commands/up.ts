@@ -84,7 +84,6 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--delete-data', 'Destroy the disks of stateful machines: those in the plan, and all at endsAt')
     .option('--revoke-access', 'Remove the users, keys and sudo rights that the file no longer lists')
     .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
-    .option('--replace-gateway', 'Rebuild a running gateway that this computer cannot log in to')
     .option('--accept-agent <cloud-or-key>', 'Trust a cloud agent whose key has changed (repeatable)', collect, [])
     .option('--accept-context <name@version>', 'Deploy a version whose text has changed (repeatable)', collect, [])
     .option('--force', "Deploy even if the coordinator's copy of the cluster is not what you signed")

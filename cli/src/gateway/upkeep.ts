@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { EXPIRY_WARNING_MS } from '@muster/clusters/status/warnings.ts'
-import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
+import { type CoordinatorGateway, findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { RENEW_WITHIN_MS, renewToken } from '@muster/gateway/renew-token.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -8,7 +8,7 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { DAY_MS, HOUR_MS } from '@muster/protocol/time/units.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
-import { loadCredentials, updateSignIn } from '../auth/credentials.ts'
+import { loadCredentials, type StoredSignIn, updateSignIn } from '../auth/credentials.ts'
 import { connect, findServer, openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewayDeps } from './gateway-deps.ts'
@@ -23,19 +23,43 @@ export async function renewSignIn(deps: CliDeps, command: string): Promise<void>
   const found = await findSignIn(deps, command)
   if (found?.gateway === undefined || found.leftMs > RENEW_WITHIN_MS) return
   const { server, signIn, gateway } = found
-  const { configFolder } = deps.environment
   try {
     // An unreachable gateway must not delay every command.
     if ((await filterUnseen(deps, 'token-renewals', HOUR_MS, [`${server} ${signIn.expiresAt}`])).length === 0) return
-    const token = await renewToken(gatewayDeps(deps), gateway)
-    // Saved at once, because the previous one is now revoked.
-    await updateSignIn(configFolder, server, { ...signIn, token: token.reveal() })
-    const { expiresAt, account } = await connect(deps, server, token).accounts.session({ signal: deps.signal })
-    await updateSignIn(configFolder, server, { token: token.reveal(), login: account.login, expiresAt })
+    await replaceToken(deps, server, signIn, gateway)
   } catch (error) {
-    if (!deps.signal.aborted)
-      deps.terminal.warn(`this computer's token was not renewed; "muster up" tries again. ${messageOf(error)}`)
+    warnOfRenewal(deps, error)
   }
+}
+
+/** Signs in again over ssh, if a gateway of this computer runs the coordinator. @returns the token to use instead */
+export async function replaceRejectedToken(
+  deps: CliDeps,
+  server: string,
+  rejected: string,
+): Promise<string | undefined> {
+  const signIn = (await loadCredentials(deps.environment.configFolder)).signIns[server]
+  // Another command or request has replaced it already.
+  if (signIn?.token !== rejected) return signIn?.token
+  const gateway = await findCoordinatorGateway(deps, server)
+  if (gateway === undefined) return undefined
+  deps.terminal.note("The gateway's coordinator has rejected this computer's token. Signing in again over ssh.")
+  return await replaceToken(deps, server, signIn, gateway).catch((error: unknown) => void warnOfRenewal(deps, error))
+}
+
+async function replaceToken(deps: CliDeps, server: string, signIn: StoredSignIn, gateway: CoordinatorGateway) {
+  const { configFolder } = deps.environment
+  const token = await renewToken(gatewayDeps(deps), gateway)
+  // Saved at once, because the previous one is now revoked.
+  await updateSignIn(configFolder, server, { ...signIn, token: token.reveal() })
+  const { expiresAt, account } = await connect(deps, server, token).accounts.session({ signal: deps.signal })
+  await updateSignIn(configFolder, server, { token: token.reveal(), login: account.login, expiresAt })
+  return token.reveal()
+}
+
+function warnOfRenewal({ signal, terminal }: CliDeps, error: unknown): void {
+  if (!signal.aborted)
+    terminal.warn(`this computer's token was not renewed; "muster up" tries again. ${messageOf(error)}`)
 }
 
 /** Prints the alerts that no notification channel delivers, each once a day. Never rejects. */

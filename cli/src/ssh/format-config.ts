@@ -169,13 +169,20 @@ Include "${files.hosts}"
 `
 }
 
-/** Reads the cluster and its coordinator back from the text of {@link formatRefreshing}. */
+/** Reads the cluster, its coordinator and the options back from the text of {@link formatRefreshing}. */
 export function parseRefreshing(text: string): {
   readonly reference: string | undefined
   readonly server: string | undefined
+  readonly user: string | undefined
+  readonly identity: string | undefined
 } {
   const after = (argument: string) => new RegExp(`'${argument}' '([^']+)'`).exec(text)?.[1]?.replaceAll('%%', '%')
-  return { reference: after('ssh-config'), server: after('--server') }
+  return {
+    reference: after('ssh-config'),
+    server: after('--server'),
+    user: after('--user'),
+    identity: after('--identity'),
+  }
 }
 
 /** Whether a path or an argument can be written into an ssh configuration. */

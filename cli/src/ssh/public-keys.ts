@@ -1,6 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { keyProblem } from '@muster/clusters/definition/validate-users.ts'
+import { readRevokedSshKeys } from '../auth/key-file.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readBytes } from '../files/text-file.ts'
@@ -16,14 +18,16 @@ export interface LocalKey {
   readonly identity: string
 }
 
-/** Lists the valid public keys in `~/.ssh`, best first. */
+/** Lists the valid public keys in `~/.ssh`, best first. It leaves out those that a removed device has too. */
 export async function findLocalKeys({ environment }: CliDeps): Promise<readonly LocalKey[]> {
+  const revoked = await readRevokedSshKeys({ environment })
   const folder = join(environment.home, '.ssh')
   const names = (await readdir(folder).catch(() => [])).flatMap((file) => /^(.+)\.pub$/.exec(file)?.[1] ?? [])
   const found: LocalKey[] = []
   for (const name of new Set([...DEFAULT_KEYS.filter((one) => names.includes(one)), ...names.toSorted()])) {
     const key = (await readFile(join(folder, `${name}.pub`), 'utf8').catch(() => '')).trim()
-    if (keyProblem(key) === undefined) found.push({ key, identity: join(folder, name) })
+    if (keyProblem(key) === undefined && !revoked.includes(keyFingerprint(key)))
+      found.push({ key, identity: join(folder, name) })
   }
   return found
 }

@@ -1,5 +1,7 @@
-import { mkdir } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
@@ -7,7 +9,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { explainHop, PROBE_OPTIONS } from './explain-hop.ts'
-import { findLocalKeys } from './public-keys.ts'
+import { findLocalKeys, type LocalKey } from './public-keys.ts'
 import { findWakeNotice } from './wake.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
@@ -15,9 +17,13 @@ const EMULATED_LOGIN_TIMEOUT_MS = 1_200_000
 const ATTEMPT_TIMEOUT_MS = 40_000
 const RETRY_INTERVAL_MS = 1000
 
-/** Where `muster up` creates a key for a user who has none. */
+/** Where a key is created for a user who has none. An earlier one there may have been revoked. */
 export function newKeyPath({ environment }: CliDeps): string {
-  return join(environment.home, '.ssh', 'muster_ed25519')
+  const first = join(environment.home, '.ssh', 'muster_ed25519')
+  for (let number = 1; ; number += 1) {
+    const path = number === 1 ? first : `${first}_${number}`
+    if (!existsSync(path) && !existsSync(`${path}.pub`)) return path
+  }
 }
 
 /** Checks that OpenSSH is installed. @throws {CliError} not-found */
@@ -27,14 +33,20 @@ export async function requireSsh(deps: CliDeps): Promise<void> {
   throw new CliError('not-found', 'ssh is not installed', { hint: 'Install the OpenSSH client (openssh-client).' })
 }
 
-/** Creates a key without a passphrase, unless the user has one. @throws {CliError} bad-file */
-export async function ensureSshKey(deps: CliDeps): Promise<void> {
-  if ((await findLocalKeys(deps)).length > 0) return
+/**
+ * Returns the user's best key. If she has none, it creates one without a passphrase.
+ *
+ * @param excluded - fingerprints of keys that are about to be revoked
+ * @throws {CliError} bad-file
+ */
+export async function ensureSshKey(deps: CliDeps, excluded: ReadonlySet<string> = new Set()): Promise<LocalKey> {
+  const local = (await findLocalKeys(deps)).find(({ key }) => !excluded.has(keyFingerprint(key)))
+  if (local !== undefined) return local
   const path = newKeyPath(deps)
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   const { isSuccess, output } = await run(deps, ['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', path])
-  if (isSuccess) return
-  throw new CliError('bad-file', `Cannot create ${path}: ${output}`, { hint: 'Name a public key with --ssh-key FILE.' })
+  if (isSuccess) return { key: (await readFile(`${path}.pub`, 'utf8')).trim(), identity: path }
+  throw new CliError('bad-file', `Cannot create ${path}: ${output}`, { hint: 'Create a key with "ssh-keygen".' })
 }
 
 /**

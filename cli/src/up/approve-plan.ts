@@ -65,22 +65,17 @@ export async function approvePlan(
   return { acceptedAgents: flags.acceptAgent, deleteData, deleteDataAtEnd }
 }
 
-/** Gets the consent to copy the user's own credential, and to replace a running gateway. @throws {CliError} not-allowed, declined */
+/** Gets the consent to copy the user's own credential, and refuses a gateway that is not this computer's. @throws {CliError} not-allowed, declined */
 export async function approveGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags): Promise<Proposal> {
   const clouds: Proposal['clouds'][number][] = []
   for (const { target, survey } of proposal.clouds) {
     const { cloud, choices, inventory } = target
     const action = survey.gateway?.action
-    if (action === 'locked-out' && flags.replaceGateway !== true) {
-      await requireConsent(
-        deps,
-        flags,
-        `The gateway ${formatGateway(inventory)} is running, but this computer cannot log in to it`,
-        {
-          prompt: 'Replace its machine? Its state and its clusters are kept.',
-          hint: 'Link this computer with "muster device import", or add --replace-gateway to rebuild it around its state volume.',
-        },
-      )
+    if (action === 'locked-out' && flags.isTakeover !== true) {
+      const reason = `The gateway ${formatGateway(inventory)} is running, but this computer cannot log in to it`
+      throw new CliError('not-allowed', printable(reason), {
+        hint: `Nothing was changed. Link this computer with "muster device import". If you have lost your other computers, run "muster device recover --cloud ${cloud} --gateway ${choices.gateway}".`,
+      })
     }
     const needsCopy = survey.credential?.isCopy === true && action !== 'keep'
     if (needsCopy && !choices.mayCopyCredential) {

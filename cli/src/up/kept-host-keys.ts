@@ -136,3 +136,23 @@ export async function recordHostKeys(
   if (draft.running === undefined && draft.owner === undefined)
     await saveCarryOver(deps, 'clusters', draft.name, { since })
 }
+
+/** Gives up the host keys that `down` has kept, because a removed device could read them. */
+export async function discardKeptHostKeys(deps: CliDeps): Promise<void> {
+  const { clusters, gateways } = await loadCarryOver(deps)
+  for (const [name, { since }] of Object.entries(clusters))
+    await saveCarryOver(deps, 'clusters', name, { since, isRevoked: true })
+  for (const [id, { since }] of Object.entries(gateways)) await saveCarryOver(deps, 'gateways', id, { since })
+}
+
+/** Notes that running clusters and gateways have got new host keys since the latest removal, so `down` can keep those. */
+export async function recordNewHostKeys(
+  deps: CliDeps,
+  client: OwnerClient,
+  clusters: readonly string[],
+  gateways: readonly string[],
+): Promise<void> {
+  const since = epochOf(client)
+  for (const name of clusters) await saveCarryOver(deps, 'clusters', name, { since })
+  for (const id of gateways) await saveCarryOver(deps, 'gateways', id, { since })
+}

@@ -3,7 +3,7 @@ import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isActive } from '@muster/gateway/access/gateway-records.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
-import type { Coordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, coordinatorError, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
@@ -19,7 +19,6 @@ import {
   selectClusters,
 } from './down-scope.ts'
 import type { OpenAccount } from './open-account.ts'
-import { coordinatorError, reachCoordinator } from './reach-coordinator.ts'
 import { type AccountFlags, type Known, openOwnGateway } from './targets.ts'
 
 /** The options of `muster down`. */
@@ -53,7 +52,7 @@ export async function planDown(deps: CliDeps, name: string | undefined, flags: D
   const namedCloud = Object.keys(state.clouds).find((cloud) => state.clouds[cloud]?.id === flags.gateway)
   // A gateway that this computer does not know has nothing to do with its clusters, or with its coordinator.
   const isForeign = flags.gateway !== undefined && namedCloud === undefined
-  const coordinator: Coordinator = isForeign ? { state: 'none' } : await reachCoordinator(deps)
+  const coordinator: Coordinator = isForeign ? { state: 'none' } : await probeCoordinator(deps)
   const own = isForeign ? new Map<string, boolean>() : listOwnClouds(state, coordinator)
   const cloud = flags.cloud ?? namedCloud
   const isNamed = namesAccount(flags)

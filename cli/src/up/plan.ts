@@ -26,6 +26,7 @@ import { withRetries } from '@muster/protocol/errors/transient.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { readRevokedSshKeys } from '../auth/key-file.ts'
 import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import { createContextOpener } from '../clusters/deploy.ts'
@@ -81,6 +82,7 @@ export async function createPlanner(deps: CliDeps, proposal: Proposal, flags: Up
     builtIn,
     surveys: proposal.clouds.map(({ survey }) => survey),
     timeoutFactor: deps.clock.timeoutFactor,
+    revokedKeys: await readRevokedSshKeys(deps),
     applied:
       deployed && proposal.definition.source === undefined
         ? { cluster: deployed.id, users: deployed.users }

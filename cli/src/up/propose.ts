@@ -10,7 +10,7 @@ import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { Coordinator } from '../auth/probe-coordinator.ts'
+import { type Coordinator, coordinatorError, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, type SavedCluster } from '../files/up-state.ts'
@@ -21,7 +21,6 @@ import { type DefinitionText, findDefinition, parseDefinition } from './definiti
 import type { DeployerFlags } from './deployer.ts'
 import { defaultWorkers } from './local-cloud.ts'
 import { withNeededPorts } from './open-ports.ts'
-import { coordinatorError, reachCoordinator } from './reach-coordinator.ts'
 import { parseSecretFlag } from './secret-flags.ts'
 import { type Survey, surveyCloud } from './survey.ts'
 import { type GatewayFlags, type GatewayTarget, type Known, openTarget, type Target } from './targets.ts'
@@ -42,7 +41,8 @@ export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
   readonly secretFile: readonly string[]
   readonly rotateSecrets?: boolean
   readonly revokeAccess?: boolean
-  readonly replaceGateway?: boolean
+  /** Set by `muster device recover`, which may rebuild a gateway that this computer cannot log in to. */
+  readonly isTakeover?: boolean
   readonly acceptAgent: readonly string[]
   readonly acceptContext: readonly string[]
   readonly force?: boolean
@@ -65,7 +65,7 @@ const PLACEHOLDER_CLOUD = 'my-cloud'
 
 /** Finds the definition, surveys its clouds, and applies the flags. @throws {CliError}; {CloudError} */
 export async function propose(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<Proposal> {
-  const known = { state: await loadUpState(deps), coordinator: await reachCoordinator(deps) }
+  const known = { state: await loadUpState(deps), coordinator: await probeCoordinator(deps) }
   const { state, coordinator } = known
   const found = await findDefinition(deps, known, argument)
   const { name } = found

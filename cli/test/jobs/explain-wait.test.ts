@@ -6,7 +6,7 @@ import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.t
 test('the cluster and coordinator of an ssh host are read back from its configuration', () => {
   const refresh = ['muster', 'cluster', 'ssh-config', 'bob/lab', '--refresh', '--server', 'https://example.org/a%20b']
   const text = formatRefreshing('other', { hosts: '/hosts', refreshed: '/refreshed' }, refresh)
-  expect(parseRefreshing(text)).toEqual({ reference: 'bob/lab', server: 'https://example.org/a%20b' })
+  expect(parseRefreshing(text)).toMatchObject({ reference: 'bob/lab', server: 'https://example.org/a%20b' })
 })
 
 test('a wait is explained by the workers that are starting, and by what limits them', () => {

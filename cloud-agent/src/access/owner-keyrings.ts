@@ -17,6 +17,8 @@ import type { Journal } from '../journal/journal.ts'
 export interface OwnerKeyrings {
   /** An account's keyring, or undefined until one of its deployments has included one. */
   of(account: string): Keyring | undefined
+  /** The same for the cloud's owner. */
+  ofCloudOwner(): Keyring | undefined
   /** The highest keyring version received for each account, trusted or not. The cloud's owner is always included. */
   latestVersions(): SeenKeyring[]
   /** Stores a keyring that the caller has verified, unless the stored one is at least as new. */
@@ -94,6 +96,7 @@ export function openOwnerKeyrings(
   const knownVersion = (account: string) => (awaited.get(account)?.version ?? (of(account)?.version ?? 0) + 1) - 1
   return {
     of,
+    ofCloudOwner: () => of(cloudOwner),
     latestVersions() {
       const used = [...stored.values()].toSorted((left, right) => (left.unusedSince ?? 0) - (right.unusedSince ?? 0))
       const accounts = new Set([cloudOwner, ...awaited.keys(), ...used.map(({ keyring }) => keyring.accountId)])

@@ -2,6 +2,7 @@ import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { maxWorkers } from '@muster/clusters/definition/cluster-size.ts'
 import { formatImage } from '@muster/clusters/planning/format-catalog.ts'
+import { originsOf } from '@muster/contexts/join/multiaddr.ts'
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CloudMachinesRequest, CloudMachinesResponse } from '@muster/protocol/wire/clusters/cloud-machines.ts'
@@ -20,7 +21,6 @@ import { type Assignments, createAssignments } from '../assignments/assignments.
 import { BASTION_FOLDER } from '../bastion/bastion-account.ts'
 import { type BastionController, createBastionController } from '../bastion/bastion-controller.ts'
 import { type Bootstrap, createBootstrap } from '../bootstrap/bootstrap.ts'
-import { originsOf } from '../bootstrap/bootstrap-server.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
 import { type CatalogDecision, createCatalogCheck } from '../catalog/catalog-check.ts'
 import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
@@ -37,6 +37,7 @@ import { createStatusLookup } from '../coordinator-sync/status-lookup.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
+import { formerPeersOf } from '../enrollment/agent-keys.ts'
 import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
 import { readKeyringPins } from '../enrollment/keyring-pins.ts'
 import { type EventLog, openEventLog } from '../events/event-log.ts'
@@ -205,7 +206,11 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const scaling = openScalingTargets(journal)
   const deployments: Deployments = await openDeployments({
     journal,
-    recipient: { self: deps.keys.identity.peer, sealingSecret: deps.keys.sealingSecret },
+    recipient: {
+      self: deps.keys.identity.peer,
+      sealingSecret: deps.keys.sealingSecret,
+      former: formerPeersOf(deps.keys),
+    },
     keyrings,
     users: {
       whyAccessDenied: (next) =>
@@ -342,6 +347,7 @@ function openBootstrap(
     clock,
     log,
     seed: keys.seed,
+    successions: keys.successions,
     stateFolder: settings.stateFolder,
     executables: settings.vmAgents,
     versions: components.versions,

@@ -53,6 +53,7 @@ export function openClusterNodes(
       const record = reconciler.state().records.get(instanceName(cluster, slot))
       return record !== undefined && mayJoin(record, peer)
     },
+    peerOf: (cluster, slot) => reconciler.state().records.get(instanceName(cluster, slot))?.peer,
     deployments: deployments.all,
     changeNotifier,
     onOpen(node) {

@@ -50,9 +50,17 @@ export function machineSetup(
 
 /** Derives the users and the ssh host key of a service's machines. */
 function userSetup(
-  { roster, definition, bundle }: Pick<Deployment, 'roster' | 'definition' | 'bundle'>,
+  {
+    roster,
+    definition,
+    bundle,
+    revokedSshKeys,
+  }: Pick<Deployment, 'roster' | 'definition' | 'bundle' | 'revokedSshKeys'>,
   service: string,
-): Pick<MachineSetup, 'users' | 'formerUsers' | 'createsHomes' | 'hostKey' | 'knownHosts' | 'replacesHostKey'> {
+): Pick<
+  MachineSetup,
+  'users' | 'formerUsers' | 'createsHomes' | 'hostKey' | 'knownHosts' | 'replacesHostKey' | 'revokedKeys'
+> {
   if (roster === undefined) return {}
   return {
     users: roster.users,
@@ -60,7 +68,10 @@ function userSetup(
     createsHomes: (findHomeCreator(definition) ?? service) === service,
     ...(bundle && { hostKey: hostKeySecret(hostKeySeedOf(bundle), service).reveal() }),
     ...(bundle && definition.home && { knownHosts: knownHostsOf(bundle, definition) }),
-    ...withoutUndefined({ replacesHostKey: bundle?.replacesHostKeys }),
+    ...withoutUndefined({
+      replacesHostKey: bundle?.replacesHostKeys,
+      revokedKeys: revokedSshKeys && [...revokedSshKeys],
+    }),
   }
 }
 

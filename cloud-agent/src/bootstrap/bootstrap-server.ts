@@ -5,6 +5,8 @@ import { pipeline } from 'node:stream/promises'
 import type { ServiceLaunch } from '@muster/contexts/bootstrap/launch-script.ts'
 import { renderLaunchScript } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_ERROR_BYTES, type PinnedFile } from '@muster/contexts/bootstrap/program.ts'
+import { originsOf } from '@muster/contexts/join/multiaddr.ts'
+import { SUCCESSIONS_PATH } from '@muster/protocol/orders/succession.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
@@ -42,6 +44,8 @@ export interface BootstrapServerDeps {
   readonly log: Log
   /** The seed of the agent's identity. Paths are derived from it, so that they stay valid across a restart. */
   readonly seed: Uint8Array
+  /** The agent's replaced keys, which anybody may read: a machine that knows only one of those has no valid path. */
+  readonly successions?: string
   files(): Promise<VmAgentFiles>
   /** Earlier files that a new machine gets instead of the current ones. */
   pinnedFor?(name: string): readonly PinnedFile[]
@@ -95,6 +99,7 @@ export function createBootstrapServer(deps: BootstrapServerDeps): BootstrapServe
     admissions.delete(request.socket)
     if (admit === undefined) return void request.socket.destroy()
     response.setHeader('connection', 'close')
+    if (request.url === SUCCESSIONS_PATH) return void response.end(deps.successions)
     const [, name = '', signature, kind, value = ''] = ROUTE.exec(request.url ?? '') ?? []
     const isSigned = signature !== undefined && timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(name)))
     const user = isSigned ? (name === DOCTOR_NAME ? name : deps.userOf(name)) : undefined
@@ -184,14 +189,4 @@ async function send({ path, bytes }: StoredFile, request: IncomingMessage, respo
   }
   response.writeHead(start === 0 ? 200 : 206, { ...headers, ...range })
   await pipeline(readExecutable(path, { start }), response, { signal: closed.signal })
-}
-
-/** Converts multiaddrs to HTTP origins. It leaves out relayed addresses, and loopback ones if there are others. */
-export function originsOf(addresses: readonly string[]): readonly string[] {
-  const origins = addresses.flatMap((address) => {
-    const [, protocol, host, port] = /^\/(ip[46]|dns[46]?)\/([\w.:-]+)\/tcp\/(\d+)$/.exec(address) ?? []
-    return host === undefined ? [] : [`http://${protocol === 'ip6' ? `[${host}]` : host}:${port}`]
-  })
-  const remote = origins.filter((origin) => !/^http:\/\/(127\.[\d.]+|\[::1\]):/.test(origin))
-  return remote.length > 0 ? remote : origins
 }

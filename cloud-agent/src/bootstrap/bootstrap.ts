@@ -18,7 +18,7 @@ export interface Bootstrap extends Pick<BootstrapServer, 'serveHttp' | 'userData
 /** Dependencies of `createBootstrap`. */
 export interface BootstrapDeps
   extends Omit<BootstrapWatchDeps, 'downloadOf'>,
-    Pick<BootstrapServerDeps, 'log' | 'seed'> {
+    Pick<BootstrapServerDeps, 'log' | 'seed' | 'successions'> {
   readonly stateFolder: string
   readonly versions: MachineVersions
   /** See `prepareVmAgents`. */

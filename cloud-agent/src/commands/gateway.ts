@@ -5,6 +5,7 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Command } from 'commander'
 import type { Static, TSchema } from 'typebox'
 import { type AgentFlags, loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
@@ -49,6 +50,11 @@ export function registerGateway(program: Command, io: AgentIo): void {
     installGateway(await readRequest(io, InstallRequest)),
   )
   add('check', "test the cloud credential; run it as the agent's user", () => check(io))
+  add('replace-keys', "replace the keys of the stopped agent; run it as the agent's user", async (flags) => {
+    const { replaceAgentKeys } = await import('../enrollment/agent-keys.ts')
+    await replaceAgentKeys((await loadAgentSettings(flags)).stateFolder, systemRandom)
+    return {}
+  }).option('--config <file>', 'configuration file')
   add(
     'connect',
     "enroll the agent or set its coordinator's URL, and show its keys; run it as the agent's user",

@@ -24,7 +24,7 @@ const FETCH_TIMEOUT_MS = 90_000
 const POLL_INTERVAL_MS = 250
 
 const HELP = `
-Use this when a user of this cloud has lost all her devices and has run "muster device reset". Get the fingerprint from
+Use this when a user of this cloud has lost all her devices and has run "muster device recover". Get the fingerprint from
 her directly: whoever has its keys controls her clusters in this cloud. Her former clients are refused at once, and her
 machines keep running.`
 

@@ -1,5 +1,6 @@
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
+import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
 import {
   type CloudReport,
   type ClusterReport,
@@ -66,7 +67,7 @@ export interface StatusSources {
   readonly forwarding: Pick<ForwardingController, 'endpointOf' | 'whyNotForwarded'> | undefined
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
-  readonly keyrings: Pick<OwnerKeyrings, 'latestVersions'>
+  readonly keyrings: Pick<OwnerKeyrings, 'latestVersions' | 'ofCloudOwner'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
   readonly scaling: Pick<ScalingTargets, 'of' | 'workers' | 'earlyWorkers'>
   deployments(): ReadonlyMap<string, Deployment>
@@ -164,6 +165,7 @@ function cloudReport(sources: StatusSources): CloudReport {
   const state = reconciler.state()
   const { account } = state
   const volumes = sources.volumes.reports()
+  const owner = sources.keyrings.ofCloudOwner()
   return {
     driver,
     program: PROGRAM,
@@ -175,7 +177,11 @@ function cloudReport(sources: StatusSources): CloudReport {
     problems: cloudProblems(state, catalogPoller.problem(), now()),
     machines: [...state.records.values()].filter(mayExist).length,
     users: users.report(state, now(), sources.deployments(), sources.volumes.storageByUser()),
-    ...withoutUndefined({ guestNotice: users.guestNotice, upkeep: sources.upkeep?.report() }),
+    ...withoutUndefined({
+      guestNotice: users.guestNotice,
+      upkeep: sources.upkeep?.report(),
+      ownerKeys: owner && keysFingerprint(owner.clients),
+    }),
     ...(volumes.length === 0 ? {} : { volumes: [...volumes] }),
     ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),
   }

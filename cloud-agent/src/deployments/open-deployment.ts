@@ -27,6 +27,8 @@ export interface Recipient {
   readonly self: string
   /** This agent's age secret key (`AGE-SECRET-KEY-…`). */
   readonly sealingSecret: Secret
+  /** The peer IDs that it had before its keys were replaced. */
+  readonly former?: readonly string[]
 }
 
 /** The value of `Deployment.cloud` if the definition has never listed this agent. */
@@ -91,6 +93,8 @@ export interface Deployment {
   readonly deleteDataAtEnd: boolean
   /** Undefined if the cluster has never had a user. */
   readonly roster?: Roster | undefined
+  /** Fingerprints of the ssh keys of the owner's removed devices. */
+  readonly revokedSshKeys?: readonly string[] | undefined
   readonly earlierCosts?: DesiredState['earlierCosts']
   /** The decrypted contexts. Undefined if the cluster is terminating. */
   readonly bundle: ContextBundle | undefined
@@ -119,6 +123,10 @@ export async function openDeployment(
   }
   const definition = verifyDocument(signed, request.document)
   const cloud = signed.clouds.find(({ agents }) => agents.some(({ peer }) => peer === recipient.self))
+  const peers = signed.clouds.flatMap(({ agents }) => agents.map(({ peer }) => peer))
+  // Otherwise it would look as if this cloud had been removed from the cluster, and its machines would be deleted.
+  if (cloud === undefined && !claims.state.isEnding && peers.some((peer) => recipient.former?.includes(peer)))
+    throw new DeploymentError('sealed', 'It was signed for keys that this agent has replaced')
   const isEnding = claims.state.isEnding || cloud === undefined
   const bundle = isEnding ? undefined : await openBundle(request.bundle, claims, recipient)
   // Encryption does not show who a bundle came from. Without this check, anyone who may use this cloud could sign a
@@ -139,6 +147,7 @@ export async function openDeployment(
     definition,
     definitionVersion: signed.version,
     network: signed.network,
+    revokedSshKeys: signed.authority.keyring.revokedSshKeys,
     vmAgent: signed.vmAgent,
     signedDefinition: cloud && signed.token,
     document: request.document,

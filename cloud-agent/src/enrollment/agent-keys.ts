@@ -1,14 +1,22 @@
 import { join } from 'node:path'
-import { createPrivateFile, openPrivateFolder, readPrivateFile } from '@muster/mesh/storage/private-file.ts'
+import {
+  createPrivateFile,
+  openPrivateFolder,
+  readPrivateFile,
+  writePrivateFile,
+} from '@muster/mesh/storage/private-file.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { decodeSeed, encodeSeed, MAX_BYTES } from '@muster/mesh/storage/stored-files.ts'
 import { createIdentity, type Identity } from '@muster/mesh/trust/identity.ts'
-import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
+import { peerIdOf } from '@muster/mesh/trust/peer-id.ts'
+import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { generateParty, openParty, signerOf } from '@muster/protocol/orders/party.ts'
+import { MAX_SUCCESSIONS_BYTES, readSuccessions, withSuccession } from '@muster/protocol/orders/succession.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
+import { removeFile } from '@muster/runtime/files/durable-file.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { AgentError } from './agent-error.ts'
-import type { Enrollment } from './enrollment.ts'
+import { ENROLLMENT_FILE, type Enrollment } from './enrollment.ts'
 
 /** The agent's long-lived keys. Cluster definitions refer to them, so they survive re-enrollment. */
 export interface AgentKeys {
@@ -19,10 +27,14 @@ export interface AgentKeys {
   readonly sealing: string
   /** The matching age secret key (`AGE-SECRET-KEY-…`). */
   readonly sealingSecret: Secret
+  /** The public statements with which each of its former mesh keys names the next; see `withSuccession`. */
+  readonly successions: string
 }
 
 const SEED_FILE = 'mesh.key'
 const SEALING_FILE = 'sealing.key'
+/** Name of the file with `AgentKeys.successions`. */
+export const SUCCESSIONS_FILE = 'successions'
 const SEED_BYTES = 32
 const MAX_SEALING_BYTES = 200
 const HINT =
@@ -56,6 +68,29 @@ export async function requireAgentKeys(stateFolder: string, { agent, peer }: Enr
   throw noKeyError(`${join(stateFolder, SEED_FILE)} does not match the key that this agent enrolled with`, agent.name)
 }
 
+/**
+ * Replaces both keys of a stopped agent, and ends its enrollment. Its machines follow it once it has enrolled again and
+ * their owner has signed the new keys.
+ *
+ * @throws {AgentError} no-key; {StorageError} damaged, unsafe, unusable
+ */
+export async function replaceAgentKeys(stateFolder: string, random: Pick<Random, 'bytes'>): Promise<void> {
+  const before = await readKeys(stateFolder)
+  const seed = random.bytes(SEED_BYTES)
+  await removeFile(join(stateFolder, ENROLLMENT_FILE))
+  // Before the key itself, so that no key is ever in use that the former ones do not lead to.
+  const successions = withSuccession(before.successions, signerOf(before.seed), signerOf(seed).publicKey)
+  await writePrivateFile(join(stateFolder, SUCCESSIONS_FILE), successions)
+  await writePrivateFile(join(stateFolder, SEED_FILE), encodeSeed(seed))
+  await writePrivateFile(join(stateFolder, SEALING_FILE), (await generateParty(random)).sealing)
+}
+
+/** The peer IDs that an agent had before its keys were replaced. */
+export function formerPeersOf({ successions, identity }: AgentKeys): readonly string[] {
+  const replaced = Array.from(readSuccessions(successions).keys(), (key) => peerIdOf(decodeBase64url(key)))
+  return replaced.filter((peer) => peer !== identity.peer)
+}
+
 /** @param cloud - cloud name for the hint that is shown if a key is missing */
 async function readKeys(stateFolder: string, cloud = 'NAME'): Promise<AgentKeys> {
   const [seedPath, sealingPath] = [join(stateFolder, SEED_FILE), join(stateFolder, SEALING_FILE)]
@@ -65,7 +100,14 @@ async function readKeys(stateFolder: string, cloud = 'NAME'): Promise<AgentKeys>
   const party = await openParty({ signing: encodeBase64url(seed), sealing: secret.trim() }).catch((cause: unknown) => {
     throw damagedKeyError(sealingPath, cause)
   })
-  return { seed, identity: createIdentity(seed), sealing: party.keys.sealing, sealingSecret: party.identity }
+  const successions = await readPrivateFile(join(stateFolder, SUCCESSIONS_FILE), MAX_SUCCESSIONS_BYTES)
+  return {
+    seed,
+    identity: createIdentity(seed),
+    sealing: party.keys.sealing,
+    sealingSecret: party.identity,
+    successions: Buffer.from(successions ?? []).toString(),
+  }
 }
 
 async function generateIfMissing(path: string, maxBytes: number, generate: () => Promise<string>): Promise<void> {

@@ -20,7 +20,9 @@ export async function readGatewayStatus(): Promise<GatewayStatus> {
   return {
     hasCoordinator: existsSync(ON_VOLUME.coordinator),
     isRunning: setup !== undefined && (await Promise.all(servicesOf(setup).map(isActive))).every(Boolean),
-    ...(existsSync(join(ON_VOLUME.agent, EXPIRING_FILE)) && { isCredentialExpiring: true }),
+    ...([join(ON_VOLUME.agent, EXPIRING_FILE), ON_VOLUME.exposedCredential].some((path) => existsSync(path)) && {
+      isCredentialExpiring: true,
+    }),
     ...(version && { version }),
     ...(hostKey && { hostKey }),
     ...(setup && { setup }),

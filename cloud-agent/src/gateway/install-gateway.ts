@@ -153,6 +153,7 @@ async function storeCredential(files: Readonly<Record<string, string>>, use: Cre
     await replaceFile(join(GATEWAY_CREDENTIALS_FOLDER, name), content)
   await replaceFile(ON_VOLUME.credentialUse, JSON.stringify(use))
   await removeFile(join(ON_VOLUME.agent, EXPIRING_FILE))
+  await removeFile(ON_VOLUME.exposedCredential)
 }
 
 async function ownCredentials(): Promise<void> {

@@ -5,9 +5,15 @@ export const ON_VOLUME = {
   agent: `${GATEWAY_STATE_FOLDER}/agent`,
   coordinator: `${GATEWAY_STATE_FOLDER}/coordinator`,
   hostKey: GATEWAY_HOST_KEY,
+  /** The statements with which each former host key names the next. */
+  successions: `${GATEWAY_HOST_KEY}.successions`,
   authorizedKeys: `${GATEWAY_STATE_FOLDER}/ssh/authorized_keys`,
   /** A `CredentialUse`. It is written after the credential's files. */
   credentialUse: `${GATEWAY_STATE_FOLDER}/credential.json`,
+  /** Exists while the cloud credential is one that a removed device could read. */
+  exposedCredential: `${GATEWAY_STATE_FOLDER}/credential.exposed`,
+  /** The ID of the removal of a device for which the keys were last replaced. */
+  removal: `${GATEWAY_STATE_FOLDER}/removal`,
   version: `${GATEWAY_STATE_FOLDER}/version`,
 } as const
 

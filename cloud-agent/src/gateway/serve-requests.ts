@@ -18,6 +18,7 @@ import type { Static, TSchema } from 'typebox'
 import { readGatewayStatus } from './gateway-status.ts'
 import { installError, lastLines, tryTool } from './host.ts'
 import { installGateway, restart } from './install-gateway.ts'
+import { lockOut, replaceKeys } from './replace-keys.ts'
 import { changeLoginKeys, storeSshKeys, withAuthorized } from './ssh-keys.ts'
 import { backUpState, restoreState } from './state-backup.ts'
 import { mountStateVolume } from './state-volume.ts'
@@ -42,6 +43,11 @@ const HANDLERS: { readonly [M in GatewayMethod]: (request: GatewayRequest<M>) =>
     await changeLoginKeys((lines) => withAuthorized(lines, request))
     return {}
   },
+  async lockOut({ kept }) {
+    await lockOut(kept)
+    return {}
+  },
+  replaceKeys: ({ removal }) => replaceKeys(removal),
   connect: (request) =>
     callProgram(
       gatewayUserCommand('muster-cloud-agent', ['gateway', 'connect']),

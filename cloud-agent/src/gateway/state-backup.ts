@@ -23,8 +23,12 @@ const MAX_FILE_BYTES = 128 * 1024 * 1024
 const FILES = [
   ON_VOLUME.hostKey,
   `${ON_VOLUME.hostKey}.pub`,
+  ON_VOLUME.successions,
   ON_VOLUME.authorizedKeys,
-  ...['mesh.key', 'sealing.key', 'enrollment.json', 'keyring-pins.json'].map((name) => `${ON_VOLUME.agent}/${name}`),
+  ON_VOLUME.removal,
+  ...['mesh.key', 'sealing.key', 'successions', 'enrollment.json', 'keyring-pins.json'].map(
+    (name) => `${ON_VOLUME.agent}/${name}`,
+  ),
   ...['mesh.key', 'tls.pem'].map((name) => `${ON_VOLUME.coordinator}/${name}`),
   DATABASE,
 ]

@@ -28,6 +28,8 @@ export interface ClusterNodeDeps {
    * certificate.
    */
   readonly mayJoin: (cluster: string, slot: Slot, peer: PeerId) => boolean
+  /** The peer that has joined in a slot, if it is known. */
+  readonly peerOf?: (cluster: string, slot: Slot) => PeerId | undefined
 }
 
 /** The parts of a deployment that its mesh node needs. */
@@ -77,6 +79,7 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
     performProbe: async () => true,
     issuer: {
       approve: async ({ slot, peer }) => (deps.mayJoin(cluster, slot, peer) ? undefined : 'not-approved'),
+      isRecorded: ({ slot, peer }) => deps.peerOf?.(cluster, slot) === peer,
     },
   })
   const running = runNode(node, log)

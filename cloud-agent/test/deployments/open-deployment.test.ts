@@ -44,6 +44,16 @@ test('a deployment that does not list this agent terminates the cluster here', a
   expect(await openOrder(farewell, parties)).toMatchObject({ isTerminating: true, signedDefinition: undefined })
 })
 
+test("a deployment for this agent's former key is refused, so that its machines are left alone", async () => {
+  const { self: former } = (await drawParties()).recipient
+  const successor = { ...parties, recipient: { ...parties.recipient, former: [former] } }
+  await expect(openOrder(await signOrder(parties, { agent: former }), successor)).rejects.toMatchObject({
+    code: 'sealed',
+  })
+  const ending = await signOrder(parties, { agent: former, isEnding: true })
+  expect(await openOrder(ending, successor)).toMatchObject({ isTerminating: true })
+})
+
 test("refuses the owner's bundle in a deployment that someone else has signed for the same cluster", async () => {
   const bundle = { ...BUNDLE, owner: keyringFingerprint(keyringOf(1, [parties.client])) }
   const stolen = await signOrder(parties, { by: await drawClient(), bundle })

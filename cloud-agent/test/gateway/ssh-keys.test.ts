@@ -1,5 +1,6 @@
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { expect, test } from 'vitest'
-import { withAuthorized } from '../../src/gateway/ssh-keys.ts'
+import { withAuthorized, withOnly } from '../../src/gateway/ssh-keys.ts'
 
 const LAPTOP = { client: 'laptop', key: 'ssh-ed25519 AAAA1' }
 const DESKTOP = { client: 'desktop', key: 'ssh-ed25519 AAAA2' }
@@ -18,4 +19,18 @@ test("a removed client loses its key, including cloud-init's copy from a rebuild
     BY_HAND,
     'ssh-ed25519 AAAA2 muster-client:desktop',
   ])
+})
+
+test("a lockout keeps only the named keys, and no line in which a thief's key could hide", () => {
+  const [own, thief] = ['A', 'B'].map((letter) => `ssh-ed25519 ${letter.repeat(68)}`) as [string, string]
+  const labeled = `${own} muster-client:${'c'.repeat(43)}`
+  const lines = [
+    own,
+    labeled,
+    thief,
+    `${thief} muster-client:${'c'.repeat(43)}`,
+    `${thief} ${own}`,
+    `cert-authority ${own}`,
+  ]
+  expect(withOnly([...lines, `${own}\r${thief}`], [keyFingerprint(own)])).toEqual([own, labeled])
 })

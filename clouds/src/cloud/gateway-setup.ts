@@ -1,4 +1,5 @@
 import { MAX_TIMEOUT_FACTOR } from '@muster/protocol/time/timeout-factor.ts'
+import { RemovalId, SshFingerprint } from '@muster/protocol/wire/accounts/keyring.ts'
 import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { type Static, Type } from 'typebox'
 import { GATEWAY_FORMAT } from './gateway-names.ts'
@@ -12,6 +13,8 @@ import { GATEWAY_FORMAT } from './gateway-names.ts'
 export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
 /** The lasting ssh host key. Its public half is next to it. */
 export const GATEWAY_HOST_KEY = `${GATEWAY_STATE_FOLDER}/ssh/host_key`
+/** sshd shows this user the list of replaced host keys as its banner. No such account exists. */
+export const SUCCESSIONS_USER = 'muster-host-keys'
 /** Holds the executables, each named by its SHA-256. */
 export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
 /** Locked during every change, so that a command waits for one that a killed `muster up` has left running. */
@@ -166,6 +169,7 @@ export const GatewayStatus = Type.Object({
   setup: Type.Optional(GatewaySetup),
   /** Whether all services of that setup are running. */
   isRunning: Type.Boolean(),
+  /** Whether the cloud credential needs replacing: it expires soon, or a removed device could read it. */
   isCredentialExpiring: Type.Optional(Type.Boolean()),
   /** Absent if the agent has never enrolled, or has been replaced. */
   enrollment: Type.Optional(Type.Object({ coordinatorUrl: Text, cloudId: Text, peer: Type.Optional(Text) })),
@@ -198,6 +202,9 @@ export const GatewayBackup = Type.Object({
 })
 export type GatewayBackup = Static<typeof GatewayBackup>
 
+/** The output of `replaceKeys`. `successions` leads from each former host key to the new one. */
+const ReplacedKeys = Type.Object({ status: GatewayStatus, successions: Type.String() })
+
 const Empty = Type.Object({})
 
 /**
@@ -212,6 +219,10 @@ export const GATEWAY_METHODS = {
   /** Creates the owner's account at the gateway's coordinator, and issues a token. */
   bootstrap: { request: Type.Object({ gateway: Text, login: Text, tokenName: Text }), response: Bootstrapped },
   authorize: { request: AuthorizeRequest, response: Empty },
+  /** Deletes all of root's ssh keys but those with these fingerprints, and ends root's other connections. */
+  lockOut: { request: Type.Object({ kept: Type.Array(SshFingerprint, { minItems: 1 }) }), response: Empty },
+  /** Replaces every key that a backup has, once for each removal. The agent stays stopped until it is enrolled again. */
+  replaceKeys: { request: Type.Object({ removal: RemovalId }), response: ReplacedKeys },
   connect: { request: ConnectRequest, response: ConnectResult },
   restartAgent: { request: Empty, response: Empty },
   backup: { request: Empty, response: GatewayBackup },

@@ -106,7 +106,11 @@ export async function packBundle(sources: ContextSources, options: PackOptions):
   const kept = hasNewSecrets === true ? undefined : previous
   return {
     seed: kept?.seed ?? encodeBase64url(random.bytes(32)),
-    ...withoutUndefined({ hostKeySeed: kept?.hostKeySeed, replacesHostKeys: kept?.replacesHostKeys }),
+    ...withoutUndefined({
+      hostKeySeed: kept?.hostKeySeed,
+      replacesHostKeys: kept?.replacesHostKeys,
+      removal: kept?.removal,
+    }),
     contexts,
     secrets: givenSecrets(contexts, options),
   }
@@ -233,6 +237,6 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
     if (!(error instanceof OrderError)) throw error
   }
   throw new DeployError('secrets-sealed', 'This device cannot decrypt the secrets of this cluster', {
-    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: run "muster up --rotate-secrets".',
+    hint: 'Link this device again from one that you have deployed from. Or replace the secrets: run "muster up --rotate-secrets".',
   })
 }

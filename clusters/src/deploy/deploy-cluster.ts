@@ -94,6 +94,8 @@ export interface LocalInputs extends Pick<ContextSources, 'files' | 'builtIn'>, 
   readonly surveys: readonly CloudSurvey[]
   /** The file's `users` when they were last applied to a cluster. Only what has changed since is applied now. */
   readonly applied?: { readonly cluster: string; readonly users: readonly ClusterUser[] } | undefined
+  /** The revoked ssh keys that it knows of. They outlast a coordinator that `down` has deleted. */
+  readonly revokedKeys?: readonly string[]
 }
 
 /** A planned deployment that has not been applied yet. */
@@ -274,6 +276,11 @@ async function draftUsers(
     deployed: signed && { ...signed, listed: applied ?? signed.listed },
     predecessor,
     deployer,
+    revokedKeys: [
+      ...((input.owner === undefined ? client?.keyring() : current?.active?.signed.authority.keyring)?.revokedSshKeys ??
+        []),
+      ...(local?.revokedKeys ?? []),
+    ],
   })
 }
 

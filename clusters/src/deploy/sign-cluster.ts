@@ -22,9 +22,12 @@ import {
   MAX_KEYRING_CHAIN,
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
+import { keyFingerprint } from '../definition/format-users.ts'
 import { DeployError } from '../planning/deploy-error.ts'
+import { withoutKeysOf } from '../planning/plan-users.ts'
 import { highestSerialAt } from '../revisions/number-limits.ts'
 import { digestRecipients, recipientsOf, signDeployment, signNextDefinition } from '../revisions/sign-revision.ts'
+import { nextAccessDates } from './access-dates.ts'
 import { type BundleContents, openBundle, sealBundle } from './context-bundle.ts'
 import { rememberCluster, type VerifiedCluster } from './read-cluster.ts'
 
@@ -97,20 +100,39 @@ export async function signCluster(
   // Fails here, with the reason, if a co-administrator changes what only the owner may change.
   verifyDefinition(signed.token, { cluster: id, owner: keys.keyring })
   const texts = { base, definition: signed.token, document }
-  const state = change.state ?? current.deployment?.state
-  if (state === undefined) {
+  const desired = change.state ?? current.deployment?.state
+  if (desired === undefined) {
     await repeatIfLost(() => client.api.clusters.submit(id, texts, { signal }))
     await rememberCluster(client, current, signed, undefined)
     return signed
   }
+  const state = withoutRevokedKeys(desired, current.deployment?.state, keys.keyring)
   const agents = change.agents ?? current.deployment?.signed.agents ?? []
   const sealed = await nextBundle(client, current, change.contents, signed, agents)
   const revision = current.lastRevision + 1
-  const deployment = signDeployment({ definition: signed, revision, state, agents, ...sealed, now }, signer)
+  const access = { roster: state.roster, administrators: signed.authority.access?.administrators ?? [] }
+  const accessSince = nextAccessDates(current.deployment?.signed.accessSince, access, now)
+  const deployment = signDeployment(
+    { definition: signed, revision, state, agents, accessSince, ...sealed, now },
+    signer,
+  )
   const bundle = sealed.bundle === current.deployment?.bundle ? {} : { bundle: sealed.bundle }
   await repeatIfLost(() => client.api.clusters.submit(id, { ...texts, deployment, ...bundle }, { signal }))
   await rememberCluster(client, current, signed, { revision, token: deployment, state })
   return signed
+}
+
+/** Drops the ssh keys of removed devices. @throws {DeployError} user-refused - the change adds one of them */
+function withoutRevokedKeys(state: DesiredState, before: DesiredState | undefined, keyring: Keyring): DesiredState {
+  const revoked = new Set(keyring.revokedSshKeys)
+  if (state.roster === undefined || revoked.size === 0) return state
+  const revokedIn = ({ roster }: Pick<DesiredState, 'roster'> = {}) =>
+    (roster?.users ?? []).flatMap(({ keys }) => keys.map(keyFingerprint)).filter((key) => revoked.has(key))
+  const added = revokedIn(state).find((key) => !revokedIn(before).includes(key))
+  if (added === undefined) return { ...state, roster: withoutKeysOf(state.roster, revoked) }
+  throw new DeployError('user-refused', `The ssh key ${added} was revoked when a device was removed`, {
+    hint: 'Create a new key with "ssh-keygen".',
+  })
 }
 
 /** Encrypts new contents, or the current ones if their recipients have changed and this client can decrypt them. */

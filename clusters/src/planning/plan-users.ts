@@ -37,6 +37,8 @@ export interface UserInputs {
   readonly predecessor?: { readonly volume: string; readonly users: UserInputs['deployed'] } | undefined
   /** Becomes an admin of a cluster that has no roster yet. */
   readonly deployer?: Deployer | undefined
+  /** Fingerprints of the ssh keys of removed devices. No file brings one back. */
+  readonly revokedKeys?: readonly string[] | undefined
 }
 
 /** The users that a deployment gives a cluster. */
@@ -64,13 +66,18 @@ export function userNameOf(login: string): string {
 /** Plans a cluster's roster. @throws {DeployError} user-refused */
 export function planUsers(
   definition: Pick<ClusterDefinition, 'users' | 'formerUsers' | 'home'>,
-  { deployed, predecessor, deployer }: UserInputs,
+  { deployed, predecessor, deployer, revokedKeys }: UserInputs,
 ): UserPlan {
   const { users: listed = [], formerUsers: former = [] } = definition
   const isFirst = deployed === undefined && isForPeople(definition)
   const inherited = isFirst ? predecessor : undefined
   const before = deployed ?? inherited?.users
-  const merged = mergeListed(before?.roster ?? { users: [], former }, before?.listed ?? [], listed)
+  const revoked = new Set(revokedKeys)
+  const merged = withoutKeysOf(
+    mergeListed(before?.roster ?? { users: [], former }, before?.listed ?? [], listed),
+    revoked,
+  )
+  const leftOut = listed.flatMap(({ keys = [] }) => keys).filter((key) => revoked.has(keyFingerprint(key)))
   const admin = isFirst && deployer ? planOwner(deployer, merged, listed) : undefined
   const roster = admin === undefined ? merged : withUser(merged, admin)
   const isEmpty = roster.users.length + roster.former.length === 0
@@ -82,6 +89,7 @@ export function planUsers(
         ? []
         : [`The users of the cluster that had ${inherited.volume} return with it.`]),
       ...(before === undefined ? [] : differencesFrom(listed, roster, deployer?.name)),
+      ...leftOut.map((key) => `Left out, because its device was removed: the key ${formatKey(key)}.`),
     ],
     problems: [
       ...(isEmpty && !isForPeople(definition) ? [] : accessProblems(roster)),
@@ -219,6 +227,16 @@ export function withoutKey(roster: Roster | undefined, name: string, key: string
     users: users.map((one) => (one.name === name ? { ...one, keys: [...withoutKeys(one.keys, [key])] } : one)),
     former,
   }
+}
+
+/** Removes the keys with these fingerprints from all users, or only from the named one. */
+export function withoutKeysOf(roster: Roster, fingerprints: ReadonlySet<string>, name?: string): Roster {
+  const users = roster.users.map((user) =>
+    (name ?? user.name) === user.name
+      ? { ...user, keys: user.keys.filter((key) => !fingerprints.has(keyFingerprint(key))) }
+      : user,
+  )
+  return { ...roster, users }
 }
 
 /** Removes a user and retires the uid. @throws {DeployError} user-refused */

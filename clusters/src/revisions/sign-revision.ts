@@ -109,7 +109,7 @@ function nextAccess(input: DefinitionInput, serial: number, signer: Signer): str
 }
 
 /** A deployment to sign. */
-export interface DeploymentInput extends Pick<DeploymentClaims, 'revision' | 'state' | 'sealedTo'> {
+export interface DeploymentInput extends Pick<DeploymentClaims, 'revision' | 'state' | 'sealedTo' | 'accessSince'> {
   readonly definition: SignedDefinition
   readonly agents: readonly DeployedAgent[]
   /** The encrypted context bundle. */

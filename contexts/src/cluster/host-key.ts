@@ -1,11 +1,16 @@
-import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signerOf } from '@muster/protocol/orders/party.ts'
+import type { Signer } from '@muster/protocol/orders/statement.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
+import { decodeBase64 } from '../userdata/encoding/base64.ts'
 
 const TYPE = 'ssh-ed25519'
 /** An unencrypted key is padded to a multiple of this many bytes. */
 const BLOCK_BYTES = 8
+const KEY_BYTES = 32
+/** Where the secret half starts in a private key file. All fields before it have a fixed length. */
+const SEED_OFFSET = 161
 
 /** An Ed25519 key pair in OpenSSH's formats. */
 export interface HostKey {
@@ -38,6 +43,25 @@ export function hostKeyOf(secret: Secret): HostKey {
   )
   const boundary = (edge: string) => `-----${edge} OPENSSH PRIVATE KEY-----\n`
   return { publicKey: `${TYPE} ${base64(blob)}`, privateKey: new Secret(boundary('BEGIN') + body + boundary('END')) }
+}
+
+/** Reads an unencrypted Ed25519 key in OpenSSH's format. @throws {RangeError} it is another kind of file */
+export function signerOfHostKey(privateKey: Secret): Signer {
+  const bytes = decodeBase64(privateKey.reveal().replaceAll(/-----[^-]+-----|\s/g, '')) ?? new Uint8Array()
+  const signer = signerOf(bytes.subarray(SEED_OFFSET, SEED_OFFSET + KEY_BYTES))
+  if (encodeBase64url(bytes.subarray(SEED_OFFSET + KEY_BYTES, SEED_OFFSET + 2 * KEY_BYTES)) === signer.publicKey)
+    return signer
+  throw new RangeError('not an unencrypted Ed25519 key')
+}
+
+/** Converts a public key from `TYPE BASE64` to the base64url of a `Signer`. */
+export function decodeHostKey(publicKey: string): string {
+  return encodeBase64url((decodeBase64(publicKey.split(' ')[1] ?? '') ?? new Uint8Array()).subarray(-KEY_BYTES))
+}
+
+/** The inverse of `decodeHostKey`. */
+export function encodeHostKey(key: string): string {
+  return `${TYPE} ${base64(concatBytes(field(TYPE), field(decodeBase64url(key))))}`
 }
 
 function field(content: string | Uint8Array): Uint8Array {

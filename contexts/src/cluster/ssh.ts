@@ -7,7 +7,7 @@ import { CLUSTER_ORIGIN as origin, stateFolderOf, stateNeeds, textFile } from '.
 import type { InstanceFacts } from '../resources/facts.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 import { hostKeyAlias, hostKeyOf } from './host-key.ts'
-import { CLUSTER_KEY, planSshClient } from './ssh-client.ts'
+import { CLUSTER_KEY, planNewClusterKeys, planSshClient } from './ssh-client.ts'
 import { EXEMPT_FROM_SSH_LOCKOUTS } from './ssh-lockouts.ts'
 import { KEYS_FOLDER } from './users.ts'
 
@@ -30,6 +30,9 @@ const OPENED_FILE = `${FOLDER}/opened`
 const RELAYS_FILE = `${FOLDER}/relays`
 /** sshd uses the first value that it reads, and reads this folder first. */
 const CONFIG = '/etc/ssh/sshd_config.d/10-muster.conf'
+/** The fingerprints of removed devices' keys. The key revocation list that sshd reads is next to it. */
+const REVOKED_FILE = `${FOLDER}/revoked_keys`
+const REVOKED_CONFIG = '/etc/ssh/sshd_config.d/09-muster-revoked.conf'
 
 const CONFIG_TEXT = `HostKey ${HOST_KEY}
 HostCertificate ${CERTIFICATE}
@@ -120,14 +123,16 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
     ),
     install,
     textFile(CONFIG, CONFIG_TEXT, [addressOf(install)]),
+    ...planRevokedKeys(setup, addressOf(server)),
     ...planSshClient(setup),
+    ...planNewClusterKeys(setup, SERVICE_KEY),
     ...planRelays(setup, addressOf(install)),
     // It is late, because the context's own changes to sshd are merged into this step.
     {
       kind: 'service',
       unit: layoutOf(os).sshUnit,
       restartOn: [],
-      reloadOn: [CONFIG, SERVICE_KEY, SOURCE_FILE, RELAYS_FILE],
+      reloadOn: [CONFIG, SERVICE_KEY, SOURCE_FILE, RELAYS_FILE, REVOKED_CONFIG],
       stage: 'late',
       needs: [addressOf(server)],
       origin,
@@ -164,6 +169,29 @@ export function planSsh(setup: MachineSetup, { os }: InstanceFacts): readonly Re
       needs: [`path:${CONFIG}`],
       origin,
     },
+  ]
+}
+
+/** A removed device's key may also be in a home's `authorized_keys`, or in a context. */
+function planRevokedKeys({ revokedKeys = [] }: MachineSetup, after: string): readonly Resource[] {
+  if (revokedKeys.length === 0) return []
+  const list = `${REVOKED_FILE}.krl`
+  const build: Resource = {
+    kind: 'command',
+    name: 'ssh-revoked-keys',
+    argv: ['/bin/sh', '-ec', `ssh-keygen -q -k -f ${list}.new ${REVOKED_FILE}; mv ${list}.new ${list}`],
+    completion: { creates: list },
+    rerunOn: [REVOKED_FILE],
+    timeoutSeconds: 60,
+    onFailure: 'continue',
+    needs: [after, `path:${REVOKED_FILE}`],
+    origin,
+  }
+  return [
+    textFile(REVOKED_FILE, revokedKeys.map((fingerprint) => `hash: ${fingerprint}\n`).join('')),
+    build,
+    // sshd refuses every key while the list is missing.
+    textFile(REVOKED_CONFIG, `RevokedKeys ${list}\n`, [addressOf(build)]),
   ]
 }
 

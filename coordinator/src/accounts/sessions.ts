@@ -9,6 +9,7 @@ import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
 import { browserTokenFor, listLocations, locationsOf, type Visitor } from './known-locations.ts'
+import { revokeApiToken } from './tokens.ts'
 import { describeUserAgent } from './user-agent.ts'
 
 /** A new session. `token` goes into the cookie and nowhere else. */
@@ -88,6 +89,19 @@ export async function endSession(
   if (removed === undefined) return undefined
   await noteSessionEnd(parts, tx, accountId, id)
   return { isCurrent: removed.tokenHash === credential }
+}
+
+/**
+ * Ends all sessions, tokens and approved sign-ins of an account, except the one that makes this request. Nothing proves
+ * which of them a removed device has.
+ */
+export async function signOutOthers(parts: Parts, tx: Repositories, by: AccountPrincipal): Promise<void> {
+  const { accountId, credential } = by
+  await tx.sessions.removeOthers(accountId, credential)
+  await tx.devices.removeApprovedBy(accountId)
+  for (const { id } of await tx.apiTokens.list(accountId, { limit: await tx.apiTokens.count(accountId) })) {
+    if (id !== credential) await revokeApiToken(parts, tx, accountId, id)
+  }
 }
 
 /** Whether the session has reauthenticated recently. */

@@ -8,13 +8,16 @@ const KEY_BYTES = 32
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
 
+/** The coordinator's key, as far as webhooks need it. */
+type ChannelKey = Pick<Parts, 'random'> & { readonly notifications: Pick<Parts['notifications'], 'seed'> }
+
 /** Each channel has its own key, so that a ciphertext is useless in another row. */
 function keyOf(seed: Uint8Array, { id, accountId }: StoredChannel): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', seed, '', `muster/webhook/${accountId}/${id}`, KEY_BYTES))
 }
 
 /** Encrypts a webhook's URL and signing secret. Returns the same object if there is nothing to encrypt, or no key. */
-export function encryptChannel({ notifications: { seed }, random }: Parts, channel: StoredChannel): StoredChannel {
+export function encryptChannel({ notifications: { seed }, random }: ChannelKey, channel: StoredChannel): StoredChannel {
   if (seed === undefined || channel.kind === 'email' || channel.encrypted !== undefined) return channel
   const url = channel.target.reveal()
   const nonce = random.bytes(NONCE_BYTES)
@@ -26,7 +29,7 @@ export function encryptChannel({ notifications: { seed }, random }: Parts, chann
 
 /** Returns a channel's secrets, or undefined if this coordinator does not have their key. */
 export function decryptChannel(
-  { notifications: { seed } }: Parts,
+  { notifications: { seed } }: ChannelKey,
   channel: StoredChannel,
 ): Pick<StoredChannel, 'target' | 'signingSecret'> | undefined {
   if (channel.encrypted === undefined) return channel

@@ -45,6 +45,7 @@ export async function latestKeyring(
  * other version would block all later ones, so it is rejected here, unless it is a reset. The caller authorizes
  * that.
  *
+ * @returns whether it removes a device
  * @throws {ApiError} keyring-changed, wrong-statement
  */
 export async function changeKeyring(
@@ -52,11 +53,11 @@ export async function changeKeyring(
   tx: Transaction,
   accountId: string,
   change: KeyringChange,
-): Promise<void> {
+): Promise<boolean> {
   const { version, statement, welcome } = change
   const latest = await tx.keyrings.latest(accountId)
   // A retry after a lost response.
-  if (latest?.version === version && latest.statement === statement) return
+  if (latest?.version === version && latest.statement === statement) return false
   requireNext(latest?.version ?? 0, change)
   const { by, value } = readSigned('keyring', Keyring, statement)
   const before = change.isReset === true ? value : ((await latestKeyring(tx, accountId)) ?? value)
@@ -64,6 +65,7 @@ export async function changeKeyring(
     throw new ApiError('wrong-statement')
   }
   await storeKeyring(tx, { accountId, version, createdAt: parts.clock.now(), statement, welcome })
+  return (value.lastRemoval ?? 0) > (before.lastRemoval ?? 0)
 }
 
 /**

@@ -193,10 +193,15 @@ export function backupPaths(deps: Deps, id: string) {
   }
 }
 
+/** The file with the successors of a gateway's replaced host keys. */
+export function replacedKeysPath(deps: Deps, id: string): string {
+  return join(gatewaysFolder(deps), `${id}.replaced-keys`)
+}
+
 /** Records that a gateway is gone, and forgets its host keys and its backup, but not the sign-in to its coordinator. */
 export async function recordRemoval(deps: Deps, id: string): Promise<void> {
-  for (const path of [...Object.values(backupPaths(deps, id)), join(gatewaysFolder(deps), `${id}.known_hosts`)])
-    await rm(path, { force: true })
+  const hostKeys = [join(gatewaysFolder(deps), `${id}.known_hosts`), replacedKeysPath(deps, id)]
+  for (const path of [...Object.values(backupPaths(deps, id)), ...hostKeys]) await rm(path, { force: true })
   const record = await readGatewayRecord(deps, id)
   if (record === undefined) return
   const { cloudName, settings } = record

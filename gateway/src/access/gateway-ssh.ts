@@ -1,20 +1,23 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { addAbortListener, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
+import { MAX_GATEWAY_MESSAGE_CHARS, SUCCESSIONS_USER } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeout-factor.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { crowdedAddressHint, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer, GatewayLogins, SshTarget, Tunnel } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { gatewaysFolder } from './gateway-records.ts'
+import { currentHostKeys, followHostKey } from './host-keys.ts'
 
 /** How a command on a gateway ended. */
 export interface RemoteResult {
@@ -30,6 +33,7 @@ const LOGIN_KEY = 'ssh-key'
 /** sshd closes its port for a moment when it is reloaded, which cloud-init, the setup and package updates all do. */
 const CONNECT_ATTEMPTS = 4
 const RECONNECT_DELAY_MS = 400
+const BANNER_TIMEOUT_MS = 30_000
 /** How ssh reports that, directly or through a jump host. The command has not run. */
 const REFUSED =
   /^(ssh: connect to host|channel \d+: open failed).*Connection refused|^kex_exchange_identification: read: Connection reset/m
@@ -67,15 +71,13 @@ const OPTIONS = [
  *
  * @throws {GatewayError} gateway-unreachable - it has no address yet
  */
-export async function gatewaySshArguments(
-  deps: Computer,
-  { id, addresses, hostKeys, identityFile }: SshTarget,
-): Promise<string[]> {
+export async function gatewaySshArguments(deps: Computer, target: SshTarget, user = 'root'): Promise<string[]> {
+  const { id, addresses, identityFile } = target
   if (addresses === undefined) {
     throw new GatewayError('gateway-unreachable', `The gateway ${id} has no address yet`, { hint: 'Run "muster up".' })
   }
   const knownHosts = join(gatewaysFolder(deps), `${id}.known_hosts`)
-  const lines = hostKeys.map((key) => `${id} ${key}\n`).join('')
+  const lines = (await currentHostKeys(deps, target)).map((key) => `${id} ${key}\n`).join('')
   if ((await readFile(knownHosts, 'utf8').catch(() => undefined)) !== lines) await replaceFile(knownHosts, lines)
   const quote = (path: string) => `"${path.replaceAll('%', '%%')}"`
   const options = [
@@ -87,7 +89,7 @@ export async function gatewaySshArguments(
     `IdentityFile=${quote(identityFile ?? join(gatewaysFolder(deps), LOGIN_KEY))}`,
     `Port=${(addresses.ports ?? GATEWAY_PORTS).ssh}`,
   ]
-  return [...options.flatMap((option) => ['-o', option]), '--', `root@${addresses.public}`]
+  return [...options.flatMap((option) => ['-o', option]), '--', `${user}@${addresses.public}`]
 }
 
 /**
@@ -133,8 +135,32 @@ export async function startOnGateway(deps: Computer, target: SshTarget, command:
   return { stdin: child.stdin, stdout: child.stdout, ended: resultOf(deps, target, child) }
 }
 
-/** Logs in to a gateway until `deps.signal` aborts. @throws {GatewayError} gateway-unreachable, gateway-intercepted */
+/**
+ * Logs in to a gateway until `deps.signal` aborts. It follows a host key that the trusted one has signed.
+ *
+ * @throws {GatewayError} gateway-unreachable, gateway-intercepted
+ */
 export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tunnel> {
+  try {
+    return await logIn(deps, target)
+  } catch (error) {
+    const hasOtherKey = error instanceof GatewayError && error.code === 'gateway-intercepted'
+    if (!hasOtherKey || !(await followHostKey(deps, target, await readBanner(deps, target)))) throw error
+    return await logIn(deps, target)
+  }
+}
+
+/** Reads the list of replaced host keys from a host that is not verified. It offers no key, so it never logs in. */
+async function readBanner(deps: Computer, target: SshTarget): Promise<string> {
+  const { environment, clock, signal } = deps
+  const anonymous = ['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'PreferredAuthentications=none']
+  const login = await gatewaySshArguments(deps, target, SUCCESSIONS_USER)
+  const argv = ['ssh', ...anonymous.map((option) => `-o${option}`), ...login, 'true'] as const
+  const { output } = await runProgram({ argv, env: environment.childEnv, clock, signal, timeoutMs: BANNER_TIMEOUT_MS })
+  return new TextDecoder().decode(output)
+}
+
+async function logIn(deps: Computer, target: SshTarget): Promise<Tunnel> {
   const { environment, signal } = deps
   const login = await gatewaySshArguments(deps, target)
   // TMPDIR may be too long for a socket's path.
@@ -262,10 +288,17 @@ export function isLoginDenied(error: unknown): boolean {
   return error instanceof GatewayError && error.details['isDenied'] === true
 }
 
-async function readLoginKey(deps: Computer): Promise<string | undefined> {
+/** Returns the public key with which this computer signs in to gateways, if it has one. */
+export async function readLoginKey(deps: Computer): Promise<string | undefined> {
   const path = join(gatewaysFolder(deps), LOGIN_KEY)
   const hasKey = await readFile(path).then(Boolean, () => false)
   return hasKey ? await sshKeygen(deps, ['-y', '-f', path]) : undefined
+}
+
+/** Deletes this computer's key for gateways if its fingerprint is among these, so that it is linked again with a new one. */
+export async function discardLoginKeyIfRevoked(deps: Computer, revoked: readonly string[]): Promise<void> {
+  const key = await readLoginKey(deps)
+  if (key !== undefined && revoked.includes(keyFingerprint(key))) await rm(join(gatewaysFolder(deps), LOGIN_KEY))
 }
 
 /** Returns the public key with which this computer signs in to gateways. It is generated on first use. */

@@ -1,5 +1,10 @@
 import { hash } from 'node:crypto'
-import { GATEWAY_COORDINATOR_PORT, type GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
+import {
+  GATEWAY_COORDINATOR_PORT,
+  type GatewayStatus,
+  type InstallRequest,
+} from '@muster/clouds/cloud/gateway-setup.ts'
+import type { AgentCredential } from '@muster/clouds/cloud/infrastructure.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
@@ -29,6 +34,16 @@ export function requireSameCoordinator({ enrollment }: GatewayStatus, server: st
       ? `Sign out of ${server} with "muster logout", and run "muster up" again.`
       : `Run "muster login --server ${current}", and then "muster up" again.`,
   })
+}
+
+/** Converts a cloud credential for a request to its gateway. */
+export function revealCredential({
+  files,
+  settings,
+  isFromMetadata,
+}: AgentCredential): NonNullable<InstallRequest['credential']> {
+  const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
+  return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
 }
 
 /** Issues this computer's token at a gateway's coordinator, and revokes its previous one. */

@@ -52,7 +52,14 @@ import {
   type LocalPrograms,
 } from './gateway-programs.ts'
 import { type GatewayRun, startRun } from './gateway-run.ts'
-import { AGENT_LOG, LOCAL_COORDINATOR, redirectGateways, requireSameCoordinator, tokenNameOf } from './remote-agent.ts'
+import {
+  AGENT_LOG,
+  LOCAL_COORDINATOR,
+  redirectGateways,
+  requireSameCoordinator,
+  revealCredential,
+  tokenNameOf,
+} from './remote-agent.ts'
 import { decideInstance, isRecordCurrent, lastingHostKeys, NO_ACCESS, type Survey, surveyGateway } from './survey.ts'
 
 /** How long an instance may take from running to accepting ssh. It may have to install an ssh server first. */
@@ -188,7 +195,7 @@ function findInstanceToKeep(run: GatewayRun, survey: Survey) {
 
 function lockedOutError({ cloudName }: GatewayJob, reason: string): OperationError {
   return new OperationError('not-allowed', `The gateway of ${cloudName} still exists, but ${reason}`, {
-    hint: 'It was left as it is. Use a computer that has access, or run "muster up" at a terminal and agree to replace its instance.',
+    hint: 'It was left as it is. Use a computer that has access, or run "muster device recover".',
   })
 }
 
@@ -337,9 +344,7 @@ async function install(
   let newest: AgentCredential | undefined
   const issueCredential = async (): Promise<NonNullable<InstallRequest['credential']>> => {
     newest = await job.infrastructure.issueCredential(job.spec, instance, deps.signal)
-    const { files, settings, isFromMetadata } = newest
-    const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
-    return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
+    return revealCredential(newest)
   }
   const isExpiring = found?.isCredentialExpiring === true
   const issueIfAllowed = () =>

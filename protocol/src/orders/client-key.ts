@@ -1,5 +1,6 @@
 import { encodeBase64url } from '../encoding/bytes.ts'
 import { Secret } from '../secret.ts'
+import type { Client } from '../wire/accounts/keyring.ts'
 import { type ClientOptions, type ClientRecord, generateClientKeys, type OwnerClient, openClient } from './client.ts'
 import { decodeLink } from './link.ts'
 import { OrderError } from './order-error.ts'
@@ -33,13 +34,13 @@ export function decodeClientKey(key: Secret): ClientKey {
 /** Creates a key and links it to the account. @throws {OrderError} as `OwnerClient.admit` */
 export async function createClientKey(
   owner: OwnerClient,
-  { name, now }: Pick<ClientOptions, 'name' | 'now'>,
+  { name, now, kind = 'key' }: Pick<ClientOptions, 'name' | 'now'> & Pick<Client, 'kind'>,
   signal?: AbortSignal,
 ): Promise<Secret> {
   const { api, accountId, random } = owner
   const keys = await generateClientKeys(random)
   const client = await openClient({ api, accountId, name, now, random, keys, store: createMemoryStore() })
-  await owner.admit(decodeLink(client.link()), signal)
+  await owner.admit({ ...decodeLink(client.link()), kind }, signal)
   if (!(await client.synchronize(signal)))
     throw new OrderError('keyring-changed', 'The key could not be linked', { hint: 'Try again.' })
   await owner.synchronize(signal)

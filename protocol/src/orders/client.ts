@@ -1,12 +1,13 @@
 import { type Static, Type } from 'typebox'
 import { ApiError } from '../api/api-error.ts'
 import type { ApiClient } from '../api/client.ts'
+import { allItems } from '../api/paging.ts'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import type { RandomBytes } from '../ports.ts'
 import { type Client, Keyring, MachineKeys, Welcome } from '../wire/accounts/keyring.ts'
 import type { CloudAccess } from '../wire/clusters/cloud-access.ts'
 import type { Machine } from '../wire/machines/machines.ts'
-import { applyKeyrings, fetchKeyrings, knowsClient, signKeyring, withClient, withoutClient } from './keyring.ts'
+import { applyKeyrings, fetchKeyrings, knowsClient, signKeyring, withClient } from './keyring.ts'
 import { encodeLink, type NewcomerLink } from './link.ts'
 import { OrderError } from './order-error.ts'
 import { generateParty, openParty, type Party } from './party.ts'
@@ -95,9 +96,14 @@ export interface OwnerClient {
    */
   link(): string
   /** Admits the client that produced this link. @throws {OrderError} unknown-client, protocol, keyring-changed */
-  admit(link: NewcomerLink, signal?: AbortSignal): Promise<void>
-  /** Revokes a client's right to send orders. @throws {OrderError} unknown-client, keyring-changed */
-  remove(signingKey: string, machines: readonly Machine[], signal?: AbortSignal): Promise<void>
+  admit(link: NewcomerLink & Pick<Client, 'kind'>, signal?: AbortSignal): Promise<void>
+  /**
+   * Publishes the next version of the keyring. If that drops clients, it first signs the machines' keys that they signed.
+   *
+   * @param change - called once per attempt, with the newest keyring. If it returns that, nothing is published
+   * @throws {OrderError} unknown-client, keyring-changed
+   */
+  amend(change: (keyring: Keyring) => Keyring, signal?: AbortSignal): Promise<void>
   /**
    * Replaces the coordinator's keyring with the one that this client knows, or with this client alone if it is not linked.
    * Machines and agents accept the result only if they already trust this client.
@@ -175,16 +181,34 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   }
 
   /** Starts again if another client, or another command with the same keys, published a version first. */
-  async function synchronize(signal?: AbortSignal): Promise<boolean> {
+  async function retryIfChanged<T>(work: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         await reloadRecord()
-        return await synchronizeOnce(signal)
+        return await work()
       } catch (error) {
         const isRace = error instanceof OrderError && error.code === 'keyring-changed'
         if (!isRace || attempt >= MAX_SYNC_ATTEMPTS) throw error
       }
     }
+  }
+
+  function synchronize(signal?: AbortSignal): Promise<boolean> {
+    return retryIfChanged(() => synchronizeOnce(signal))
+  }
+
+  async function amendOnce(change: (keyring: Keyring) => Keyring, signal?: AbortSignal): Promise<void> {
+    await synchronizeOnce(signal)
+    const before = requireKnown()
+    const keyring = change(before)
+    if (keyring === before) return
+    const isDropped = (key: string) => knowsClient(before, key) && !knowsClient(keyring, key)
+    const dropsClients = before.clients.some(({ signing }) => isDropped(signing))
+    for (const machine of dropsClients ? await allItems((page) => api.machines.list(page), { signal }) : []) {
+      if (machine.keys === undefined || !isDropped(signerOf(machine.keys))) continue
+      await api.machines.setKeys(machine.id, { statement: signKeys(keysOf(machine)) }, { signal })
+    }
+    await publish({ ...keyring, version: before.version + 1 }, before.version, signal)
   }
 
   async function synchronizeOnce(signal?: AbortSignal): Promise<boolean> {
@@ -264,21 +288,12 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       const body = await sealFor([client.sealing], welcome)
       await publish(keyring, keyring.version - 1, signal, { for: client.signing, body })
     },
-    async remove(signingKey, machines, signal) {
-      await synchronize(signal)
-      const keyring = withoutClient(requireKnown(), signingKey)
-      // Re-sign the machine keys that the removed client signed, because its signatures become invalid.
-      for (const machine of machines) {
-        if (machine.keys === undefined || signerOf(machine.keys) !== signingKey) continue
-        await api.machines.setKeys(machine.id, { statement: signKeys(keysOf(machine)) }, { signal })
-      }
-      await publish(keyring, keyring.version - 1, signal)
-    },
+    amend: (change, signal) => retryIfChanged(() => amendOnce(change, signal)),
     async reset(session, signal) {
       const { version: after } = await api.orders.keyring({ after: record.keyring.version, signal })
       const clients = record.keyring.version > 0 && isListed(record, party) ? record.keyring.clients : [self]
       const version = Math.max(after, record.keyring.version) + 1
-      const keyring = { accountId, version, clients, lastRemoval: version }
+      const keyring = { ...record.keyring, version, clients, lastRemoval: version }
       const statement = signKeyring(keyring, party.signer)
       await session.orders.changeKeyring({ version: keyring.version, after, statement, isReset: true }, { signal })
       await keep({ keyring })
@@ -344,7 +359,9 @@ function mergePins(known: ClientRecord['pins'] = {}, update: ClientRecord['pins'
 async function openRecord(options: ClientOptions): Promise<{ record: ClientRecord; party: Party }> {
   const { accountId, store, random, name } = options
   const stored = await store.load()
-  if (stored?.keyring.accountId === accountId) return { record: stored, party: await openParty(stored.party) }
+  const known = stored?.keyring.accountId === accountId ? await openParty(stored.party) : undefined
+  // A client that was removed starts with new keys, because a thief may have the old ones.
+  if (stored !== undefined && known !== undefined && isListed(stored, known)) return { record: stored, party: known }
   const { party: secrets, linkSecret } = options.keys ?? (await generateClientKeys(random))
   const party = await openParty(secrets)
   const self = { ...party.keys, name, addedAt: options.now() }
@@ -353,7 +370,7 @@ async function openRecord(options: ClientOptions): Promise<{ record: ClientRecor
   const saved = await withLock(store, async () => {
     // Another tab or command may have generated keys in the meantime, and published them.
     const other = await store.load()
-    if (other?.keyring.accountId === accountId) return other
+    if (other?.keyring.accountId === accountId && other.party.signing !== stored?.party.signing) return other
     await store.save(record)
     return record
   })

@@ -41,7 +41,8 @@ export async function shareCloud(
   const { found, ...before } = await readList(client, cloudId, account, signal)
   requireFresh(before)
   const known = before.users.find((user) => user.account === account)
-  const user = { account, ...(found?.id === undefined ? {} : { id: found.id }), allowance: limitsFor(known?.allowance) }
+  const grant = { allowance: limitsFor(known?.allowance), since: new Date(client.now()).toISOString() }
+  const user = { account, ...(found?.id === undefined ? {} : { id: found.id }), ...grant }
   const others = before.users.filter((one) => one !== known)
   const users = known === undefined ? [...others, user] : before.users.map((one) => (one === known ? user : one))
   const isDeclined = before.declined.some(({ accountId }) => accountId === found?.id)

@@ -18,6 +18,8 @@ export type Purpose =
   | 'definition'
   | 'deployment'
   | 'cluster-access'
+  | 'ssh-keys'
+  | 'succession'
 
 /** Signs with an Ed25519 key without exposing it. */
 export interface Signer {

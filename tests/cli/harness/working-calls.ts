@@ -50,10 +50,9 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'device list': [],
   'device link': ['LINK', '--yes'],
   'device remove': ['PHONE', '--yes'],
-  'device sync': [],
   'device export': ['NEW'],
   'device import': ['FILE'],
-  'device reset': ['--yes'],
+  'device recover': ['--yes'],
   'machine set': [
     'testbed',
     '--auto-update',

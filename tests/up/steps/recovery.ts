@@ -7,15 +7,7 @@ import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
 import type { Laptop } from '../laptop.ts'
 import type { ClusterRig } from './cluster-rig.ts'
-import {
-  expectUndisturbed,
-  HOME,
-  list,
-  loseInstance,
-  loseInstanceAndVolume,
-  readWorkload,
-  waitForJob,
-} from './losses.ts'
+import { expectUndisturbed, HOME, list, loseInstance, loseInstanceAndVolume, readWorkload } from './losses.ts'
 
 async function clientsOf(computer: Laptop): Promise<readonly string[]> {
   const { clients } = JSON.parse(await computer.run('muster device list --json'))
@@ -34,7 +26,7 @@ async function startOpen(computer: Laptop) {
 /** Access to a gateway from several computers, and its recovery, while a job runs. */
 export const STEPS: Steps<ClusterRig> = {
   'link-computer': {
-    title: 'a second computer is linked with a file, which can then be revoked',
+    title: 'a second computer is linked with a file, which works once',
     after: ['long-job'],
     async run(rig) {
       const { site, laptop } = rig
@@ -47,9 +39,9 @@ export const STEPS: Steps<ClusterRig> = {
       await desktop.run('muster up --yes')
       expect(await site.inventory()).toEqual(before)
 
-      await desktop.run('muster device remove access.json --yes')
+      expect(await clientsOf(laptop)).toEqual(['muster on laptop', 'muster on desktop'])
       await expect(desktop.run(`XDG_CONFIG_HOME=$HOME/thief muster device import ${file}`)).rejects.toThrow(
-        'Permission denied',
+        'has been used already',
       )
       // This needs a session, which is approved over ssh.
       expect(await laptop.run('muster token create ci --scope account:read')).toContain('mst_')
@@ -123,20 +115,19 @@ export const STEPS: Steps<ClusterRig> = {
     after: ['long-job'],
     async run(rig) {
       const { laptop } = rig
-      const { resources } = await readWorkload(rig)
+      await laptop.run('ssh-keygen -q -t ed25519 -N "" -f carol; muster cluster user add lab carol --key carol.pub')
+      const workload = await readWorkload(rig)
       const replacement = await rig.computer('replacement')
       const { gateway } = await list(rig, HOME, 'instances')
-      const up = `muster up --cloud ${HOME} --gateway ${gateway?.id} --yes`
-      await expect(replacement.run(up)).rejects.toThrow('--replace-gateway')
-      await expect(replacement.run(`${up} --replace-gateway`)).rejects.toThrow('muster device reset')
-      await replacement.run('muster device reset --yes')
-      await replacement.run('muster cluster new --from ada/lab; muster up lab.yaml --force --yes')
-      await replacement.run(`mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/new
-        muster cluster user add lab ada --key .ssh/new.pub --replace-keys`)
-      await replacement.run('muster up --yes')
+      const named = `--cloud ${HOME} --gateway ${gateway?.id} --yes`
+      await expect(replacement.run(`muster up ${named}`)).rejects.toThrow('muster device recover')
+      await replacement.run(`muster device recover ${named} --keep carol`)
       rig.laptop = replacement
-      // New cluster secrets make Slurm requeue the job.
-      await expectUndisturbed(rig, { resources, jobs: await waitForJob(replacement) })
+      await expectUndisturbed(rig, workload)
+      expect(await clientsOf(replacement)).toEqual(['muster on replacement'])
+      expect(await replacement.run('muster cluster user remove lab carol --yes')).toContain('confirmed by 2 of 2')
+      await replacement.run('muster up --yes')
+      await expect(laptop.run('ssh -oBatchMode=yes -oStrictHostKeyChecking=no lab true')).rejects.toThrow()
       await expect(laptop.run('muster token create thief --scope account:read')).rejects.toThrow('Permission denied')
     },
   },

@@ -4,12 +4,9 @@ import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { freeUid } from '@muster/clusters/definition/validate-users.ts'
 import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
-import { type MachineRollout, rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Roster, UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -18,6 +15,7 @@ import { CliError } from '../../cli-error.ts'
 import { MAX_LIST_BYTES, type Person, parseClassList } from '../../clusters/class-list.ts'
 import type { ClusterControl } from '../../clusters/cluster-control.ts'
 import { findSshTarget } from '../../clusters/ssh-target.ts'
+import { watchRollout } from '../../clusters/watch-rollout.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { readBytes } from '../../files/text-file.ts'
@@ -47,9 +45,6 @@ interface RemoveFlags {
   readonly wait: boolean
 }
 
-const POLL_INTERVAL_MS = 1000
-/** How long to wait for the machines. One that is still installing its packages takes the longest. */
-const ROLLOUT_TIMEOUT_MS = 10 * MINUTE_MS
 /** Maximum number of machines that are listed with their reasons. */
 const MAX_LISTED = 10
 
@@ -312,20 +307,4 @@ async function report(deps: CliDeps, source: NamedUsers, { revision, outcome, is
   throw new CliError('not-ready', 'The change is signed, but not in effect on every machine', {
     hint: `They apply it as soon as they can. See "muster status ${cluster}".`,
   })
-}
-
-async function watchRollout(
-  deps: CliDeps,
-  control: ClusterControl,
-  revision: number,
-): Promise<readonly MachineRollout[]> {
-  const { terminal, clock, signal } = deps
-  const deadline = clock.monotonic() + stretched(clock, ROLLOUT_TIMEOUT_MS)
-  for (let shown = 0; ; await clock.sleep(POLL_INTERVAL_MS, signal)) {
-    const machines = rolloutOf(await control.deployment(), revision)
-    const pending = machines.filter(({ state }) => state === 'pending').length
-    if (pending === 0 || clock.monotonic() > deadline) return machines
-    if (pending !== shown) terminal.note(`Waiting for ${formatCount(pending, 'machine')}.`)
-    shown = pending
-  }
 }

@@ -1,4 +1,5 @@
 import type { PinnedFile } from '@muster/contexts/bootstrap/program.ts'
+import { originsOf } from '@muster/contexts/join/multiaddr.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { createTransport } from '@muster/runtime/http/transport.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -8,7 +9,6 @@ import {
   type BootstrapServerDeps,
   createBootstrapServer,
   DOCTOR_NAME,
-  originsOf,
 } from '../../bootstrap/bootstrap-server.ts'
 import { prepareVmAgents, sha256Of } from '../../bootstrap/vm-agent-files.ts'
 import type { AgentSettings } from '../../config/agent-settings.ts'

@@ -1,6 +1,6 @@
 import { ORDER_ENDPOINTS } from '@muster/protocol/api/endpoints/orders.ts'
 import { MAX_SEALED_CHARS } from '@muster/protocol/wire/machines/orders.ts'
-import { requireConfirmed } from '../../accounts/sessions.ts'
+import { requireConfirmed, signOutOthers } from '../../accounts/sessions.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
@@ -68,7 +68,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
       const by = accountOf(request)
       await store.write(async (tx) => {
         if (request.body.isReset === true) await requireConfirmed(parts, tx.sessions, by)
-        await changeKeyring(parts, tx, by.accountId, request.body)
+        if (await changeKeyring(parts, tx, by.accountId, request.body)) await signOutOthers(parts, tx, by)
       })
     },
   })

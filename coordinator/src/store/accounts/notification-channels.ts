@@ -67,6 +67,10 @@ export function createNotificationChannelStore(db: Db) {
     async ofAccount(accountId: string): Promise<readonly StoredChannel[]> {
       return (await all().selectAll().where('account_id', '=', accountId).orderBy('id').execute()).map(fromRow)
     },
+    /** The channels of all accounts. */
+    async list(): Promise<readonly StoredChannel[]> {
+      return (await all().selectAll().execute()).map(fromRow)
+    },
     /** Returns the ids of the accounts that have a channel and are not suspended. */
     async activeAccounts(): Promise<readonly string[]> {
       return (await active().select('account_id').distinct().execute()).map((row) => row.account_id)

@@ -109,8 +109,7 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'no-agent': 'Add a cloud, or start the agent for an existing one.',
   'cluster-deployed': 'Terminate its machines first.',
   'unknown-cloud': 'Add it under Clouds, or choose another one.',
-  'secrets-sealed':
-    'Open Settings in a browser that you have deployed from, or run "muster device sync" on such a computer.',
+  'secrets-sealed': 'Link this browser again from a device that you have deployed from.',
   'agent-silent': 'Check the Clouds page for when the agent was last seen.',
   'not-signed-in': 'Sign in again. Your input is kept until you leave this page.',
 }

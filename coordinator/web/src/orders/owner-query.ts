@@ -1,12 +1,14 @@
-import type { ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
+import { findOpenSteps, formatFailures } from '@muster/clusters/devices/open-steps.ts'
 import {
-  admitClient,
-  linkWith,
-  removeClient,
-  reviewRemoval,
-  rotateSecrets,
-  syncClusters,
-} from '@muster/clusters/deploy/sync-clusters.ts'
+  finishRemoval,
+  listGatewayClouds,
+  planRemoval,
+  type RemovalChoice,
+  type RemovalPlan,
+  replaceSecrets,
+  revokeAccess,
+} from '@muster/clusters/devices/remove-device.ts'
+import { admitClient, linkWith, syncClusters } from '@muster/clusters/devices/sync-clusters.ts'
 import { browserName } from '@muster/protocol/format/browser-name.ts'
 import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
 import { createClientKey, openKeyClient } from '@muster/protocol/orders/client-key.ts'
@@ -14,6 +16,7 @@ import { fetchClientNames } from '@muster/protocol/orders/keyring.ts'
 import type { NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
+import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import {
   type QueryClient,
@@ -101,17 +104,22 @@ export function useAdmitClient(owner: Owner | undefined) {
   )
 }
 
-interface Removal {
-  readonly signingKey: string
-  readonly approvedLists: readonly ReviewedList[]
-  readonly hasNewSecrets: boolean
-}
-
-/** Removes a client, and signs the clusters and access lists again. @returns the results for lists and new secrets */
+/**
+ * Removes a client as planned, or without a plan finishes the latest removal, as far as a browser can.
+ *
+ * @returns what is still open, and whether gateways are waiting for the CLI
+ */
 export function useRemoveClient({ client }: Owner) {
-  return useKeyringChange(async ({ signingKey, approvedLists, hasNewSecrets }: Removal) => {
-    const { accessLists } = await removeClient(client, signingKey, approvedLists, { now: Date.now() })
-    return [...accessLists, ...(hasNewSecrets ? await rotateSecrets(client, { now: Date.now() }) : [])]
+  return useKeyringChange(async (removal: (RemovalChoice & { readonly plan: RemovalPlan }) | undefined) => {
+    const revoked = removal === undefined ? [] : await revokeAccess(client, removal.plan, removal, { now: Date.now() })
+    const failures = formatFailures([...revoked, ...(await replaceSecrets(client, [], { now: Date.now() }))])
+    const needsCli = (await listGatewayClouds(client, {})).length > 0
+    if (failures.length === 0 && !needsCli) await finishRemoval(client, {})
+    // The CLI replaces the host keys again, so invitations would be sent too early.
+    const open = needsCli
+      ? ['The steps on your gateways, which need the CLI. It then lists what else is left.']
+      : await findOpenSteps(client, removal?.plan.lastChanged ?? [], {})
+    return { needsCli, open: [...failures, ...open] }
   })
 }
 
@@ -142,11 +150,14 @@ export function useClusterSync({ client }: Owner) {
   })
 }
 
-/** What outlives the removal of a client. */
-export function useRemovalReview({ client }: Owner, signingKey: string) {
+/** The plan for removing a client, and the names of the clouds whose gateways it affects. */
+export function useRemovalPlan({ client }: Owner, leaving: Client) {
   return useQuery({
-    queryKey: ['removal-review', signingKey],
-    queryFn: ({ signal }) => reviewRemoval(client, signingKey, { signal }),
+    queryKey: ['removal-plan', leaving.signing],
+    queryFn: async ({ signal }) => ({
+      plan: await planRemoval(client, [leaving], { signal }),
+      gateways: (await listGatewayClouds(client, { signal })).map(({ name }) => name),
+    }),
     gcTime: 0,
     // What the owner approves must not change while she reads it.
     staleTime: Number.POSITIVE_INFINITY,

@@ -12,8 +12,8 @@ import { AgeText } from '../shell/time/age-text.tsx'
 import { AdmitClient } from './admit-client.tsx'
 import { CreateClientKey } from './create-client-key.tsx'
 import { RecoverAccess } from './recover-access.tsx'
-import { RemoveClient } from './remove-client.tsx'
-import { ClusterSync, SyncProblems } from './sync-problems.tsx'
+import { RemovalOutcome, RemoveClient } from './remove-client.tsx'
+import { ClusterSync } from './sync-problems.tsx'
 
 /** Section for the browsers and CLIs that the account's machines trust. */
 export function ClientSection() {
@@ -60,7 +60,7 @@ function ClientList({ owner }: { readonly owner: Owner }) {
   return (
     <Stack gap="xs">
       <ClusterSync owner={owner} />
-      <SyncProblems results={remove.data} />
+      <RemovalOutcome owner={owner} remove={remove} />
       <Dialog isOpen={leaving !== undefined} onClose={close} title={`Remove ${leaving?.name ?? 'this device'}?`}>
         {leaving && <RemoveClient owner={owner} client={leaving} remove={remove} onClose={close} />}
       </Dialog>
@@ -107,9 +107,6 @@ function ClientList({ owner }: { readonly owner: Owner }) {
       <Text size="xs" c="dimmed" className="breakable">
         To make a cloud agent trust these keys, run on its host:{' '}
         <code>muster-cloud-agent trust {formatKeyringPin(owner.client.keyring())}</code>
-      </Text>
-      <Text size="sm" role="status">
-        {remove.isSuccess && 'Your machines no longer trust this device.'}
       </Text>
     </Stack>
   )

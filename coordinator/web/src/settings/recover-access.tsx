@@ -61,10 +61,9 @@ function ResetKeyring({ owner }: { readonly owner: Owner }) {
           </Text>
           <Text size="sm">If you have no machines, clouds or clusters yet, there is nothing else to do.</Text>
           <Text size="sm">
-            Your machines and cloud agents keep running, but will not accept the new list on their own. Afterward, run{' '}
-            <Code>muster-cloud-agent trust</Code> on each agent’s host with the fingerprint from this page, deploy each
-            cluster with <Code>muster up FILE --force</Code>, and run <Code>muster-agent pair --add</Code> on each
-            paired machine. Sign the access list of each cloud that you share again within an hour.
+            Otherwise use <Code>muster device recover</Code> on a computer instead, which also gets your clusters back.
+            Your machines and cloud agents keep running, but do not accept a new list on their own: on each paired
+            machine, you have to run <Code>muster-agent pair --add</Code>.
           </Text>
           {identities?.isConfirmed === false ? (
             <ConfirmOwner identities={identities} action={action} page="/settings" onConfirmed={() => reset.mutate()} />

@@ -1,80 +1,131 @@
-import { Alert, Button, Checkbox, Stack, Text } from '@mantine/core'
-import { formatReviewedList } from '@muster/clusters/deploy/access-lists.ts'
-import { formatPairedMachines, formatRemainingAccess } from '@muster/clusters/deploy/sync-clusters.ts'
+import { Alert, Button, Checkbox, Code, Group, List, ScrollArea, Stack, Text } from '@mantine/core'
+import { formatRemovalEffects } from '@muster/clusters/devices/open-steps.ts'
+import type { Suspect } from '@muster/clusters/devices/suspects.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { useState } from 'react'
-import { type Owner, useRemovalReview, type useRemoveClient } from '../orders/owner-query.ts'
+import { type Owner, useRemovalPlan, type useRemoveClient } from '../orders/owner-query.ts'
 import { CancelOr } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
+
+type Removal = ReturnType<typeof useRemoveClient>
 
 interface RemoveClientProps {
   readonly owner: Owner
   readonly client: Client
-  readonly remove: ReturnType<typeof useRemoveClient>
+  readonly remove: Removal
   readonly onClose: () => void
 }
 
-/** Confirms the removal of a client, shows what it has signed, and offers to replace the clusters' secrets. */
+/** Shows the plan for removing a client, and lets the owner say whom she recognizes. */
 export function RemoveClient({ owner, client, remove, onClose }: RemoveClientProps) {
-  const { data: review, error, isLoading } = useRemovalReview(owner, client.signing)
-  const { lastChanged = [], accessLists = [] } = review ?? {}
-  const paired = review && formatPairedMachines(review)
-  const remaining = review && formatRemainingAccess(review)
-  const [hasNewSecrets, setHasNewSecrets] = useState(false)
-  const [keepsGuests, setKeepsGuests] = useState(true)
-  const approvedLists = keepsGuests ? accessLists : []
+  const { data, error, isLoading } = useRemovalPlan(owner, client)
+  const [kept, setKept] = useState<string[]>([])
+  const suspects = data?.plan.suspects ?? []
+  const dropped = suspects.length - kept.length
   return (
     <Stack>
       {error !== null && <ProblemAlert error={error} title="Could not check what it has signed" />}
       {remove.error !== null && <ProblemAlert error={remove.error} />}
-      <Text size="sm">It will no longer be able to change your machines and clusters. They keep running.</Text>
-      {lastChanged.length > 0 && (
-        <Text size="sm">
-          It made the latest change to {lastChanged.join(', ')}. That change stays in effect. If it was not you, deploy
-          your own definition again.
-        </Text>
+      <Text size="sm">Muster assumes that it was stolen.</Text>
+      {data !== undefined && (
+        <List size="sm" spacing={4} pr="md">
+          {formatRemovalEffects(data.plan, data.gateways).map((effect) => (
+            <List.Item key={effect}>{effect}</List.Item>
+          ))}
+        </List>
       )}
-      {remaining !== undefined && (
+      {data !== undefined && data.gateways.length > 0 && (
         <Alert color="orange" variant="light">
-          {remaining}
+          Only the CLI can lock it out of a gateway. Afterward, run <FinishCommand name={client.name} /> on your
+          computer.
         </Alert>
       )}
-      {paired !== undefined && <Text size="sm">{paired}</Text>}
-      {accessLists.length > 0 && (
-        <Stack gap="xs">
-          <Text size="sm">
-            It signed these access lists. If it was stolen, it may have added users or raised their limits:
-          </Text>
-          {accessLists.map((list) => (
-            <Text key={JSON.stringify(list.draft)} size="sm" pl="md" className="breakable">
-              {formatReviewedList(list)}
-            </Text>
-          ))}
-          <Checkbox
-            label="Keep these users"
-            description="Otherwise the lists are suspended until you sign them again. Guests of a cloud lose their machines after an hour."
-            checked={keepsGuests}
-            onChange={(event) => setKeepsGuests(event.currentTarget.checked)}
-          />
-        </Stack>
-      )}
-      <Checkbox
-        label="Replace the secrets of my running clusters"
-        description="Recommended if the device was lost or stolen. Machines will apply their contexts again."
-        checked={hasNewSecrets}
-        onChange={(event) => setHasNewSecrets(event.currentTarget.checked)}
-      />
+      {suspects.length > 0 && <Suspects suspects={suspects} kept={kept} onChange={setKept} />}
       <CancelOr onCancel={onClose}>
         <Button
           color="red.9"
           loading={remove.isPending || isLoading}
-          onClick={() =>
-            remove.mutate({ signingKey: client.signing, approvedLists, hasNewSecrets }, { onSuccess: onClose })
-          }
+          disabled={data === undefined}
+          onClick={() => data && remove.mutate({ plan: data.plan, kept: new Set(kept) }, { onSuccess: onClose })}
         >
-          Remove
+          {dropped === 0 ? 'Remove' : `Remove it and ${dropped} more`}
         </Button>
       </CancelOr>
+    </Stack>
+  )
+}
+
+interface SuspectsProps {
+  readonly suspects: readonly Suspect[]
+  readonly kept: string[]
+  readonly onChange: (kept: string[]) => void
+}
+
+function Suspects({ suspects, kept, onChange }: SuspectsProps) {
+  return (
+    <Stack gap="xs">
+      <Checkbox.Group
+        label="It could have added any of these. Which do you recognize?"
+        description="The others lose their access. A removed user’s jobs are canceled; the files stay."
+        value={kept}
+        onChange={onChange}
+      >
+        <ScrollArea.Autosize mah={280} mt="xs" type="auto">
+          <Stack gap="xs">
+            {suspects.map(({ id, name, description, since }) => (
+              <Checkbox
+                key={id}
+                value={id}
+                label={name}
+                description={since === undefined ? description : `${description}, since ${formatTime(since)}`}
+                className="breakable"
+              />
+            ))}
+          </Stack>
+        </ScrollArea.Autosize>
+      </Checkbox.Group>
+      <Group>
+        <Button size="xs" variant="default" onClick={() => onChange(suspects.map(({ id }) => id))}>
+          I recognize all of them
+        </Button>
+      </Group>
+    </Stack>
+  )
+}
+
+function FinishCommand({ name }: { readonly name: string | undefined }) {
+  return <Code className="breakable">muster device remove "{name}"</Code>
+}
+
+/** Shows a removal that is not finished, and what the last one has left open. */
+export function RemovalOutcome({ owner, remove }: { readonly owner: Owner; readonly remove: Removal }) {
+  const { removal } = owner.client.keyring()
+  const isUnfinished = removal?.isFinished === false && !remove.isPending
+  return (
+    <Stack gap="xs" role="status">
+      {isUnfinished && (
+        <Alert color="red" variant="light" title={`The removal of ${removal.names.join(', ')} is not finished`}>
+          <Text size="sm">
+            It can sign nothing, but it may still get into your gateways or know secrets. To finish, run{' '}
+            <FinishCommand name={removal.names[0]} /> on your computer.
+          </Text>
+          {remove.data?.needsCli !== true && (
+            <Button size="xs" variant="default" mt="xs" onClick={() => remove.mutate(undefined)}>
+              Try again here
+            </Button>
+          )}
+        </Alert>
+      )}
+      {remove.data !== undefined && (
+        <Alert color="blue" variant="light" title="The device is removed. Still open:">
+          <List size="sm" spacing={4} pr="md">
+            {remove.data.open.map((step) => (
+              <List.Item key={step}>{step}</List.Item>
+            ))}
+          </List>
+        </Alert>
+      )}
     </Stack>
   )
 }

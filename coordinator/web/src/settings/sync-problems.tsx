@@ -1,4 +1,3 @@
-import type { SyncResult } from '@muster/clusters/deploy/access-lists.ts'
 import { type Owner, useClusterSync } from '../orders/owner-query.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
@@ -6,12 +5,7 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 export function ClusterSync({ owner }: { readonly owner: Owner }) {
   const sync = useClusterSync(owner)
   if (sync.error !== null) return <ProblemAlert error={sync.error} title="Your clusters were not updated" />
-  return <SyncProblems results={sync.data} />
-}
-
-/** Shows the clusters or access lists that could not be signed again. */
-export function SyncProblems({ results = [] }: { readonly results: readonly SyncResult[] | undefined }) {
-  return results.map(
+  return sync.data?.map(
     ({ name, error }) => error && <ProblemAlert key={name} error={error} title={`${name} was not updated`} />,
   )
 }

@@ -12,12 +12,34 @@ export const SealingKey = Type.String({ pattern: '^age1[02-9ac-hj-np-z]{58}$', d
 export const PartyKeys = Type.Object({ signing: SigningKey, sealing: SealingKey })
 export type PartyKeys = Static<typeof PartyKeys>
 
+/** A signed statement on the wire, base64url; see `orders/statement.ts`. */
+export const StatementText = Type.String({ pattern: '^[A-Za-z0-9_-]+$', maxLength: 40_000, description: 'base64url' })
+
+/** The fingerprint of an ssh key, as `ssh-keygen -l` prints it. */
+export const SshFingerprint = Type.String({ pattern: '^SHA256:[A-Za-z0-9+/]{43}$', description: 'an ssh fingerprint' })
+
+export const MAX_DEVICE_SSH_KEYS = 16
+export const MAX_REVOKED_SSH_KEYS = 128
+
+/** The ssh keys that a computer has (purpose `ssh-keys`). */
+export const DeviceSshKeys = Type.Array(SshFingerprint, { maxItems: MAX_DEVICE_SSH_KEYS })
+
+/** The ssh keys of removed devices, oldest first. */
+export const RevokedSshKeys = Type.Array(SshFingerprint, { maxItems: MAX_REVOKED_SSH_KEYS })
+
+/** Identifies one removal of devices. It is random, so that a thief cannot mark anything as replaced beforehand. */
+export const RemovalId = Type.String({ pattern: '^[A-Za-z0-9_-]{22}$', description: '16 bytes as base64url' })
+
 /** A browser or CLI that is authorized to send orders to an account's machines. */
 export const Client = Type.Object({
   ...PartyKeys.properties,
   /** A display name, for example "Firefox on laptop". */
   name: DisplayName,
   addedAt: Timestamp,
+  /** `key` is for CI or recovery, and `file` links one computer. Absent for a browser or a CLI. */
+  kind: Type.Optional(Type.Enum(['key', 'file'])),
+  /** `DeviceSshKeys`, signed by this client itself. */
+  sshKeys: Type.Optional(StatementText),
 })
 export type Client = Static<typeof Client>
 
@@ -34,11 +56,17 @@ export const Keyring = Type.Object({
   clients: Type.Array(Client, { minItems: 1, maxItems: MAX_CLIENTS }),
   /** The last version that has removed a client, or reset the list. Absent if none has. */
   lastRemoval: Type.Optional(Type.Integer({ minimum: 1 })),
+  /** The latest removal. It is finished once all clusters and gateways have new secrets. */
+  removal: Type.Optional(
+    Type.Object({
+      id: RemovalId,
+      names: Type.Array(DisplayName, { maxItems: MAX_CLIENTS }),
+      isFinished: Type.Boolean(),
+    }),
+  ),
+  revokedSshKeys: Type.Optional(RevokedSshKeys),
 })
 export type Keyring = Static<typeof Keyring>
-
-/** A signed statement on the wire, base64url; see `orders/statement.ts`. */
-export const StatementText = Type.String({ pattern: '^[A-Za-z0-9_-]+$', maxLength: 40_000, description: 'base64url' })
 
 /** Number of keyring versions that the coordinator returns at once. */
 export const MAX_KEYRING_VERSIONS = 20

@@ -3,6 +3,7 @@ import { AccountId, Login } from '../accounts/accounts.ts'
 import { GroupId } from '../accounts/groups.ts'
 import { BaseVersion, MAX_CLIENTS, PartyKeys } from '../accounts/keyring.ts'
 import { Audience } from '../accounts/sharing.ts'
+import { Timestamp } from '../common.ts'
 import { AccessText, CloudId, MAX_CLOUD_USERS } from './cloud-agents.ts'
 import { CloudAllowance } from './clouds.ts'
 
@@ -18,6 +19,8 @@ export const SignedUser = Type.Object({
   /** The account or group that had the name when access was granted. Identity provider groups have no id. */
   id: Type.Optional(Type.Union([AccountId, GroupId])),
   allowance: CloudAllowance,
+  /** When these limits were granted, by the signer's clock. */
+  since: Type.Optional(Timestamp),
 })
 export type SignedUser = Static<typeof SignedUser>
 

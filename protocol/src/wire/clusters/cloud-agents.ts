@@ -95,6 +95,8 @@ export const CloudReport = Type.Object({
    * them disabled.
    */
   access: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** The `keysFingerprint` of the devices of the cloud's owner that the agent trusts. */
+  ownerKeys: Type.Optional(Type.String({ maxLength: 100 })),
 })
 export type CloudReport = Static<typeof CloudReport>
 

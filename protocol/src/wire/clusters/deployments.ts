@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { RemovalId } from '../accounts/keyring.ts'
 import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { BastionRoute } from './bastion.ts'
 import { CatalogImage } from './clouds.ts'
@@ -159,6 +160,8 @@ export const ContextBundle = Type.Object({
   hostKeySeed: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' })),
   /** Set if the host keys that a deleted cluster has left on the volumes must not be used. */
   replacesHostKeys: Type.Optional(Type.Boolean()),
+  /** The removal of a device after which the seed was generated. */
+  removal: Type.Optional(RemovalId),
   /** Secrets that the owner has set, such as an API key, by name. They replace the derived ones. */
   secrets: Type.Optional(
     Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), SecretValue, { maxProperties: 64 }),

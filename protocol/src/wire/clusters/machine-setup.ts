@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { RevokedSshKeys } from '../accounts/keyring.ts'
 import { BastionHostKey } from './bastion.ts'
 import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
@@ -64,5 +65,7 @@ export const MachineSetup = Type.Object({
   knownHosts: Type.Optional(Type.Array(Type.Object({ service: ClusterLabel, key: BastionHostKey }), { maxItems: 64 })),
   /** Whether that key also replaces the one that an earlier cluster has left on the machine's volume. */
   replacesHostKey: Type.Optional(Type.Boolean()),
+  /** The ssh keys that no account accepts, whichever file lists them. */
+  revokedKeys: Type.Optional(RevokedSshKeys),
 })
 export type MachineSetup = Static<typeof MachineSetup>

@@ -143,6 +143,8 @@ export const DeploymentClaims = Type.Object({
   sealedTo: Digest,
   agents: Type.Array(DeployedAgent, { maxItems: 64 }),
   state: DesiredState,
+  /** When each user's key and each co-administrator was added, by a hash. It is for display only. */
+  accessSince: Type.Optional(Type.Record(Type.String({ maxLength: 64 }), Timestamp)),
 })
 export type DeploymentClaims = Static<typeof DeploymentClaims>
 

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
-import { linkWith, syncClusters } from '@muster/clusters/deploy/sync-clusters.ts'
+import { linkWith, retireLinkingFile, syncClusters } from '@muster/clusters/devices/sync-clusters.ts'
 import { withUser } from '@muster/clusters/planning/plan-users.ts'
 import { authorizeClients } from '@muster/gateway/access/authorize-clients.ts'
 import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes.ts'
@@ -13,12 +13,15 @@ import {
   listGatewaysOf,
   saveGatewayRecord,
 } from '@muster/gateway/access/gateway-records.ts'
+import { discardLoginKeyIfRevoked, isLoginDenied } from '@muster/gateway/access/gateway-ssh.ts'
+import { currentHostKeys } from '@muster/gateway/access/host-keys.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { createClientKey, decodeClientKey } from '@muster/protocol/orders/client-key.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { openParty } from '@muster/protocol/orders/party.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -26,13 +29,15 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { type Static, Type } from 'typebox'
-import { openClientOfKey, openOwnerClient, openStoredClient } from '../auth/owner-client.ts'
+import { openClientOfKey, openLinkableClient, openOwnerClient } from '../auth/owner-client.ts'
+import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
+import { ensureSignedIn } from '../commands/login.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { readBytes } from '../files/text-file.ts'
@@ -44,7 +49,7 @@ import { findLocalKeys } from '../ssh/public-keys.ts'
 import { ensureSshKey, verifyLogin } from '../ssh/ssh-login.ts'
 import { asStep } from '../steps.ts'
 
-/** What another computer needs to link itself. Both keys are made for the file, so removing its client revokes it. */
+/** What another computer needs to link itself. Both keys are made for the file, and end with its first use. */
 const AccessFile = Type.Object({
   format: Type.Literal('muster-access/1'),
   server: Type.String(),
@@ -67,7 +72,7 @@ export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCod
   const name = basename(file)
     .replaceAll(/[^\w.-]/g, '-')
     .slice(0, 100)
-  const key = await createClientKey(client, { name, now: () => isoTime(deps.clock.now()) }, deps.signal)
+  const key = await createClientKey(client, { name, kind: 'file', now: () => isoTime(deps.clock.now()) }, deps.signal)
   const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
   const { signing } = (await openParty(decodeClientKey(key).party)).keys
   const { privateKey, publicKey } = await generateSshKey(deps)
@@ -77,24 +82,25 @@ export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCod
     server,
     clientKey: key.reveal(),
     sshKey: privateKey,
-    gateways: gateways.map(withoutLocalSettings),
+    gateways: await Promise.all(gateways.map((gateway) => forOtherComputer(deps, gateway))),
   }
   await writeNewFile(file, `${JSON.stringify(access)}\n`)
-  deps.terminal.print(`Wrote ${file}. Keep it secret: it gives full access to your clusters and gateways.
+  deps.terminal.print(`Wrote ${file}. It links one computer, once. Until then, keep it secret: it gives full access to your clusters and gateways.
 On the other computer:  muster device import FILE
-To revoke the file:     muster device remove ${name}`)
+If the file gets lost:  muster device remove ${name}`)
   deps.terminal.printJson({ file, name, ...report })
   return EXIT.done
 }
 
 /** The other computer has its own credentials. */
-function withoutLocalSettings(gateway: GatewayRecord): GatewayRecord {
+async function forOtherComputer(deps: CliDeps, record: GatewayRecord): Promise<GatewayRecord> {
+  const gateway = { ...record, hostKeys: await currentHostKeys(deps, record) }
   if (gateway.settings === undefined) return gateway
   const { credentials: _path, endpoint: _endpoint, ...settings } = gateway.settings
   return { ...gateway, settings }
 }
 
-/** `muster device import`. It can be repeated. @throws {CliError} bad-file, usage, not-signed-in; {GatewayError} */
+/** `muster device import`. It can be repeated on the same computer. @throws {CliError} bad-file, usage, not-allowed; {GatewayError} */
 export async function importAccess(outer: CliDeps, file: string): Promise<ExitCode> {
   const { terminal, signal } = outer
   requirePosix(outer.environment, 'muster device import')
@@ -102,8 +108,22 @@ export async function importAccess(outer: CliDeps, file: string): Promise<ExitCo
   if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster device export"`)
   const deps = asStep({ ...outer, server: access.server })
   await requireFreeNames(deps, access)
-  await linkComputer(deps, access)
+  const { signing } = (await openParty(decodeClientKey(new Secret(access.clientKey)).party)).keys
+  await linkComputer(deps, access).catch(async (error: unknown) => {
+    const isUsedUp = isLoginDenied(error) || (error instanceof OrderError && error.code === 'unknown-client')
+    if (!isUsedUp) throw error
+    // An import that was interrupted may have used the file up already.
+    const coordinator = await probeCoordinator(deps)
+    if (coordinator.state === 'ready' && (await openOwnerClient(deps, coordinator.api)).isLinked()) return
+    throw new CliError('not-allowed', `${file} has been used already, or was revoked`, {
+      cause: error,
+      hint: 'Write a new one with "muster device export FILE". If somebody else has used it, find that computer with "muster device list", and remove it.',
+    })
+  })
   const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  reportSync(deps, await retireLinkingFile(client, signing, signingOptions(deps)))
+  for (const gateway of access.gateways) await authorizeClients(deps, gateway, client)
   const hosts: string[] = []
   let isComplete = true
   for (const { id, name, owner } of await allItems((page) => api.clusters.list(page), { signal })) {
@@ -147,13 +167,14 @@ async function linkComputer(outer: CliDeps, access: AccessFile): Promise<void> {
     if (home !== undefined) {
       const { token } = await bootstrapOwner(gatewayDeps(deps), { ...home, identityFile })
       await signInAndLink(deps, access.server, new Secret(token))
-    }
+    } else await ensureSignedIn(deps)
     const api = await openServer(deps)
-    const client = await openStoredClient(deps, api)
+    const client = await openLinkableClient(deps, api)
     if (!(await client.synchronize(deps.signal))) {
       const trusted = await openClientOfKey(deps, api, new Secret(access.clientKey))
       reportSync(deps, await linkWith(trusted, client, signingOptions(deps)))
     }
+    await discardLoginKeyIfRevoked(deps, client.keyring().revokedSshKeys ?? [])
     for (const gateway of access.gateways) {
       await authorizeClients(deps, { ...gateway, identityFile }, client)
       await saveGatewayRecord(deps, gateway)
@@ -178,11 +199,9 @@ async function addOwnKey(deps: CliDeps, cluster: string) {
   const { roster } = requireDeployed(await control.verified()).state
   const own = await findOwnUser(deps, control.login, roster?.users ?? [])
   if (own === undefined) return undefined
-  await ensureSshKey(deps)
-  const local = await findLocalKeys(deps)
-  if (local.some((key) => isKeyOf(own, key))) return own
+  const { key } = await ensureSshKey(deps)
+  if ((await findLocalKeys(deps)).some((one) => isKeyOf(own, one))) return own
   deps.terminal.note(`Adding this computer's ssh key to the user ${own.name} of ${cluster}.`)
-  const keys = local.slice(0, 1).map(({ key }) => key)
-  await control.changeUsers((before) => withUser(before, { name: own.name, keys }))
+  await control.changeUsers((before) => withUser(before, { name: own.name, keys: [key] }))
   return own
 }

@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest'
+import { parseKept } from '../../src/devices/choose-kept.ts'
+
+const SUSPECTS = ['bob', 'emmy', 'emmy', 'muster on desk'].map((name, index) => ({
+  id: `${index + 1}`,
+  name,
+  description: '',
+  since: undefined,
+}))
+
+test.each([
+  ['all', ['1', '2', '3', '4']],
+  ['none', []],
+  ['emmy, muster on desk', ['2', '3', '4']],
+  ['1, 3-4', ['1', '3', '4']],
+])('"%s" keeps exactly those', (text, ids) => {
+  expect([...parseKept(SUSPECTS, text, true)]).toEqual(ids)
+})
+
+test.each(['', 'y', '0', '5', '3-2', 'emmy,'])('"%s" is refused, so that a slip removes nobody', (text) => {
+  expect(() => parseKept(SUSPECTS, text, true)).toThrow('is not on the list')
+})
+
+test('a script cannot use numbers, which may stand for somebody else by the time it runs', () => {
+  expect(() => parseKept(SUSPECTS, '1', false)).toThrow('is not on the list')
+})

@@ -1,0 +1,194 @@
+// @module-tag ssh
+
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { planRemoval, revokeAccess } from '@muster/clusters/devices/remove-device.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { createCommandLine } from '../cli/harness/command-line.ts'
+import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
+import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
+import { signUp } from '../running/account.ts'
+import { openClientOf } from '../running/own.ts'
+
+/* An owner links a second laptop with a file, and later removes it. Her coordinator is a team's. */
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: lab }
+services: [{ name: head, type: fixed, stateful: false, context: head }]
+clouds: [{ agent: north }]
+users: []
+secrets: [api-key]
+`
+const CONTEXT = '[cernvm]\nenvironment=KEY={{cluster.secret.api-key}}\n'
+
+async function start() {
+  const stack = new AsyncDisposableStack()
+  onTestFinished(() => stack.disposeAsync())
+  const { url } = stack.adopt(await startCoordinatorHere(), (coordinator) => coordinator.stop())
+  const { api } = await signUp(url, 'ada')
+  await api.contexts.create({ name: 'head', description: '', note: '', format: 'plain', body: CONTEXT })
+  const computer = async (...keys: readonly string[]) => {
+    const cli = stack.use(createCommandLine(url))
+    mkdirSync(join(cli.folder, '.ssh'))
+    for (const key of keys) cli.file(`.ssh/${key}.pub`, sshKeyOf(key))
+    const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+    const run = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
+    const json = async (...args: readonly string[]) => {
+      const ended = await run('--json', ...args)
+      expect(ended.code, ended.stderr).toBe(0)
+      return JSON.parse(ended.stdout)
+    }
+    const ownKey = async (): Promise<string> =>
+      (await json('device', 'list')).clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
+    return { cli, run, json, ownKey }
+  }
+  const laptop = await computer('laptop')
+  const agent = stack.use(await startFakeAgent(url, (await laptop.json('cloud', 'add', 'north')).token))
+  laptop.cli.file('lab.yaml', DEFINITION)
+  const up = ['up', '--yes', '--no-ssh', '--secret-file', `api-key=${laptop.cli.file('secret', 'chosen-by-her')}`]
+  await laptop.json(...up)
+  const keysOf = (name: string) => agent.state?.roster?.users.find((user) => user.name === name)?.keys
+  return { api, computer, laptop, agent, up, keysOf }
+}
+
+type World = Awaited<ReturnType<typeof start>>
+
+/** Links a computer that has these ssh keys, and gives the first to her user. */
+async function link({ laptop, computer }: World, ...keys: readonly [string, ...string[]]) {
+  const other = await computer(...keys)
+  await laptop.json('device', 'link', (await other.json('device', 'link')).link, '--yes')
+  await other.json('cluster', 'user', 'add', 'lab', 'ada', '--key', sshKeyOf(keys[0]), '--yes')
+  return other
+}
+
+test('a removed laptop loses its keys, its token and the secrets, and whatever she does not recognize goes with it', async () => {
+  const world = await start()
+  const { api, laptop, agent, up, keysOf } = world
+  await laptop.json('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'))
+  const thief = await link(world, 'stolen')
+  await thief.json('cluster', 'user', 'add', 'lab', 'mallory', '--admin', '--key', sshKeyOf('mallory'))
+  await thief.json('device', 'export', '--new-key', 'backdoor')
+  const remove = ['device', 'remove', '--yes', '--', await thief.ownKey()]
+  const [seed, revision] = [agent.bundles.at(-1)?.seed, agent.bundles.length]
+
+  const refused = await laptop.run(...remove)
+  expect(refused.code).toBe(64)
+  expect(refused.stderr).toMatch(/backdoor: key .* since .*emmy: user of lab.* since .*mallory: admin of lab.* since /s)
+  expect(agent.bundles).toHaveLength(revision)
+
+  const { open } = await laptop.json(...remove.toSpliced(2, 0, '--keep', 'emmy'))
+  expect(open.join('\n')).toMatch(/Invite emmy again.*secrets that you set for lab \(api-key\).*latest change to lab/s)
+  expect([keysOf('ada'), keysOf('emmy'), keysOf('mallory')]).toEqual([
+    [sshKeyOf('laptop')],
+    [sshKeyOf('emmy')],
+    undefined,
+  ])
+  expect(agent.bundles.at(-1)).toMatchObject({ secrets: { 'api-key': 'chosen-by-her' }, replacesHostKeys: true })
+  expect(agent.bundles.at(-1)?.seed).not.toBe(seed)
+  expect(await laptop.json('device', 'list')).toMatchObject({
+    clients: [{ isThis: true }],
+    removal: { isFinished: true },
+  })
+  expect((await thief.run('whoami')).stderr).toContain('not-signed-in')
+  await expect(api.accounts.session()).rejects.toMatchObject({ status: 401 })
+
+  // Neither a command nor an old copy of her file brings the key back.
+  const added = await laptop.run('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('stolen'), '--yes')
+  expect(added.stderr).toContain('was revoked when a device was removed')
+  await laptop.json('down', '--yes')
+  const users = `users: [{ name: ada, admin: true, keys: ["${sshKeyOf('laptop')}", "${sshKeyOf('stolen')}"] }]`
+  laptop.cli.file('lab.yaml', DEFINITION.replace('users: []', users))
+  expect((await laptop.run(...up)).stderr).toContain('its device was removed')
+  expect(keysOf('ada')).toEqual([sshKeyOf('laptop')])
+})
+
+test('an ssh key that both laptops have is replaced', async () => {
+  const world = await start()
+  const { laptop, keysOf } = world
+  const thief = await link(world, 'laptop')
+  await laptop.json('device', 'remove', '--yes', '--', await thief.ownKey())
+  const key = readFileSync(join(laptop.cli.folder, '.ssh/muster_ed25519.pub'), 'utf8').trim()
+  expect(keysOf('ada')).toEqual([key])
+  const file = readFileSync(join(laptop.cli.folder, 'lab.yaml'), 'utf8')
+  expect([file.includes(key), file.includes(sshKeyOf('laptop'))]).toEqual([true, false])
+  expect(await laptop.run('device', 'remove', '--yes', '--', await laptop.ownKey())).toMatchObject({ code: 64 })
+})
+
+test('the command finishes a removal that was left after its first step, and replaces the secrets once', async () => {
+  const { api, laptop, agent } = await start()
+  const [browser, phone] = [await openClientOf(api, 'browser'), await openClientOf(api, 'phone')]
+  for (const client of [browser, phone]) await laptop.json('device', 'link', `#client=${client.link()}`, '--yes')
+  await browser.synchronize()
+  const plan = await planRemoval(
+    browser,
+    browser.keyring().clients.filter(({ name }) => name === 'phone'),
+    {},
+  )
+  await revokeAccess(browser, plan, { kept: new Set() }, { now: Date.now() })
+  const { token } = await api.accounts.createToken({ name: 'new', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  const run = (...args: string[]) => laptop.cli.run(['device', ...args], { env: { MUSTER_TOKEN: token } })
+  expect((await run('list')).stderr).toContain('not finished. To finish it, run: muster device remove "phone"')
+  for (const _ of ['finishes', 'only checks']) expect(await run('remove', 'phone')).toMatchObject({ code: 0 })
+  expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
+  await expect(api.accounts.session()).rejects.toMatchObject({ status: 401 })
+})
+
+test('a linking file works once', async () => {
+  const { laptop, computer } = await start()
+  await laptop.json('down', '--yes')
+  const [desktop, thief] = [await computer(), await computer()]
+  const file = join(laptop.cli.folder, 'desktop.muster')
+  await laptop.json('device', 'export', file)
+  await desktop.json('device', 'import', file)
+  expect((await laptop.json('device', 'list')).clients).toHaveLength(2)
+  expect(await thief.run('device', 'import', file)).toMatchObject({
+    stderr: expect.stringContaining('has been used already'),
+  })
+  // On the computer that has used it, the command can be repeated.
+  await desktop.json('device', 'import', file)
+  expect((await laptop.json('device', 'list')).clients).toHaveLength(2)
+})
+
+test('the recovery key links a new computer, which removes the lost one and gets its own login', async () => {
+  const { laptop, computer, agent, keysOf } = await start()
+  const replacement = await computer('replacement')
+  const { key } = await laptop.json('device', 'export', '--new-key', 'recovery')
+  const seed = agent.bundles.at(-1)?.seed
+  const recover = ['device', 'recover', '--yes', '--key', replacement.cli.file('key', key)]
+  expect(await replacement.run(...recover)).toMatchObject({
+    code: 64,
+    stderr: expect.stringContaining('recovery: key'),
+  })
+  await replacement.json(...recover, '--keep', 'recovery')
+  expect(keysOf('ada')).toEqual([sshKeyOf('replacement')])
+  expect(agent.bundles.at(-1)).toMatchObject({ secrets: { 'api-key': 'chosen-by-her' } })
+  expect(agent.bundles.at(-1)?.seed).not.toBe(seed)
+  expect((await replacement.json('device', 'list')).clients).toMatchObject([{ name: 'recovery' }, { isThis: true }])
+  expect((await replacement.run(...recover)).stderr).toContain('is linked already')
+})
+
+test('after "down" has deleted its coordinator, a computer can still be removed', async () => {
+  const world = await start()
+  const { laptop } = world
+  const thief = await link(world, 'stolen')
+  await laptop.json('cluster', 'user', 'add', 'lab', 'ada', '--key', sshKeyOf('stolen'), '--yes')
+  const stolen = await thief.ownKey()
+  // What `down` leaves of a gateway's coordinator: its keyring, without a sign-in.
+  using down = createCommandLine()
+  const keys = readFileSync(join(laptop.cli.folder, 'config/muster/keys.json'), 'utf8')
+  mkdirSync(join(down.folder, 'config/muster'), { recursive: true })
+  writeFileSync(join(down.folder, 'config/muster/keys.json'), keys.replace(/"http[^ ]+ acc_/, '"pin:gone acc_'), {
+    mode: 0o600,
+  })
+  copyFileSync(join(laptop.cli.folder, 'lab.yaml'), join(down.folder, 'lab.yaml'))
+  const hasKey = () => readFileSync(join(down.folder, 'lab.yaml'), 'utf8').includes(sshKeyOf('stolen'))
+  expect([hasKey(), (await down.run(['device', 'list'])).stdout]).toEqual([
+    true,
+    expect.stringContaining('before "muster down"'),
+  ])
+  expect(await down.run(['device', 'remove', '--yes', '--', stolen])).toMatchObject({ code: 0 })
+  expect(hasKey()).toBe(false)
+})
