@@ -13,7 +13,7 @@ export function formatRemovalEffects({ running, lastChanged }: RemovalPlan, gate
   return [
     'Its signing key and its ssh keys are revoked. All your other sessions and tokens end, including those of CI jobs.',
     running.length > 0 &&
-      `${running.join(', ')}: new secrets and host keys. Services restart, so running jobs may be requeued or fail, and other users need new invitations.`,
+      `${running.join(', ')}: new secrets and host keys, so other users need new invitations. Services restart: Slurm's batch jobs keep running, but other work may be interrupted.`,
     gateways.length > 0 &&
       `The gateway of ${gateways.join(', ')}: new keys. Root's ssh keys there that belong to none of your devices are deleted.`,
     lastChanged.length > 0 && `It made the latest change to ${lastChanged.join(', ')}, which stays in effect.`,

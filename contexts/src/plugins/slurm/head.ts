@@ -149,17 +149,21 @@ function finishPartitionsScript(state: string): string {
 fi`
 }
 
+/** The digest of the MUNGE key with which slurmctld last started, since this machine has booted. */
+const RUNNING_KEY_DIGEST = '/run/muster-slurm-key-digest'
+
 /**
  * A queue that comes from a deleted cluster, on its volume, still lists that cluster's workers as idle. Slurm would send
- * them the first jobs, which fail. Each cluster has a MUNGE key of its own, so the key tells whose queue it is.
+ * them the first jobs, which fail. Each cluster has a MUNGE key of its own, so the key tells whose queue it is. A key
+ * that is rotated while the head runs does not make it another cluster's.
  */
 function forgetWorkersScript(state: string): string {
   return `set -e
 file=${state}/muster-key-digest
 digest=$(sha256sum <${MUNGE_KEY})
 previous=$(cat "$file" 2>/dev/null) || true
-[ "$previous" != "$digest" ] || exit 0
-if [ -n "$previous" ]; then
+[ "$previous" != "$digest" ] || { cp "$file" ${RUNNING_KEY_DIGEST}; exit 0; }
+if [ -n "$previous" ] && ! cmp -s "$file" ${RUNNING_KEY_DIGEST}; then
   nodes=$(sinfo --noheader --all --Node --format=%N)
   nodes=$(echo "$nodes" | grep -vE '^(placeholder|on-demand)-' | sort -u | paste -sd,)
   if [ -n "$nodes" ]; then
@@ -168,7 +172,8 @@ if [ -n "$previous" ]; then
     [ -n "$(squeue --noheader --all "--nodelist=$nodes" --format=%i)" ] || scontrol delete "NodeName=$nodes"
   fi
 fi
-echo "$digest" >"$file"`
+echo "$digest" >"$file"
+cp "$file" ${RUNNING_KEY_DIGEST}`
 }
 
 /** The values are stored with the queue, so that they already apply when the next head starts its pending jobs. */
