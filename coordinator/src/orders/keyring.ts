@@ -65,7 +65,8 @@ export async function changeKeyring(
     throw new ApiError('wrong-statement')
   }
   await storeKeyring(tx, { accountId, version, createdAt: parts.clock.now(), statement, welcome })
-  return (value.lastRemoval ?? 0) > (before.lastRemoval ?? 0)
+  // Not compared with the earlier `lastRemoval`, which a thief could have set to any number.
+  return change.isReset !== true && (value.lastRemoval ?? 0) > (latest?.version ?? 0)
 }
 
 /**

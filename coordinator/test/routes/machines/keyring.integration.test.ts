@@ -20,9 +20,9 @@ async function start() {
 }
 
 /** A signed list of clients. */
-function listOf(person: TestPerson, version: number, clients: readonly Party[], by: Party): string {
+function listOf(person: TestPerson, version: number, clients: readonly Party[], by: Party, more = {}): string {
   const entries = clients.map(({ keys }) => ({ ...keys, name: 'a client', addedAt: '2026-01-01T00:00:00Z' }))
-  return signKeyring({ accountId: person.id, version, clients: entries }, by.signer)
+  return signKeyring({ accountId: person.id, version, clients: entries, ...more }, by.signer)
 }
 
 function publish(person: TestPerson, version: number, statement: string, more = {}) {
@@ -43,6 +43,21 @@ describe('the list of clients that may give orders', () => {
     expect((await alice.call('GET', `${PATH}?after=1`)).json).toEqual({ version: 2, statements: [two] })
     expect((await exchange(machine)).json['keyrings']).toEqual([one, two])
     expect((await exchange(machine, { keyring: 2 })).json['keyrings']).toEqual([])
+  })
+
+  test("ends the account's other tokens with a removal, whatever an earlier version has claimed", async () => {
+    const { testApp, alice, laptop, phone } = await start()
+    const bob = await testApp.signUp('bob')
+    const statusOf = async (token: string) => (await bearer(testApp.app, token)('GET', '/api/v2/session')).status
+    await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
+    await publish(alice, 2, listOf(alice, 2, [laptop, phone], laptop, { lastRemoval: 1000 }))
+    const [stolen, foreign] = [await alice.token('account:read'), await bob.token('account:read')]
+    await publish(alice, 3, listOf(alice, 3, [laptop], laptop, { lastRemoval: 3 }))
+    expect([await statusOf(stolen), await statusOf(foreign)]).toEqual([401, 200])
+
+    const later = await alice.token('account:read')
+    expect((await publish(alice, 4, listOf(alice, 4, [laptop, phone], laptop, { lastRemoval: 3 }))).status).toBe(204)
+    expect(await statusOf(later)).toBe(200)
   })
 
   test('is changed by one client at a time, and a repeated change counts once', async () => {
