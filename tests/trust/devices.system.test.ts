@@ -28,6 +28,8 @@ const WAIT = { timeoutMs: 100_000 }
 const stack = new AsyncDisposableStack()
 let coordinator: Coordinator
 let alice: Person
+/** A removal ends her session, but not the token that it uses. */
+let api: Person['api']
 let cloud: CloudHere
 let token = ''
 
@@ -35,8 +37,8 @@ let token = ''
 function device(env: Readonly<Record<string, string>> = {}) {
   const cli: CommandLine = stack.use(createCommandLine(coordinator.url))
   const run = (args: readonly string[], stdin = '') => cli.run(args, { env: { MUSTER_TOKEN: token, ...env }, stdin })
-  const json = async (args: readonly string[], stdin = '') => {
-    const ended = await run([...args, '--json'], stdin)
+  const json = async (args: readonly string[], stdin = '', operands: readonly string[] = []) => {
+    const ended = await run([...args, '--json', ...operands], stdin)
     expect(ended.code, ended.stderr).toBe(0)
     return JSON.parse(ended.stdout)
   }
@@ -71,6 +73,7 @@ beforeAll(async () => {
   alice = await signUp(coordinator.url)
   token = (await alice.api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })).token
   await alice.api.contexts.create({ name: 'worker', description: '', note: '', format: 'plain', body: CONTEXT })
+  api = alice.api.withToken(new Secret(token))
   cloud = stack.use(await createCloudHere())
 }, 120_000)
 afterAll(() => stack.disposeAsync(), 120_000)
@@ -113,7 +116,6 @@ describe("an owner's devices", () => {
       })
       const file = desktop.cli.file('other.yaml', DEFINITION.replace('context: worker', 'context: other'))
       await desktop.json(['up', file, '--yes', '--no-wait'])
-      expect(await desktop.json(['device', 'sync'])).toEqual({ updated: [], failed: [] })
     },
   )
 
@@ -131,13 +133,12 @@ describe("an owner's devices", () => {
     })
     // A thief with this key could link one of their own, which would then receive the new secrets.
     expect(await job.run(['device', 'export', '--new-key', 'backdoor'])).toMatchObject({ code: 0 })
-    expect(await desktop.run(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
+    expect(await desktop.run(['device', 'remove', 'ci', '--yes'])).toMatchObject({
       code: 64,
-      stderr: expect.stringContaining('the device "backdoor", which it linked'),
+      stderr: expect.stringContaining('--keep all'),
     })
-    expect(await job.run(['device', 'remove', 'backdoor', '--yes'])).toMatchObject({ code: 0 })
-    const removed = await desktop.json(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])
-    expect(removed).toMatchObject({ lastChanged: ['farm'], updated: ['farm'], failed: [], rotated: ['farm'] })
+    const removed = await desktop.json(['device', 'remove', 'ci', '--yes', '--keep', 'none'])
+    expect(removed).toMatchObject({ removed: ['ci', 'backdoor'], isFinished: true, lastChanged: ['farm'] })
     expect(await job.run(job.deploy())).toMatchObject({ code: 77, stderr: expect.stringContaining('was removed') })
     secret = await secretOf(1, secret)
   })
@@ -146,44 +147,46 @@ describe("an owner's devices", () => {
     await laptop.json(['cluster', 'pause', 'farm'])
     await laptop.json(['cluster', 'resume', 'farm'])
     // A key may start with a dash.
-    expect(await desktop.run(['device', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
+    await desktop.json(['device', 'remove', '--yes', '--keep', 'recovery'], '', ['--', await laptop.ownKey()])
     expect(await laptop.run(['cluster', 'pause', 'farm'])).toMatchObject({ code: 77 })
     await desktop.json(['cluster', 'scale', 'farm', 'worker=2', '--no-wait'])
-    expect(await secretOf(2)).toBe(secret)
+    secret = await secretOf(2, secret)
   })
 
   test('the recovery key links a new device, more versions later than one response holds', PATIENT, async () => {
     for (let round = 0; round < 8; round += 1) {
-      await desktop.json(['device', 'export', '--new-key', 'short-lived'])
-      await desktop.json(['device', 'remove', 'short-lived', '--yes'])
+      const { file } = await desktop.json(['device', 'export', join(desktop.cli.folder, `link-${round}`)])
+      await device().json(['device', 'import', file])
     }
-    const replacement = device()
-    expect(await replacement.run(['device', 'import', '--recovery-key', '-'], recoveryKey.slice(0, -1))).toMatchObject({
-      code: 77,
-    })
-    expect(await replacement.json(['device', 'import', '--recovery-key', '-'], recoveryKey)).toMatchObject({
-      updated: ['farm'],
-    })
-    await replacement.json(replacement.deploy('--rotate-secrets'))
+    desktop = device()
+    const recover = ['device', 'recover', '--key', '-', '--yes']
+    expect(await desktop.run(recover, recoveryKey.slice(0, -1))).toMatchObject({ code: 77 })
+    expect(await desktop.json(recover, recoveryKey)).toMatchObject({ isFinished: true })
+    const { clients } = await desktop.json(['device', 'list'])
+    expect(clients).toMatchObject([{ name: 'recovery' }, { isThis: true }])
     secret = await secretOf(2, secret)
   })
 
   test("a reset convinces no agent; a command on the agent's host does, and the machines follow", PATIENT, async () => {
     const last = device()
-    const reset = ['device', 'reset', '--yes', '--password-stdin']
-    const { pin } = await last.json(reset, `${alice.password}\n`)
-    expect(await last.run(last.deploy())).toMatchObject({ stderr: expect.stringContaining('does not verify') })
-    await last.json(last.deploy('--force'))
-    const { stderr } = await desktop.run(['cluster', 'pause', 'farm'])
-    expect(stderr).toContain('muster device link')
-    expect(stderr).not.toContain('--force')
-    await until('the rejection', () => cloud.agent().stderr().includes('rejected a deployment') || undefined, WAIT)
+    last.cli.file('farm.yaml', DEFINITION)
+    const recovery = last.cli.start(['device', 'recover', '--yes', '--password-stdin'], {
+      env: { MUSTER_TOKEN: token, HOME: last.cli.folder },
+      cwd: last.cli.folder,
+      stdin: `${alice.password}\n`,
+    })
+    const pin = await until('the step', () => /muster-cloud-agent trust (\S+)/.exec(recovery.stderr())?.[1], WAIT)
     expect(await secretOf(2)).toBe(secret)
     const trusted = await cloud.command('trust', pin)
     expect(trusted.stdout, trusted.stderr).toContain('now trusts these clients')
+    const ended = await recovery.ended
+    expect(ended, ended.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining('Removed') })
+    const { stderr } = await desktop.run(['cluster', 'pause', 'farm'])
+    expect(stderr).toContain('muster device link')
+    expect(stderr).not.toContain('--force')
     await secretOf(2, secret)
-    const [{ id } = { id: '' }] = (await alice.api.clusters.list()).items
-    const { definition } = await alice.api.clusters.signed(id)
+    const [{ id } = { id: '' }] = (await api.clusters.list()).items
+    const { definition } = await api.clusters.signed(id)
     const storedBy = (root: string) => readFileSync(join(root, 'var/lib/muster/mesh', id, 'definition'), 'utf8').trim()
     await until(
       'the new definition',
@@ -200,6 +203,7 @@ test(
     const dave = await signUp(coordinator.url, 'dave')
     const issued = await dave.api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
     const [lost, found] = [device({ MUSTER_TOKEN: issued.token }), device({ MUSTER_TOKEN: issued.token })]
+    const { clusters } = dave.api.withToken(new Secret(issued.token))
     const file = lost.cli.file('farm.yaml', DEFINITION.replace(', context: worker', ''))
     const root = join(lost.cli.folder, 'machine')
     mkdirSync(join(root, 'etc/muster'), { recursive: true })
@@ -208,9 +212,9 @@ test(
       const { machine } = await owner.json(['cluster', 'join', 'farm', ...slot])
       const section = `${machine.section}listen=/ip4/127.0.0.1/tcp/0\nmdns=off\n`
       writeFileSync(join(root, 'etc/muster/join.conf'), section, { mode: 0o600 })
-      const [{ id } = { id: '' }] = (await dave.api.clusters.list()).items
+      const [{ id } = { id: '' }] = (await clusters.list()).items
       const isMember = async () =>
-        (await dave.api.clusters.mesh(id)).members.find(
+        (await clusters.mesh(id)).members.find(
           ({ service, generation, status }) =>
             service === 'worker' && generation === machine.generation && status === 'alive',
         )
@@ -229,8 +233,11 @@ test(
     await lost.json(['cluster', 'save', file])
     const before = await joinSlot(lost)
 
-    await found.json(['device', 'reset', '--yes', '--password-stdin'], `${dave.password}\n`)
+    const recover = ['device', 'recover', '--yes', '--password-stdin']
+    const unfinished = await found.run(recover, `${dave.password}\n`)
+    expect(unfinished).toMatchObject({ code: 1, stdout: expect.stringContaining('--force') })
     await found.json(['cluster', 'save', file, '--force'])
+    expect(await found.json(recover)).toMatchObject({ isFinished: true })
     expect(await joinSlot(found)).toMatchObject({ peer: before.peer, generation: before.generation + 1 })
   },
 )

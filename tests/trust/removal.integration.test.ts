@@ -2,9 +2,14 @@
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import { adoptClusters } from '@muster/clusters/devices/adopt-clusters.ts'
+import { fetchHistory } from '@muster/clusters/devices/keyring-history.ts'
 import { planRemoval, revokeAccess } from '@muster/clusters/devices/remove-device.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
-import { expect, onTestFinished, test } from 'vitest'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { assert, expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
@@ -28,7 +33,7 @@ async function start() {
   const stack = new AsyncDisposableStack()
   onTestFinished(() => stack.disposeAsync())
   const { url } = stack.adopt(await startCoordinatorHere(), (coordinator) => coordinator.stop())
-  const { api } = await signUp(url, 'ada')
+  const { api, password } = await signUp(url, 'ada')
   await api.contexts.create({ name: 'head', description: '', note: '', format: 'plain', body: CONTEXT })
   const computer = async (...keys: readonly string[]) => {
     const cli = stack.use(createCommandLine(url))
@@ -51,7 +56,7 @@ async function start() {
   const up = ['up', '--yes', '--no-ssh', '--secret-file', `api-key=${laptop.cli.file('secret', 'chosen-by-her')}`]
   await laptop.json(...up)
   const keysOf = (name: string) => agent.state?.roster?.users.find((user) => user.name === name)?.keys
-  return { api, computer, laptop, agent, up, keysOf }
+  return { api, password, computer, laptop, agent, up, keysOf }
 }
 
 type World = Awaited<ReturnType<typeof start>>
@@ -168,6 +173,25 @@ test('the recovery key links a new computer, which removes the lost one and gets
   expect(agent.bundles.at(-1)?.seed).not.toBe(seed)
   expect((await replacement.json('device', 'list')).clients).toMatchObject([{ name: 'recovery' }, { isThis: true }])
   expect((await replacement.run(...recover)).stderr).toContain('is linked already')
+})
+
+test("after a reset, an agent's key recovers a cluster's secrets, but only of what her former devices have signed", async () => {
+  const { api, agent, password } = await start()
+  const client = await openClientOf(api, 'new')
+  const [keyring] = (await fetchHistory(api, {})).map(({ value }) => value).toReversed()
+  assert(keyring !== undefined)
+  await api.accounts.confirm({ password })
+  await client.reset(api)
+  const adopt = (trusted: Keyring, sealingKey: Secret) =>
+    adoptClusters(client, { keyring: trusted, sealingKeys: [sealingKey] }, { now: Date.now() })
+
+  expect(await adopt({ ...keyring, clients: [] }, agent.sealingKey)).toMatchObject([{ error: expect.anything() }])
+  expect(await adopt(keyring, client.party.identity)).toMatchObject([{ error: { code: 'secrets-sealed' } }])
+  expect((await adopt(keyring, agent.sealingKey)).map(({ name, error }) => [name, error])).toEqual([['lab', undefined]])
+  const { bundle } = await api.clusters.signed((await api.clusters.list()).items[0]?.id ?? '')
+  expect(await openBundle(client.party.identity, bundle ?? '')).toMatchObject({
+    secrets: { 'api-key': 'chosen-by-her' },
+  })
 })
 
 test('after "down" has deleted its coordinator, a computer can still be removed', async () => {

@@ -52,6 +52,8 @@ export interface RemoveFlags extends Confirmation {
   readonly keep?: string
   /** Set by `muster device recover`. This computer then gets its own login to each cluster. */
   readonly isRecovery?: boolean
+  /** Steps that a recovery leaves to the user. The removal lists them first. */
+  readonly open?: readonly string[]
   readonly yes?: boolean
 }
 
@@ -128,7 +130,16 @@ export async function removeDevices(
   const ownKeys = (await findLocalKeys(deps)).map(({ key }) => keyFingerprint(key))
   const plan = devices.length === 0 ? undefined : await planRemoval(client, devices, call)
   const kept = plan && (await review(deps, client, plan, flags))
-  const run: Run = { deps, client, flags, gateways, step: startSteps(deps), failures: [], open: [], isBehind: false }
+  const run: Run = {
+    deps,
+    client,
+    flags,
+    gateways,
+    step: startSteps(deps),
+    failures: [],
+    open: [...(flags.open ?? [])],
+    isBehind: false,
+  }
   await withUpLock(deps, async () => {
     if (plan !== undefined && kept !== undefined) await revoke(run, plan, kept)
     else if (client.keyring().removal?.isFinished === false) {
@@ -327,7 +338,8 @@ async function checkCluster(run: Run, name: string): Promise<Roster | undefined>
 }
 
 function report(run: Run, names: readonly string[], lastChanged: readonly string[]): ExitCode {
-  const { deps, failures, open, isBehind } = run
+  const { deps, open, isBehind } = run
+  const failures = [...new Set(run.failures)]
   const isFinished = failures.length === 0
   const again = `muster device remove ${JSON.stringify(names[0] ?? 'NAME')}`
   const headline = !isFinished

@@ -28,3 +28,18 @@ test('only a large cluster gets higher limits for neighbors, NFS and MUNGE', () 
   expect(large.file('/etc/nfs.conf.d/muster.conf')).toContain('threads=256\n')
   expect(large.file('/etc/systemd/system/munge.service.d/muster.conf')).toContain('--num-threads=10')
 })
+
+test('sshd is told of revoked keys only once their list exists, and only if there are any', () => {
+  const [cluster, config] = [{ ...CLUSTER, hostKey: '0'.repeat(64) }, '/etc/ssh/sshd_config.d/09-muster-revoked.conf']
+  const fingerprint = `SHA256:${'A'.repeat(43)}`
+  const plan = planText('[amiconfig]\n', { cluster: { ...cluster, revokedKeys: [fingerprint] } })
+  expect(plan.of('file').map(({ path }) => path.endsWith('revoked_keys') && plan.file(path))).toContain(
+    `hash: ${fingerprint}\n`,
+  )
+  expect(plan.file(config)).toMatch(/^RevokedKeys \S+\.krl\n$/)
+  expect(plan.of('file').find(({ path }) => path === config)?.needs).toContain('command:ssh-revoked-keys')
+  expect(plan.of('service').flatMap(({ reloadOn }) => reloadOn)).toContain(config)
+  expect(planText('[amiconfig]\n', { cluster }).of('file')).not.toContainEqual(
+    expect.objectContaining({ path: config }),
+  )
+})

@@ -107,9 +107,10 @@ describe('sharing', { tags: ['chromium'] }, () => {
     await shareCloud(phone, cloud.id, 'bob', () => ({ machines: 2 }))
 
     await here.getByRole('button', { name: 'Remove phone' }).click()
-    await here.getByText('cloud south: bob (2 machines).').waitFor()
+    await here.getByText('guest of the cloud south (2 machines)').waitFor()
+    await here.getByRole('checkbox', { name: 'bob' }).check()
     await here.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
-    await here.getByText('Your machines no longer trust this device.').waitFor()
+    await here.getByText('The device is removed.').waitFor()
     await phone.synchronize()
     expect(await readCloudUsers(phone, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
   })

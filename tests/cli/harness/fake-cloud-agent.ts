@@ -64,6 +64,8 @@ function reportOf(access: CloudAccess | undefined): CloudReport {
 export interface PlayedAgent extends AsyncDisposable {
   /** Context bundles received, newest last. */
   readonly bundles: readonly ContextBundle[]
+  /** The key that opens them, as root on its host could read it. */
+  readonly sealingKey: Secret
   /** The desired state that it has received last. */
   state?: DesiredState
   /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
@@ -95,7 +97,13 @@ export async function startFakeAgent(
   const { clouds } = api.withToken(new Secret(enrolled.token))
   const bundles: ContextBundle[] = []
   const stop = new AbortController()
-  const agent: Omit<PlayedAgent, keyof AsyncDisposable> = { bundles, outcome: 'configured', use: {}, costs: [] }
+  const agent: Omit<PlayedAgent, keyof AsyncDisposable> = {
+    bundles,
+    sealingKey: party.identity,
+    outcome: 'configured',
+    use: {},
+    costs: [],
+  }
   const holding = new Map<string, ReceivedDeployment>()
 
   async function follow(request: DeploymentRequest): Promise<ClusterReport> {

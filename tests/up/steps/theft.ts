@@ -17,6 +17,7 @@ import { interruptAtEachStep } from './interrupt.ts'
 import { expectUndisturbed, HOME, list, readWorkload } from './losses.ts'
 
 const STOLEN = 'muster on stolen'
+const ANY_HOST = '-F /dev/null -oBatchMode=yes -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null'
 /** The files of a backup that hold a secret. */
 const SECRET_FILES = [
   'ssh/host_key',
@@ -82,7 +83,7 @@ export const STEPS: Steps<ClusterRig> = {
       const paired = await pairMachine(rig, server)
       const gateway = (await list(rig, HOME, 'instances')).gateway?.id ?? ''
       const { addresses } = readConfig(laptop, `gateways/${gateway}.json`)
-      const anyHost = '-F /dev/null -oBatchMode=yes -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null'
+      const anyHost = `${ANY_HOST} -p ${addresses.ports?.ssh ?? 22}`
       const asRoot = (key: string) => `ssh ${anyHost} -i ${key} root@${addresses.public}`
       const loginKey = '.config/muster/gateways/ssh-key'
 
@@ -108,7 +109,9 @@ export const STEPS: Steps<ClusterRig> = {
       const [mungeKey, workload] = [await readMungeKey(), await readWorkload(rig)]
       const listCredentials = () => site.lxc(['config', 'trust', 'list', '--format', 'csv'])
       const credentials = await listCredentials()
-      const connections = ['ssh lab', asRoot(loginKey)].map((login) => thief.start(`exec ${login} 'echo in; exec cat'`))
+      const connections = ['ssh lab', asRoot(loginKey)].map((login) =>
+        thief.start(`exec ${login} 'echo in; exec sleep 900'`),
+      )
       await until('the connections', () => connections.every((one) => one.stdout().includes('in')) || undefined)
 
       await expect(laptop.run(`muster device remove '${STOLEN}' --yes`)).rejects.toThrow(
@@ -168,11 +171,13 @@ export const STEPS: Steps<ClusterRig> = {
 
 /** Tries the thief's ssh keys on the head and on a worker directly, as somebody in the cloud's network could. */
 async function expectNoLoginFromInside(rig: ClusterRig, thief: Laptop): Promise<void> {
-  for (const file of ['.ssh/muster_ed25519', '.ssh/shared', 'hidden', 'cluster_key']) {
+  for (const [index, file] of ['.ssh/muster_ed25519', '.ssh/shared', 'hidden', 'cluster_key'].entries()) {
     const key = readFileSync(join(thief.home, file), 'utf8')
+    // sshd drops the connections of an address that has failed a few times.
+    const head = `127.0.0.1 -b 127.0.0.${index + 2}`
     const script = `umask 077; echo '${key.trim()}' > /run/stolen
-      for login in ada@localhost mallory@localhost "ada@$(sinfo -h -o %N)"; do
-        ssh -F /dev/null -oBatchMode=yes -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null -i /run/stolen $login true 2>&1 || true
+      for login in "ada@${head}" "mallory@${head}" "ada@$(sinfo -h -o %N)"; do
+        ssh ${ANY_HOST} -i /run/stolen $login true 2>&1 || true
       done; rm /run/stolen`
     expect((await runOn(rig, 'head-0', script)).match(/Permission denied/g), file).toHaveLength(3)
   }
