@@ -11,6 +11,8 @@ export interface CliDeps {
   readonly terminal: Terminal
   readonly fetch: Fetch
   readonly logins?: GatewayLogins
+  /** Gets a token in place of one that the coordinator has rejected, if this computer has a way to. */
+  readonly replaceRejectedToken?: (deps: CliDeps, server: string, rejected: string) => Promise<string | undefined>
   readonly clock: Clock
   readonly random: Random
   /** Aborted by Ctrl-C. */

@@ -12,7 +12,7 @@ import type { Command } from 'commander'
 import type { GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
-import { printAlerts, renewSignIn } from './gateway/upkeep.ts'
+import { printAlerts, renewSignIn, replaceRejectedToken } from './gateway/upkeep.ts'
 import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
@@ -44,7 +44,15 @@ export async function runCommand(
     isOnline = true
     return response
   }
-  const deps = { ...inputs, clock, fetch, logins: routes.logins, terminal, server: options.server }
+  const deps = {
+    ...inputs,
+    clock,
+    fetch,
+    logins: routes.logins,
+    replaceRejectedToken,
+    terminal,
+    server: options.server,
+  }
   let exitCode: ExitCode
   try {
     await renewSignIn(deps, topLevelName(command))

@@ -61,7 +61,7 @@ export function createCommands(world: CommandEnvironment, setExit: (code: ExitCo
     .description('replace the mesh key and the TLS key of a stopped coordinator; "muster device remove" runs this')
     .action(async (options: CommandOptions) => {
       const config = await readConfig(options, world.facts)
-      const { replaceKeys } = await import('./operator/replace-keys.ts')
+      const { replaceKeys } = await import('./replace-keys.ts')
       await withStore(world, { ...options, mustExist: true }, (store) => replaceKeys(store, config))
     })
 

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { createProgram } from '@muster/cli/program.ts'
 import { openClient } from '@muster/protocol/orders/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { invitationLink } from '@muster/protocol/wire/accounts/groups.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -78,6 +79,8 @@ beforeAll(async () => {
   await coordinator.appoint((await person.api.accounts.session()).account.id)
   const request = { name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 }
   token = (await person.api.accounts.createToken(request)).token
+  // Removing a device ends her session.
+  person = { ...person, api: person.api.withToken(new Secret(token)) }
 })
 afterAll(async () => {
   for (const agent of agents) await agent[Symbol.asyncDispose]()

@@ -71,7 +71,10 @@ test('a recovery shows what the lost device has signed, and the agent keeps the 
   await lost.json(['share', 'cloud', 'here', 'bob', '--machines', '2'])
   await lost.json(['share', 'cloud', 'here', 'mallory'])
 
-  const recovered = await replacement.run(['device', 'recover', '--key', '-', '--keep', 'recovery,bob', '--yes'], key)
+  const recovered = await replacement.run(
+    ['device', 'recover', '--recovery-key', '-', '--keep', 'recovery,bob', '--yes'],
+    key,
+  )
   expect(recovered.code, recovered.stderr).toBe(0)
   expect(recovered.stderr).toMatch(/bob: guest of the cloud here \(2 machines\), since .*mallory: guest/s)
   const report = await until('the agent to have the new list', async () => {

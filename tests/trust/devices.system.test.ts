@@ -159,7 +159,7 @@ describe("an owner's devices", () => {
       await device().json(['device', 'import', file])
     }
     desktop = device()
-    const recover = ['device', 'recover', '--key', '-', '--yes']
+    const recover = ['device', 'recover', '--recovery-key', '-', '--yes']
     expect(await desktop.run(recover, recoveryKey.slice(0, -1))).toMatchObject({ code: 77 })
     expect(await desktop.json(recover, recoveryKey)).toMatchObject({ isFinished: true })
     const { clients } = await desktop.json(['device', 'list'])

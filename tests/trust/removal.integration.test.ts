@@ -162,7 +162,7 @@ test('the recovery key links a new computer, which removes the lost one and gets
   const replacement = await computer('replacement')
   const { key } = await laptop.json('device', 'export', '--new-key', 'recovery')
   const seed = agent.bundles.at(-1)?.seed
-  const recover = ['device', 'recover', '--yes', '--key', replacement.cli.file('key', key)]
+  const recover = ['device', 'recover', '--yes', '--recovery-key', replacement.cli.file('key', key)]
   expect(await replacement.run(...recover)).toMatchObject({
     code: 64,
     stderr: expect.stringContaining('recovery: key'),

@@ -95,10 +95,7 @@ function renewingFetch(deps: CliDeps, server: string, first: string): Fetch {
     if (renewed !== undefined) return await send(await renewed)
     const response = await send()
     if (response.status !== 401) return response
-    // Imported lazily, because it needs this module.
-    renewed ??= import('../gateway/upkeep.ts').then(({ replaceRejectedToken }) =>
-      replaceRejectedToken(deps, server, first),
-    )
+    renewed ??= deps.replaceRejectedToken?.(deps, server, first)
     const token = await renewed
     if (token === undefined) return response
     await response.body?.cancel()

@@ -15,16 +15,17 @@ const RECONNECT_TIMEOUT_MS = 2 * MINUTE_MS
  * Waits until no machine is still on its way to a revision.
  *
  * @param mayReconnect - whether an agent has just restarted, so that its silence is no failure yet
+ * @param unaffected - as for `rolloutOf`
  */
 export async function watchRollout(
   { terminal, clock, signal }: CliDeps,
   control: Pick<ClusterControl, 'deployment'>,
   revision: number,
-  { mayReconnect = false } = {},
+  { mayReconnect = false, unaffected = [] }: { mayReconnect?: boolean; unaffected?: readonly string[] } = {},
 ): Promise<readonly MachineRollout[]> {
   const startedAt = clock.monotonic()
   for (let shown = 0; ; await clock.sleep(POLL_INTERVAL_MS, signal)) {
-    const machines = rolloutOf(await control.deployment(), revision)
+    const machines = rolloutOf(await control.deployment(), revision, unaffected)
     const waitedMs = clock.monotonic() - startedAt
     const isReconnecting = mayReconnect && waitedMs < stretched(clock, RECONNECT_TIMEOUT_MS)
     const pending = machines.filter(({ state }) => state === 'pending' || (state === 'failed' && isReconnecting)).length

@@ -36,7 +36,7 @@ const EXPORT_HELP = `
 Examples:
   muster device export desktop.muster        # Links one computer to your account, gateways and clusters
   muster device export --new-key ci ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
-  muster device export --new-key recovery    # Print it, and keep it offline for "muster device recover --key"
+  muster device export --new-key recovery    # Print it, and keep it offline for "muster device recover --recovery-key"
 
 A key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
 
@@ -51,7 +51,7 @@ secrets. If the command is interrupted, run it again.`
 const RECOVER_HELP = `
 Examples:
   muster device recover --cloud site --gateway ID                # With only the credentials of your cloud
-  muster device recover --server https://muster.example.org --key   # At a team's coordinator, with your recovery key
+  muster device recover --server https://muster.example.org --recovery-key   # At a team's coordinator
 
 Use this if you have no linked device left. It links this computer, and removes all the others as "muster device remove"
 does. If a step needs a shell on another host, it prints that step and waits. If it is interrupted, run it again.`
@@ -97,7 +97,7 @@ export function addDeviceCommands(parent: Command, host: CommandHost): void {
   const recover = parent
     .command('recover')
     .description('Get your clusters back after losing all devices')
-    .option('--key [file]', 'Use your recovery key; without a file, you are prompted for it')
+    .option('--recovery-key [file]', 'Use your recovery key; without a file, you are prompted for it')
     .option('--cloud <name>', 'The cloud of your gateway')
   addAccountFlags(recover)
   recover

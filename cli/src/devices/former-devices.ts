@@ -3,8 +3,8 @@ import { openParty } from '@muster/protocol/orders/party.ts'
 import { sshKeysOf, withRevokedSshKeys } from '@muster/protocol/orders/ssh-keys.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { loadCredentials } from '../auth/credentials.ts'
-import { readStoredRecords, updateStoredRecords } from '../auth/key-file.ts'
 import type { CliDeps } from '../deps.ts'
+import { readStoredRecords, updateStoredRecords } from '../files/key-file.ts'
 
 /*
  * `muster down` deletes a gateway's coordinator with its list of devices. Their ssh keys stay in the cluster's file, and

@@ -22,13 +22,13 @@ import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
+import { ensureSignedIn } from '../auth/log-in.ts'
 import { openClientOfKey, openLinkableClient, openOwnerClient, openStoredClient } from '../auth/owner-client.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { readSecretLine } from '../auth/read-secret.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
-import { ensureSignedIn } from '../commands/login.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadUpState, withUpLock } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
@@ -43,7 +43,7 @@ import { type RemoveFlags, removeDevices } from './remove-device.ts'
 /** The options of `muster device recover`. */
 export interface RecoverFlags extends RemoveFlags, AccountFlags {
   /** A file with the recovery key, or true to be prompted for it. */
-  readonly key?: string | true
+  readonly recoveryKey?: string | true
   readonly copyCredentials?: boolean
 }
 
@@ -120,11 +120,11 @@ async function findStepsAfterReset({ signal }: CliDeps, { api }: OwnerClient): P
   ]
 }
 
-async function readRecoveryKey(deps: CliDeps, { key: source }: RecoverFlags): Promise<Secret | undefined> {
+async function readRecoveryKey(deps: CliDeps, { recoveryKey: source }: RecoverFlags): Promise<Secret | undefined> {
   if (source === undefined) return undefined
   const key =
     source === true
-      ? await deps.terminal.promptHidden('Recovery key: ', deps.signal, '--key FILE')
+      ? await deps.terminal.promptHidden('Recovery key: ', deps.signal, '--recovery-key FILE')
       : await readSecretLine(deps, source, 'recovery key')
   // A mistyped key must fail before a gateway is rebuilt.
   decodeClientKey(key)
@@ -198,7 +198,7 @@ async function resetKeyring(deps: CliDeps, client: OwnerClient, flags: RecoverFl
   const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => name) : ['this computer']
   terminal.note(
     printable(
-      `Your devices are ${names.join(', ')}. Without a recovery key (--key), that list is replaced by: ${kept.join(', ')}.`,
+      `Your devices are ${names.join(', ')}. Without a recovery key (--recovery-key), that list is replaced by: ${kept.join(', ')}.`,
     ),
   )
   await requireYes(deps, flags, 'Replace the list of devices?')

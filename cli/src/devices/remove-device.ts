@@ -184,7 +184,7 @@ async function review(deps: CliDeps, client: OwnerClient, plan: RemovalPlan, fla
 function showPlan({ terminal }: CliDeps, devices: readonly Client[], effects: readonly string[]): void {
   const subjects = devices.map(({ name, addedAt }) => `"${name}" (linked on ${formatTime(addedAt)})`)
   const lines = [`Removing ${subjects.join(', ')}, as if it was stolen:`, ...effects.map((effect) => `- ${effect}`)]
-  terminal.report(lines.map((line) => printable(line)).join('\n'), { plan: effects })
+  terminal.note(lines.map((line) => printable(line)).join('\n'))
 }
 
 function quoteNames(names: readonly string[]): string {
@@ -316,8 +316,13 @@ async function checkCluster(run: Run, name: string): Promise<Roster | undefined>
   const { state, definition } = requireDeployed(verified)
   const { roster } = state
   run.step(`Waiting for the machines of ${name}`)
+  // Without a context or users, a machine has no secret and no login.
+  const unaffected = definition.services.flatMap(({ name, context }) => ((context ?? roster) === undefined ? name : []))
   const revision = verified.deployment?.signed.revision ?? 0
-  const machines = await watchRollout(asStep(deps), control, revision, { mayReconnect: run.gateways.size > 0 })
+  const machines = await watchRollout(asStep(deps), control, revision, {
+    mayReconnect: run.gateways.size > 0,
+    unaffected,
+  })
   const behind = machines.filter(({ state }) => state !== 'applied')
   if (behind.some(({ state }) => state !== 'deferred')) run.isBehind = true
   const listed = behind.slice(0, MAX_LISTED_MACHINES).map((one) => `${one.name} (${one.reason})`)

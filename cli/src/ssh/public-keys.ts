@@ -2,9 +2,9 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { keyProblem } from '@muster/clusters/definition/validate-users.ts'
-import { readRevokedSshKeys } from '../auth/key-file.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { readRevokedSshKeys } from '../files/key-file.ts'
 import { readBytes } from '../files/text-file.ts'
 
 const MAX_KEY_FILE_BYTES = 64 * 1024

@@ -17,11 +17,19 @@ export interface MachineRollout {
   readonly reason: string
 }
 
-/** Lists how far each machine that has joined is with a revision. The others get the newest one when they join. */
-export function rolloutOf({ clouds }: Pick<Deployment, 'clouds'>, revision: number): readonly MachineRollout[] {
+/**
+ * Lists how far each machine that has joined is with a revision. The others get the newest one when they join.
+ *
+ * @param unaffected - the services whose machines have nothing to apply
+ */
+export function rolloutOf(
+  { clouds }: Pick<Deployment, 'clouds'>,
+  revision: number,
+  unaffected: readonly string[] = [],
+): readonly MachineRollout[] {
   return clouds.flatMap((cloud) =>
     cloud.machines
-      .filter(({ phase }) => phase === 'joined' || phase === 'draining')
+      .filter(({ phase, service }) => (phase === 'joined' || phase === 'draining') && !unaffected.includes(service))
       .map((machine) => {
         const [state, reason] = assess(machine, cloud, revision)
         return { name: machine.name, state, reason }

@@ -121,7 +121,7 @@ export async function startFakeAgent(
       const drained = deployment.drained.filter((one) => one.service === service && one.cloud === cloud)
       return Array.from({ length: count }, (_, slot) => ({
         name: machineName({ service, cloud, slot }, defined?.kind),
-        ...machineOf(service, slot, defined?.context),
+        ...machineOf(service, slot, defined?.context ?? (deployment.roster && 'cluster@1')),
         ...(agent.hasData && defined && isStateful(defined) ? { hasData: true } : {}),
         ...(drained.some((one) => one.slot === slot) ? { maintenance: 'drained' as const } : {}),
       }))

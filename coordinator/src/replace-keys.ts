@@ -4,11 +4,11 @@ import { writePrivateFile } from '@muster/mesh/storage/private-file.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import { replaceCertificate } from '@muster/runtime/http/certificate.ts'
 import { systemRandom as random } from '@muster/runtime/time/random.ts'
-import { openKeyFile } from '../clusters/mesh/key-file.ts'
-import type { TlsConfig } from '../config.ts'
-import { openTlsIdentity } from '../http/tls.ts'
-import { decryptChannel, encryptChannel } from '../notifier/channel-secrets.ts'
-import type { Store } from '../store/store.ts'
+import { openKeyFile } from './clusters/mesh/key-file.ts'
+import type { TlsConfig } from './config.ts'
+import { openTlsIdentity } from './http/tls.ts'
+import { decryptChannel, encryptChannel } from './notifier/channel-secrets.ts'
+import type { Store } from './store/store.ts'
 
 /**
  * Replaces the keys of a stopped coordinator. Pinned URLs stay valid. It rejoins a cluster's mesh once the owner has
