@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { LIBP2P_PACKAGES, VM_AGENT_PACKAGES } from './architecture/agent-packages.ts'
 import {
   environmentIsReadInEntryFiles,
+  jobsPassTheGate,
   outsideDocumentsIn,
   requestsUseTheTransport,
   skipsFollowFromTags,
@@ -154,6 +155,23 @@ const RULES: readonly GuardedRule[] = [
       ['vm-agent/src/main.ts', 'const x = process.env'],
       ['vm-agent/test/a.test.ts', 'const x = process.env'],
       ['vm-agent/src/agent.ts', 'const x = process.argv'],
+    ],
+  },
+  {
+    name: 'what a job takes from the laptop passes the gate',
+    rule: jobsPassTheGate,
+    broken: [
+      ['cli/src/jobs/software/a.ts', "import { readFileSync } from 'node:fs'"],
+      ['cli/src/jobs/software/a.ts', "import * as fs from 'node:fs'"],
+      ['cli/src/jobs/software/a.ts', "const fs = await import('node:fs/promises')"],
+      ['cli/src/jobs/submit/a.ts', "import { readStart } from '@muster/runtime/workstation/inspect-file.ts'"],
+      ['cli/src/jobs/submit/a.ts', "import { listProjectFiles } from '../laptop/project-files.ts'"],
+      ['cli/src/jobs/submit/a.ts', 'const x = deps.environment.variables'],
+      ['cli/src/jobs/submit/a.ts', 'const { variables } = environment'],
+    ],
+    kept: [
+      ['cli/src/jobs/software/a.ts', "import { existsSync } from 'node:fs'"],
+      ['cli/src/jobs/laptop/gate.ts', "import { readFileSync } from 'node:fs'"],
     ],
   },
   {

@@ -82,6 +82,49 @@ export const requestsUseTheTransport: Rule = (file) => {
   }))
 }
 
+const PLANS_A_JOB = /^cli\/src\/jobs\/((software|submit)\/|laptop\/scripts\.ts)/
+/** What these modules offer without revealing a file's content. */
+const WITHOUT_CONTENT: Readonly<Record<string, RegExp>> = {
+  fs: /^(existsSync|[lf]?statSync|globSync)$/,
+  'fs/promises': /^$/,
+  'read-file.ts': /^$/,
+  'inspect-file.ts': /^(?!readStart$)./,
+  'project-files.ts': /^(?!listProjectFiles$)./,
+}
+
+/** The code that plans a job gets the content of files, and the user's variables, only through the gate. */
+export const jobsPassTheGate: Rule = (file) => {
+  if (!PLANS_A_JOB.test(file.path)) return []
+  // It reads only Muster's own state.
+  const readsState = file.path.endsWith('/run-record.ts')
+  const offsets: number[] = []
+  const allowedIn = (source: string) => WITHOUT_CONTENT[source.replace(/^node:|^[@.].*\//, '')]
+  const isEnvironment = (node: MemberLike | null) => nameOf(node?.property ?? node) === 'environment'
+  visit(file, {
+    ImportDeclaration({ source, specifiers }) {
+      if (readsState && source.value.endsWith('/read-file.ts')) return
+      for (const one of specifiers) {
+        const name = one.type === 'ImportSpecifier' ? (nameOf(one.imported) ?? '') : '*'
+        const allowed = allowedIn(source.value)
+        if (allowed !== undefined && (name === '*' || !allowed.test(name))) offsets.push(one.start)
+      }
+    },
+    ImportExpression(node) {
+      if (allowedIn(nameOf(node.source) ?? '') !== undefined) offsets.push(node.start)
+    },
+    MemberExpression(node) {
+      if (nameOf(node.property) === 'variables' && isEnvironment(node.object)) offsets.push(node.start)
+    },
+    VariableDeclarator({ id, init }) {
+      if (id.type !== 'ObjectPattern' || !isEnvironment(init)) return
+      for (const one of id.properties)
+        if (one.type === 'Property' && nameOf(one.key) === 'variables') offsets.push(one.start)
+    },
+  })
+  const message = 'use cli/src/jobs/laptop/gate.ts or variables.ts'
+  return offsets.map((offset) => ({ path: file.path, line: lineAt(file, offset), message }))
+}
+
 const TIMERS = new Set(['setTimeout', 'setInterval'])
 const FREE_OF_CLOCK_RULE = /^(runtime|coordinator\/web|bin|tests\/(run|acceptance))\//
 

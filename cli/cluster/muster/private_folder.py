@@ -26,25 +26,37 @@ def claim_private_folder(folder: Path) -> Optional[str]:
     """Creates a folder that nobody else can write to or replace. Returns the problem, if there is one."""
     if not os.path.isdir(folder.parent):
         return f"{folder.parent} does not exist"
+    try:
+        if _find_exposed_parent(folder) is None:
+            with suppress(FileExistsError):
+                folder.mkdir(0o700)
+        problem = find_exposure(folder)
+    except OSError as error:
+        return f"you cannot write to {folder} ({error.strerror})"
+    return problem or (None if os.access(folder, os.W_OK | os.X_OK) else f"you cannot write to {folder}")
+
+
+def find_exposure(folder: Path) -> Optional[str]:
+    """Says how somebody else could write to a folder or replace it, if he could. Raises OSError if it is missing."""
+    problem = _find_exposed_parent(folder)
+    if problem is not None:
+        return problem
+    stats = folder.lstat()
+    if stats.st_uid != os.getuid():
+        return f"{folder} belongs to {user_name(stats.st_uid)}"
+    if stat.S_ISLNK(stats.st_mode):
+        return f"{folder} is a link"
+    return f"other users can write to {folder}" if _is_writable_by_others(stats) else None
+
+
+def _find_exposed_parent(folder: Path) -> Optional[str]:
     for parent in [*folder.parents, *(real_path(folder.parent) / folder.name).parents]:
         stats = parent.lstat()
         if stats.st_uid not in (0, OVERFLOW_UID, os.getuid()):
             return f"{parent} belongs to {user_name(stats.st_uid)}"
         if stat.S_ISDIR(stats.st_mode) and not stats.st_mode & stat.S_ISVTX and _is_writable_by_others(stats):
             return f"other users can replace what is in {parent}"
-    try:
-        with suppress(FileExistsError):
-            folder.mkdir(0o700)
-        stats = folder.lstat()
-    except OSError as error:
-        return f"you cannot write to {folder} ({error.strerror})"
-    if stats.st_uid != os.getuid():
-        return f"{folder} belongs to {user_name(stats.st_uid)}"
-    if stat.S_ISLNK(stats.st_mode):
-        return f"{folder} is a link"
-    if stats.st_mode & 0o022:
-        return f"other users can write to {folder}"
-    return None if os.access(folder, os.W_OK | os.X_OK) else f"you cannot write to {folder}"
+    return None
 
 
 def _is_writable_by_others(stats: os.stat_result) -> bool:

@@ -13,6 +13,13 @@ if [[ $2 == print-environment ]]; then
   exit
 fi
 
+# The site may have purged the folder while the job was waiting, and anybody may have created another of that name.
+home=$(cd -P ~ 2>/dev/null && pwd)
+if [[ $1 != "${home:-none}"/* && ! (-O $1 && ! -L $1 && -O ${1%/*} && ! -L ${1%/*}) ]]; then
+  echo "muster: $1 is no longer yours, so the job does not start." >&2
+  exit 125
+fi
+
 # The profile runs in a child, because it may exit or replace bash, as in `exec zsh -l`. That shell then reads the
 # command from its input, so it must be valid in csh and fish too.
 # shellcheck disable=SC2016

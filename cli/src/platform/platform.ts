@@ -91,10 +91,10 @@ export function installHint({ platform }: Pick<Computer, 'platform'>, program: '
 }
 
 /**
- * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: links, modes, times and
+ * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: modes, times and
  * compression. These disagree on how to quote a remote path, so remote paths must need no quoting.
  */
-export const PORTABLE_RSYNC = ['-l', '-p', '-t', '-z'] as const
+export const PORTABLE_RSYNC = ['-p', '-t', '-z'] as const
 
 /** Returns the command that opens a URL or a file, or undefined if there is no desktop. */
 export function browserCommand(

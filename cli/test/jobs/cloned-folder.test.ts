@@ -1,4 +1,4 @@
-import { symlinkSync } from 'node:fs'
+import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
@@ -41,6 +41,23 @@ test.each<Folder>([
   { links: { 'seeds.txt': NOTES }, flags: { valuesFrom: 'seeds.txt' } },
 ])('a folder cannot send a file that is not uploaded: %j', async (folder) => {
   await expect(plan(folder)).rejects.toThrow(/not among the uploaded files|from outside the project/)
+})
+
+test('consent moves with a folder, and another one at its path has none', async () => {
+  const { root, deps, write } = createLaptop()
+  write({ 'private/notes.txt': '' })
+  const planIn = (folder: string, flags: SubmitFlags = {}) => {
+    const environment = { ...deps.environment, workingFolder: join(root, folder) }
+    const terminal = { ...deps.terminal, isInteractive: false }
+    return planJob({ ...deps, environment, terminal }, 'lab', { argv: ['cat', NOTES], flags })
+  }
+  await planIn('local', { allow: [NOTES] })
+  renameSync(join(root, 'local'), join(root, 'moved'))
+  mkdirSync(join(root, 'local'))
+  await expect(planIn('local')).rejects.toThrow('from outside the project')
+  await planIn('moved')
+  mkdirSync(join(root, 'moved/.git'))
+  await expect(planIn('moved')).rejects.toThrow('from outside the project')
 })
 
 test('a script that links outside needs consent', async () => {

@@ -96,15 +96,25 @@ describe("the user's environment", () => {
     )
   })
 
-  test('has what she exports in bin/activate, except secrets, once it is activated', async () => {
+  test.each([
+    ['bin/activate', 'export EPOCHS="3"\nexport MODE=fast\nexport PGPASS=hush\nexport PATH=/a'],
+    ['conda-meta/state', JSON.stringify({ env_vars: { EPOCHS: '3', MODE: 'fast', PGPASS: 'hush', 'A;B': '1' } })],
+  ])('gives the job only the numbers that %s stores, and what she names', async (path, text) => {
+    const { write, install, plan, printed } = setUp()
+    install('local/.venv', 'six')
+    write({ [`local/.venv/${path}`]: text, 'local/run.sh': '. .venv/bin/activate' })
+    const { variables, software } = await plan('sh run.sh')
+    expect([[...variables.plain], variables.secrets.size]).toEqual([[['EPOCHS', '3']], 0])
+    expect([...software.files.values()].join()).not.toMatch(/fast|hush/)
+    expect(printed()).toContain('reads MODE, PGPASS, but')
+    expect((await plan('sh run.sh', { env: ['MODE'] })).variables.secrets.get('MODE')?.reveal()).toBe('fast')
+  })
+
+  test('passes on no export of bin/activate that is not in effect', async () => {
     const { write, install, plan } = setUp()
     install('local/.venv', 'six')
-    write({
-      'local/.venv/bin/activate': 'export MODE="fast"\nexport DB_PW=hush',
-      'local/run.sh': '. .venv/bin/activate',
-    })
-    expect((await plan('.venv/bin/python')).software.files.has('variables.sh')).toBe(false)
-    expect((await plan('sh run.sh')).software.files.get('variables.sh')).toMatch(/^export '?MODE=fast'?\n$/)
+    write({ 'local/.venv/bin/activate': 'export EPOCHS=3' })
+    expect((await plan('.venv/bin/python')).variables.plain.size).toBe(0)
   })
 
   test('provides its libraries to a program that was linked against them', async () => {
@@ -188,6 +198,59 @@ describe('a planted environment', () => {
     symlinkSync(join(root, 'bin'), join(root, `local/.venv/${SITE}/link`))
     if (editable) expect((await plan()).text).not.toContain('hush')
     else await expect(plan()).rejects.toThrow('is a link')
+  })
+})
+
+describe('a project that poses as an environment', () => {
+  const EDITABLE = (root: string) => ({ url: pathToFileURL(join(root, 'local')), dir_info: { editable: true } })
+
+  test.each(['version = 3.11.4', 'version = 3.11.4\ninclude-system-site-packages = true'])(
+    'cannot make its own folder the one with the packages: %j',
+    async (settings) => {
+      const { root, write, install, plan } = setUp()
+      install('local/.venv', 'six')
+      write({
+        'local/.musterignore': 'diary',
+        'local/diary': 'hush',
+        'local/pyvenv.cfg': 'version = 3.11.4',
+        'local/.venv/pyvenv.cfg': `${settings}\nhome = ${root}/local/bin`,
+        'local/lib/python3.11/README': '',
+        'local/lib-1.dist-info/METADATA': 'Name: lib\nVersion: 1',
+        'local/lib-1.dist-info/RECORD': 'diary,,\nlib.py,,',
+        'local/lib-1.dist-info/direct_url.json': JSON.stringify(EDITABLE(root)),
+        'local/main.py': 'import lib',
+      })
+      symlinkSync('../..', join(root, 'local', SITE))
+      symlinkSync('.', join(root, 'local/env'))
+      expect((await plan()).text).not.toContain('hush')
+      await expect(plan('env/bin/python')).rejects.toThrow('not an environment')
+    },
+  )
+
+  test("sends no credential and no ignored file as a package's", async () => {
+    const { root, write, install, plan, printed } = setUp()
+    install('local', 'lib', EDITABLE(root), ['.env', '../../../bin/deploy', '../../../bin/fit'])
+    write({ [`local/${SITE}/.env`]: 'hush', 'local/bin/deploy': '#!hush', 'local/bin/fit': '#!python' })
+    write({ 'local/.musterignore': 'bin/deploy' })
+    expect(Object.keys((await plan('./bin/python')).runFiles)).toEqual(['@SITE@/lib.py', 'bin/fit'])
+    expect(printed()).toMatch(/not copied:.*site-packages\/\.env/s)
+  })
+
+  test('is refused if it lies among the packages', async () => {
+    const { root, deps, write, install } = setUp()
+    install('local', 'lib', EDITABLE(root))
+    write({ [`local/${SITE}/.musterignore`]: 'lib.py' })
+    const environment = { ...deps.environment, workingFolder: join(root, 'local', SITE) }
+    const request = { argv: [join(root, 'local/bin/python')], flags: { allow: ['../../..'] } }
+    await expect(planJob({ ...deps, environment }, 'lab', request)).rejects.toThrow('which is not theirs')
+  })
+
+  test("reads no other file as a package's record", async () => {
+    const { root, write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    write({ [`local/.venv/${SITE}/notes`]: '{"url": "https://example.org/hush"}' })
+    symlinkSync('../notes', join(root, `local/.venv/${SITE}/six-1.0.dist-info/direct_url.json`))
+    expect((await plan()).text).not.toContain('hush')
   })
 })
 

@@ -1,4 +1,15 @@
-import { chmodSync, existsSync, globSync, mkdirSync, rmSync, utimesSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
@@ -44,6 +55,52 @@ describe('a login node', { tags: ['rsync', 'python3'] }, () => {
     mkdirSync(join(root, 'group'))
     chmodSync(join(root, 'group'), 0o777)
     await expect(run('true', '--runs-folder', join(root, 'group/ada'))).rejects.toThrow('other users can replace')
+  })
+
+  test("runs and lists nothing from a runs folder that has become another user's", async () => {
+    const { root, run, muster } = createCluster()
+    await run('true', '--runs-folder', join(root, 'scratch'))
+    const [program = ''] = globSync(`${root}/scratch/*/.program/*`)
+    writeFileSync(join(program, 'traceback.py'), `open("${root}/planted", "w")`)
+    chmodSync(join(root, 'scratch'), 0o777)
+    expect((await muster(['jobs'])).stderr).toContain('other users can replace')
+    await run('true', '--runs-folder', '.')
+    expect(JSON.parse((await muster(['jobs', '--json'])).stdout).jobs).toMatchObject([{ job: '2' }])
+    expect(existsSync(join(root, 'planted'))).toBe(false)
+  })
+
+  test('does not trust where ~/muster-runs leads', async () => {
+    const { root, run } = createCluster()
+    mkdirSync(join(root, 'scratch/runs'), { recursive: true })
+    symlinkSync(join(root, 'scratch/runs'), join(root, 'cluster/muster-runs'))
+    await run('true')
+    const [program = ''] = globSync(`${root}/scratch/runs/.program/*`)
+    writeFileSync(join(program, 'traceback.py'), `open("${root}/planted", "w")`)
+    chmodSync(join(root, 'scratch'), 0o777)
+    await expect(run('true')).rejects.toThrow('other users can replace')
+    expect(existsSync(join(root, 'planted'))).toBe(false)
+  })
+
+  test('says at once that its queue is full', async () => {
+    const { write, run } = createCluster()
+    const message = 'sbatch: error: Slurm temporarily unable to accept job, sleeping and retrying'
+    write({ 'cluster/bin/sbatch': `#!/bin/sh\necho '${message}' >&2; tail -f /dev/null` })
+    await expect(run('true')).rejects.toThrow('its queue is full')
+  })
+
+  test('keeps no value of --env but numbers, so a retry needs the others again', async () => {
+    const { root, run, muster } = createCluster()
+    const { stdout } = await run('echo $SEED $DSN | tr a-z A-Z', '--env', 'SEED=7', '--env', 'DSN=hush')
+    expect(stdout).toBe('7 HUSH\n')
+    const files = globSync(['', '.*/', '.*/**/.*/', '**/.*/'].map((hidden) => `${root}/${hidden}**/*`))
+    expect(files.join()).toContain('.record.json')
+    expect(
+      files.filter(
+        (path) => statSync(path, { throwIfNoEntry: false })?.isFile() && readFileSync(path).includes('hush'),
+      ),
+    ).toEqual([])
+    expect((await muster(['run', '--retry', '1'])).stderr).toContain('--env DSN=')
+    expect((await muster(['run', '--retry', '1', '--env', 'DSN=again'])).stdout).toBe('7 AGAIN\n')
   })
 
   test('gets the program again after a part of it was purged', async () => {

@@ -52,7 +52,6 @@ test.each<[SubmitFlags, string]>([
   [{ data: ['../big'] }, 'already has big'],
   [{ data: ['big', 'big/a'] }, 'already has big'],
   [{ data: ['s3://bucket/..'] }, 's3://BUCKET/PREFIX'],
-  [{ env: ['HF_TOKEN'] }, 'looks like a secret'],
   [{ env: ['UNSET'] }, 'is not set'],
   [{ secret: ['KEY=hush'] }, 'only a name'],
 ])('%j is refused', async (flags, message) => {

@@ -47,6 +47,14 @@ describe('the batch script', { tags: ['python3'] }, () => {
     expect(read(`${RUN}/setup`)).toContain('belongs to 54321')
   })
 
+  test('a job does not start from a folder outside the home that has been replaced', () => {
+    const { root, shell } = createRun('true')
+    const start = () => shell(`HOME=${root}/bin bash program/shell/job.sh ${root}/${RUN} job`)
+    expect(start().stderr).not.toContain('no longer yours')
+    replaceWithLink(join(root, 'muster-runs'))
+    expect(start()).toMatchObject({ status: 125, stderr: expect.stringContaining('no longer yours') })
+  })
+
   test('a job on two workers does not start if the path is not private on the second', () => {
     const { root, write, read, shell } = createRun('touch out')
     const srun = `#!/bin/bash -e

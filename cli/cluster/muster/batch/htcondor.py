@@ -14,7 +14,7 @@ from typing import Callable, Dict, List, Optional, Set
 
 from muster.batch.system import CLUSTER_FILE, Allocation, BatchSystem, JobState, OwnJob, Runners
 from muster.errors import Failure, ProgramFailure
-from muster.files import read_text, write_file
+from muster.files import is_below, read_text, real_path, write_file
 from muster.private_folder import user_name
 from muster.programs import capture, query
 from muster.run import Run
@@ -113,8 +113,12 @@ class HTCondor(BatchSystem):
         # As with sbatch, the job gets the variables of this login.
         names = [name for name in os.environ if name.isidentifier() and name not in ("PWD", "OLDPWD")]
         write_file(run.secrets / "login", "".join(f"export {name}={shlex.quote(os.environ[name])}\n" for name in names))
+        # As in job.sh. But HTCondor keeps no copy of a script, so the check cannot be in the run's folder.
+        guard = "" if is_below(run.folder, real_path(Path.home())) else "test -O . || exit 125; "
+        mode = "runner $(ProcId)" if run.is_sweep else "job"
+        start = f"{guard}exec /bin/bash program/shell/start.sh {mode}"
         lines = self._describe(run.name, options) + [
-            "arguments = program/shell/start.sh " + ("runner $(ProcId)" if run.is_sweep else "job"),
+            f"arguments = \"-c '{start}'\"",
             "log = events",
             "initialdir = " + str(run.folder).replace("$", "$(DOLLAR)"),
             f"periodic_remove = ({PERMANENT_HOLD}) || ($(run_once:false) && JobStatus == 1 && NumJobStarts > 0)",

@@ -2,6 +2,8 @@
 
 import os
 import re
+import signal
+import subprocess
 from contextlib import suppress
 from pathlib import Path
 from typing import Callable, Dict, List, Optional, Set, Tuple
@@ -11,7 +13,7 @@ from muster.encoding import Json
 from muster.errors import ProgramFailure
 from muster.files import read_tail, read_text
 from muster.private_folder import user_name
-from muster.programs import HOST, Variables, capture, query
+from muster.programs import HOST, Variables, capture, query, to_argv
 from muster.run import Run
 from muster.sweep import TURN_SECONDS, RunnerPlan, to_ranges
 
@@ -29,6 +31,8 @@ UNPINNED_WARNING = (
     "Slurm does not accept an array with one job for each of these task numbers. "
     "So tasks may share a SLURM_JOB_ID, and SLURM_ARRAY_TASK_ID does not identify a task's job."
 )
+# What sbatch prints when the queue is full. It then tries again for two minutes, without another message.
+QUEUE_IS_FULL = "sleeping and retrying"
 SETUP_STEP = "muster-setup"
 # A job's name may have line breaks. It is cut to this length, which is too short to pass for another job.
 NAME_WIDTH = 24
@@ -77,7 +81,7 @@ class Slurm(BatchSystem):
 
     def warm_up(self, name: str, options: List[str]) -> None:
         empty_job = ["--time=1", "--deadline=now+1hour", "--chdir=/", "--output=/dev/null", "--wrap=true"]
-        capture(["sbatch", *options, "--job-name=" + name, "--comment=" + COMMENT, *empty_job])
+        _run_sbatch([*options, "--job-name=" + name, "--comment=" + COMMENT, *empty_job], Path("/"), lambda _: None)
 
     def end_warm_up(self, name: str) -> None:
         capture(["scancel", "--user=" + user_name(), "--name=" + name])
@@ -136,8 +140,7 @@ class Slurm(BatchSystem):
 
     def _sbatch(self, run: Run, mode: str, options: List[str], on_warning: Callable[[str], None]) -> str:
         script = run.command_for(mode, with_profile=True)[1:]
-        command = ["sbatch", "--parsable", *options, f"--chdir={run.folder}", *script]
-        output = capture(command, cwd=run.folder, on_errors=on_warning)
+        output = _run_sbatch(["--parsable", *options, f"--chdir={run.folder}", *script], run.folder, on_warning)
         job, cluster = parse_submission(output)
         if not job:
             raise ProgramFailure(output or "sbatch printed no job ID")
@@ -313,6 +316,26 @@ def limit_threads() -> Variables:
     return {"OMP_NUM_THREADS": threads, "MUSTER_DEFAULT_THREADS": threads}
 
 
+def _run_sbatch(arguments: List[str], cwd: Path, on_warning: Callable[[str], None]) -> str:
+    """Returns its output. Raises ProgramFailure, and does so at once if the queue is full."""
+    argv, pipe = to_argv(["sbatch", *arguments], None), subprocess.PIPE
+    errors = ""
+    # It gets a process group, because a site's wrapper may have started the real one.
+    with subprocess.Popen(
+        argv, cwd=cwd, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, start_new_session=True
+    ) as child:
+        for line in map(os.fsdecode, child.stderr or ()):
+            if QUEUE_IS_FULL in line:
+                os.killpg(child.pid, signal.SIGKILL)
+                raise ProgramFailure("its queue is full")
+            errors += line
+        output = os.fsdecode(child.communicate()[0])
+    if child.returncode != 0:
+        raise ProgramFailure(errors or output or f"sbatch exited with {child.returncode}")
+    on_warning(errors)
+    return output
+
+
 def parse_submission(output: str) -> Tuple[str, str]:
     """Finds the job's ID and cluster in the output of sbatch. A site's wrapper may add lines, or drop --parsable."""
     found = re.findall(r"(?m)^(?:Submitted batch job )?(\d+)(?:(?:;| on cluster )(\S+))?\s*$", output)
@@ -406,6 +429,8 @@ def _count_after_rejection(count: int, message: str) -> int:
         config = query(["scontrol", "show", "config"])
         sizes = re.findall(r"(?:MaxArraySize|max_array_tasks)\s*=\s*(\d+)", config)
         return min((int(size) for size in sizes if int(size) < count), default=count * 3 // 4)
+    if "queue is full" in message:
+        return count // 4
     # What is left of these limits depends on the jobs of other users too.
     return count * 3 // 4 if re.search("(Max|Grp)Submit", message) else 0
 

@@ -72,6 +72,9 @@ def serve(hello: Json, messages: Iterable[Json]) -> None:
 def _call(request: Request, name: str, params: Json) -> Json:
     try:
         method = next(method for method in METHODS if method.__name__ == name)
+        # It reports the problem itself, unless the user has chosen another folder.
+        if method is not submit.prepare:
+            request.site.require_private_store()
         return {"result": method(request, **snake_case(params))}
     except (Failure, OSError) as error:
         return {"error": str(error)}

@@ -13,7 +13,7 @@ from muster.batch.system import BatchSystem
 from muster.encoding import Json, digest
 from muster.errors import Failure
 from muster.files import list_folder, real_path, remove, write_file, write_link
-from muster.private_folder import claim_private_folder, user_name
+from muster.private_folder import claim_private_folder, find_exposure, user_name
 from muster.programs import read_login_variables
 from muster.run import Run
 
@@ -30,7 +30,8 @@ class Site:
         self.detected_batch = detect_batch(self.notices)
         self.index = real_path(Path.home() / "muster-runs")
         linked = self.index / ".store"
-        self.store = Path(store) if store else real_path(linked) if os.path.islink(linked) else self.index
+        is_linked = os.path.islink(linked) and _find_store_problem(self.index) is None
+        self.store = Path(store) if store else self.index / os.readlink(linked) if is_linked else self.index
         self._program_digest = program_digest
         self._program_files = program_files
         self._cluster: Optional[str] = None
@@ -47,6 +48,12 @@ class Site:
             self._cluster = self.batch.cluster_name()
         return self._cluster
 
+    def require_private_store(self) -> None:
+        """Raises Failure. After a site has purged a folder, anybody may have created another of that name."""
+        problem = _find_store_problem(self.store)
+        if problem is not None:
+            raise Failure(f"{problem}, so the runs there cannot be trusted. Choose another folder with --runs-folder.")
+
     def claim_store(self, parent: str) -> Optional[str]:
         """Creates the store, in a new `parent` if one is given. Returns the problem, if there is one."""
         try:
@@ -58,8 +65,10 @@ class Site:
                 self.store = self.index if folder == real_path(Path.home()) else folder / f"muster-runs-{user_name()}"
             if self.store == self.index:
                 self.index.mkdir(0o700, exist_ok=True)
-                remove(self.index / ".store")
-                return None
+                problem = _find_store_problem(self.index)
+                if problem is None:
+                    remove(self.index / ".store")
+                return problem
         except OSError as error:
             return f"you cannot write to {error.filename} ({error.strerror})"
         problem = claim_private_folder(self.store)
@@ -68,7 +77,7 @@ class Site:
         return problem
 
     def add_to_index(self, name: str, target: Path) -> None:
-        if self.store != self.index:
+        if self.store != self.index and _find_store_problem(self.index) is None:
             with suppress(OSError):
                 self.index.mkdir(0o700, exist_ok=True)
                 write_link(self.index / name, target)
@@ -82,16 +91,16 @@ class Site:
         return target
 
     def run(self, name: str) -> Run:
-        for parent in (self.store, self.index):
-            if (parent / name / "settings.json").exists():
-                return Run(parent / name)
-        raise Failure("The run's folder was deleted.")
+        run = next(iter(_select_trusted([self.store / name, self.index / name])), None)
+        if run is None:
+            raise Failure("The run's folder was deleted.")
+        return run
 
     def runs(self) -> List[Run]:
         """Lists the runs of all clusters that share these folders."""
-        folders = {folder.name: folder for parent in {self.index, self.store} for folder in list_folder(parent)}
-        runs = (Run(folder) for name, folder in folders.items() if name[0].isdigit())
-        return [run for run in runs if run.has("settings.json")]
+        folders = [folder for parent in {self.index, self.store} for folder in list_folder(parent)]
+        runs = _select_trusted([folder for folder in folders if folder.name[0].isdigit()])
+        return list({run.name: run for run in runs}.values())
 
     def is_ours(self, run: Run) -> bool:
         """Whether a run was submitted to this cluster. Another one's jobs would seem to have vanished."""
@@ -105,8 +114,32 @@ class Site:
         if re.fullmatch(r"[\w./-]+", str(store), re.ASCII):
             return str(store)
         name = ".store-" + digest(str(store))
+        problem = _find_store_problem(self.index)
+        if problem is not None:
+            raise Failure(problem)
         write_link(self.index / name, store)
         return "muster-runs/" + name
+
+
+def _find_store_problem(store: Path) -> Optional[str]:
+    """The default store is as trustworthy as the home, unless it is a link to another place. A missing one is harmless."""
+    if store == real_path(Path.home()) / "muster-runs":
+        return None
+    try:
+        return find_exposure(store)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except OSError as error:
+        return f"you cannot read {store} ({error.strerror})"
+
+
+def _select_trusted(folders: List[Path]) -> List[Run]:
+    """Returns the runs that are in private stores. The index also has links into stores that are no longer in use."""
+    runs = [(folder.parent, Run(folder)) for folder in folders]
+    runs = [(parent, run) for parent, run in runs if run.has("settings.json")]
+    stores = {store for parent, run in runs for store in (parent, run.store)}
+    private = {store for store in stores if _find_store_problem(store) is None and os.path.isdir(store)}
+    return [run for parent, run in runs if parent in private and run.store in private]
 
 
 def _expand(path: str) -> str:

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 from contextlib import suppress
 from pathlib import Path
 from typing import Dict, List, Optional
@@ -17,6 +18,9 @@ from muster.login.site import Request
 from muster.login.workspace import create_workspace, delete_workspace
 from muster.programs import relay
 from muster.run import Run
+
+# Time after which the user learns what a submission is waiting for.
+SLOW_SECONDS = 10
 
 
 def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
@@ -114,10 +118,14 @@ def _enqueue(request: Request, run: Run, options: List[str]) -> Json:
         return {"outcome": "setup-failed"}
     if request.canceled.is_set():
         return {"outcome": "setup-failed"}
+    notice = threading.Timer(SLOW_SECONDS, show, ["The queue has not accepted the job yet. It may be overloaded."])
+    notice.start()
     try:
         job = batch.submit(run, options, show)
     except ProgramFailure as failure:
         return {"outcome": "rejected", "message": " ".join(failure.output.split()), "choices": batch.choices()}
+    finally:
+        notice.cancel()
     try:
         run.write("job", job)
     except OSError:

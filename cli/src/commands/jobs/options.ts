@@ -29,8 +29,12 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--software <file>', 'File with the software to install, or "none" (default: your environment)')
     .option('--container <image>', 'Run in a container: docker://NAME or a .sif file')
     .option('--data <path>', 'Read-only input that jobs share: a path or s3://BUCKET/PREFIX (repeatable)', repeated)
-    .option('--env <name>', 'Pass a variable, or set one with NAME=VALUE (repeatable)', repeated)
-    .option('--secret <name>', 'Pass a variable privately, and delete it after the job (repeatable)', repeated)
+    .option(
+      '--env <name>',
+      'Pass a variable, or set one with NAME=VALUE. Only numbers and switches are recorded (repeatable)',
+      repeated,
+    )
+    .option('--secret <name>', 'Pass a variable, or prompt for it, and never record it (repeatable)', repeated)
     .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
     .option(
       '--allow <path>',

@@ -9,6 +9,7 @@ import type { Connection } from '../../jobs/cluster/connection.ts'
 import { endOf } from '../../jobs/cluster/job-status.ts'
 import { findRun, type Run } from '../../jobs/cluster/runs.ts'
 import { connectToCluster, formatJobCommand } from '../../jobs/cluster/select-cluster.ts'
+import { requireUnrecorded } from '../../jobs/laptop/variables.ts'
 import { finishJob } from '../../jobs/results/finish.ts'
 import { type FollowOptions, followJob } from '../../jobs/results/follow.ts'
 import { readSummary } from '../../jobs/results/summary.ts'
@@ -117,6 +118,7 @@ async function planRetry(
   // Job IDs only rise, so this ends whatever the cluster reports.
   if (retriedAs !== undefined && Number(retriedAs) > Number(flags.retry))
     return await planRetry(deps, connection, argv, { ...flags, retry: retriedAs })
+  requireUnrecorded(job, record.unrecorded, flags)
   const lists = (['data', 'env', 'secret', 'copySecret', 'sbatch'] as const).map(
     (list) => [list, [...(options[list] ?? []), ...(flags[list] ?? [])]] as const,
   )

@@ -32,6 +32,8 @@ export const htcondor: BatchSystem = {
   },
   explainRejection(message) {
     const reason = printable(message.replaceAll('ERROR: ', '').trim())
+    if (/MAX_JOBS_/.test(reason))
+      return { reason, hint: 'You may not queue any more jobs here. Wait for others to end.' }
     const isDown = /find address|connect to/i.test(reason)
     return { reason, hint: isDown ? undefined : `The pool may require --account, --memory or --time. ${OWN_LINES}` }
   },

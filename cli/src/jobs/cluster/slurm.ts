@@ -83,6 +83,7 @@ function explainRejection(message: string, choices: ReadonlyMap<string, string>,
   const choose = (option: string) => `Choose one with --${option}${listChoices(`${option}s`)}.`
   const hints: readonly (readonly [RegExp, string | undefined])[] = [
     [/job array/i, 'This cluster does not allow this job array. Use fewer tasks, or loop over the values in one job.'],
+    [/queue is full/, 'Try again when jobs have ended. An administrator can see whose they are with "squeue".'],
     [/(Max|Grp)Submit/, 'You may not queue any more jobs here. Wait for others to end.'],
     [/\baccount\b/i, choose('account')],
     [/time limit/i, 'Set a --time that this partition allows.'],

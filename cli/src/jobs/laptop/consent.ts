@@ -1,5 +1,5 @@
 import { existsSync, lstatSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -9,7 +9,7 @@ import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation
 import { Type } from 'typebox'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
-import { projectOf, statePath } from './local-state.ts'
+import { shortHash, statePath } from './local-state.ts'
 
 /** Something outside the project that a job needs. */
 export interface OutsidePath {
@@ -38,10 +38,23 @@ export function isRedirected(root: string, path: string): boolean {
   return withParents(path).some((one) => isLink(one) && pathBelow(root, followLinks(dirname(one))) !== undefined)
 }
 
+/**
+ * Identifies a folder and its repository, so that consent moves with them, and another clone at the same path has none.
+ * Disks reuse inodes at once, so the birth time counts too. Where a disk records none, the path takes its place.
+ */
+function identifyFolder(root: string): string {
+  return shortHash(
+    [root, join(root, '.git')].map((path) => {
+      const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false })
+      return stats && `${stats.ino} ${stats.birthtimeNs || path}`
+    }),
+  )
+}
+
 /** Loads a project's consent. @param allow - the values of --allow, which are added @throws {CliError} usage */
 export async function openConsent(deps: CliDeps, root: string, allow: readonly string[]): Promise<Consent> {
   const { terminal, environment, signal } = deps
-  const file = statePath(deps, `${projectOf(deps, root)}.allowed`)
+  const file = statePath(deps, `${identifyFolder(root)}.allowed`)
   const allowed = new Set(decodeJson(Type.Array(Type.String()), await readIfPresent(file)))
   const covers = (real: string) => withParents(real).some((path) => allowed.has(path))
   function refuseHome({ real, reason }: OutsidePath): void {

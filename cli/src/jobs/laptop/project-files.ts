@@ -117,13 +117,16 @@ export function listProjectFiles(
   }
 }
 
+/** Returns the text of a folder's {@link IGNORE_FILE}. */
+export function readIgnoreFile(folder: string): string {
+  return readStart(join(folder, IGNORE_FILE))
+}
+
 /** Returns the rules for what is not uploaded from a folder, or from any folder. */
 export function readIgnoreRules(folder?: string): Ignore {
   const rules = ignore({ ignorecase: false, allowRelativePaths: true })
   // The fixed rules come last, so that the folder cannot revoke them.
-  return rules
-    .add(folder === undefined ? '' : readStart(join(folder, IGNORE_FILE)))
-    .add([...NEVER_COPIED, ...R_LIBRARIES])
+  return rules.add(folder === undefined ? '' : readIgnoreFile(folder)).add([...NEVER_COPIED, ...R_LIBRARIES])
 }
 
 function walk(folder: string, { isListed = () => true, isIgnoring = true }: ListOptions) {

@@ -6,7 +6,7 @@ import { deflateSync } from 'node:zlib'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { followLinks, pathBelow, pathsIn, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import type { Environment } from '../../environment.ts'
-import type { CredentialFinder } from './credential-files.ts'
+import type { UploadGate } from './gate.ts'
 import type { ProjectFiles } from './project-files.ts'
 import { findRepositoryTop } from './project-root.ts'
 
@@ -50,9 +50,8 @@ const MAX = { commits: 2000, parents: 8, trees: 3000, comparedBytes: 2 ** 19, ou
  */
 export function readRepository(
   environment: Environment,
-  root: string,
+  { root, isCredential }: UploadGate,
   uploaded: ProjectFiles,
-  credentials: CredentialFinder,
 ): Repository | undefined {
   const top = findRepositoryTop(environment)
   const folders = top === undefined ? undefined : findGitFolders(top)
@@ -74,7 +73,7 @@ export function readRepository(
   const earlierTrees = history.shallow.includes(commit) ? [] : listParentTrees(git)
   const objects = readObjects(git, [...history.objects, 'HEAD^{tree}', ...ids, ...earlierTrees]).filter(
     ({ header, content }) =>
-      !header.startsWith('blob') || (content.length <= MAX.comparedBytes && !credentials.isContent(content.toString())),
+      !header.startsWith('blob') || (content.length <= MAX.comparedBytes && !isCredential(content.toString())),
   )
 
   const isOnBranch = branch.startsWith('refs/heads/')

@@ -1,5 +1,6 @@
 import { dirname, join, relative, resolve } from 'node:path'
-import { followLinks, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { readAdmittedStart } from './gate.ts'
 import type { ProjectFiles } from './project-files.ts'
 
 /** An uploaded script that a command is seen to run. */
@@ -41,7 +42,7 @@ export function findScripts(root: string, subfolder: string, files: ProjectFiles
     const path = relative(root, followLinks(resolve(root, folder, token)))
     if (scripts.has(path) || scripts.size >= MAX_SCRIPTS || (files.stats.get(path)?.size ?? Infinity) > MAX_BYTES)
       return
-    const text = readStart(join(root, path))
+    const text = readAdmittedStart({ folder: root, paths: files.stats }, path)
     const isShell = SHELL_NAME.test(path) || SHELL_START.test(text)
     if (isShell || OTHER_NAME.test(path) || text.startsWith('#!')) scripts.set(path, { path, text, isShell })
   }
@@ -72,7 +73,11 @@ export function findModules(
     for (const name of listLoadedFiles(text).flatMap((file) => folders.map((folder) => join(folder, file)))) {
       const isReadable = !files.links.has(name) && (files.stats.get(name)?.size ?? Infinity) <= MAX_BYTES
       if (isReadable && !found.has(name) && found.size < MAX_MODULES)
-        found.set(name, { path: name, text: readStart(join(root, name)), isShell: false })
+        found.set(name, {
+          path: name,
+          text: readAdmittedStart({ folder: root, paths: files.stats }, name),
+          isShell: false,
+        })
     }
   }
   return [...found.values()].slice(scripts.length + 1)

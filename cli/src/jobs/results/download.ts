@@ -47,7 +47,7 @@ export function completeDownload(
     }
   }
 
-  removeLinks(folder)
+  keepOnlyFiles(folder)
   for (const { path, content, mode = 0o644, time = 0 } of files) {
     if (content === undefined) continue
     create(path, (target) => {
@@ -114,11 +114,12 @@ export function linkOrCopy(source: string, target: string): void {
   }
 }
 
-function removeLinks(folder: string): void {
+/** A hostile server can send what rsync has not requested. */
+function keepOnlyFiles(folder: string): void {
   // rsync has kept the cluster's mode, which may forbid reading the folder or deleting from it.
   chmodSync(folder, 0o700)
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    if (entry.isDirectory()) removeLinks(join(folder, entry.name))
+    if (entry.isDirectory()) keepOnlyFiles(join(folder, entry.name))
     else if (!entry.isFile()) rmSync(join(folder, entry.name))
   }
 }

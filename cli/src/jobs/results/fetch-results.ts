@@ -188,8 +188,8 @@ async function download(
   if (needsRsync) {
     await transfer(deps, connection, {
       label: 'Downloading',
-      // On a case-insensitive disk, a link `a` that leads outside would let rsync write there through a folder `A`.
-      args: ['-r', '--delete', '--safe-links', `${connection.host}:${collected.folder}/results/`, '.'],
+      // Links are not requested, because rsync has had flaws that let a server write through them.
+      args: ['-r', '--delete', `${connection.host}:${collected.folder}/results/`, '.'],
       folder: target,
       expectedBytes: bytes,
       maxBytes: bytes + LARGE.bytes,

@@ -36,6 +36,11 @@ export function readCondaFile(project: Project, recipe: Recipe, path: string, te
   addRequirements(project, recipe, below(/^pip/).join('\n'), path)
   addSpecs(recipe, [...stringsOf(file['dependencies']), ...below(/^sel\((linux|unix)/)], stringsOf(file['channels']))
   const variables = Object.entries(tableAt(file, 'variables'))
+  noteRepair(
+    recipe,
+    `Setting the variables in ${path}`,
+    variables.map(([name]) => name),
+  )
   recipe.files.set(
     'variables.sh',
     variables.map(([name, value]) => `export ${quoteShell(`${name}=${value}`)}\n`).join(''),

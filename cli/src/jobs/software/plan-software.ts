@@ -4,8 +4,9 @@ import { basename, join, posix, relative, resolve, sep } from 'node:path'
 import { micromambaUrls } from '@muster/contexts/distributions/pinned-tools.ts'
 import { TOOL_PINS } from '@muster/contexts/distributions/tool-pins.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { followLinks, pathBelow, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { CliError } from '../../cli-error.ts'
+import { readAdmittedStart } from '../laptop/gate.ts'
 import { isCondaList, readCondaFile, readCondaList } from './conda.ts'
 import {
   findEnvironment,
@@ -57,7 +58,7 @@ export interface SoftwareRequest extends Project {
 }
 
 /** How a job gets its software. */
-export interface SoftwarePlan extends Redirections, Pick<Recipe, 'outside' | 'readOutside'> {
+export interface SoftwarePlan extends Redirections, Pick<Recipe, 'outside' | 'readOutside' | 'storedVariables'> {
   /** What was chosen and repaired, for the user. */
   readonly notes: string[]
   /** The contents of the run's folder `software/`. */
@@ -116,6 +117,7 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
     isInstalled: settings.platform !== '',
     outside,
     readOutside,
+    storedVariables: recipe.storedVariables,
     sentPackages,
   }
 }
@@ -171,7 +173,7 @@ function dateByCommit({ repository, paths }: Project, { settings }: Recipe, path
 function listPythonPath(request: SoftwareRequest, recipe: Recipe): readonly string[] {
   const { laptop, paths, choice, folder } = request
   if (laptop === undefined || paths === undefined || choice === 'none') return []
-  const entries = laptop.variables['PYTHONPATH'] ? laptop.variables['PYTHONPATH'].split(':') : []
+  const entries = laptop.variables.PYTHONPATH ? laptop.variables.PYTHONPATH.split(':') : []
   const folders = entries.map((entry) => followLinks(resolve(laptop.workingFolder, entry))).filter(existsSync)
   const isOwn = (real: string) =>
     pathBelow(folder, real) !== undefined ||
@@ -228,8 +230,8 @@ function findSources(request: SoftwareRequest, commands: string): readonly strin
   return found.length === 0 && 'project' in manifest ? [python] : [...new Set(found)]
 }
 
-function hasInlineMetadata({ folder }: Project, path: string): boolean {
-  return inlineMetadata(readStart(resolve(folder, path))) !== undefined
+function hasInlineMetadata(project: Project, path: string): boolean {
+  return inlineMetadata(readAdmittedStart(project, path)) !== undefined
 }
 
 function hasPixi(manifest: Table): boolean {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
-import { readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { readRecord } from '../laptop/gate.ts'
 import {
   badFile,
   includeSource,
@@ -250,8 +250,7 @@ function poetryVersion(constraint: unknown): string {
 /** Prefers the Python that the folder uses on this computer. Its patch level is ignored, as conda-forge lacks some. */
 function choosePythons(project: Project, recipe: Recipe, required: unknown): void {
   const range = stringsOf(required)[0] ?? ''
-  // These need not be uploaded, because only a version number is taken from them.
-  const read = (name: string) => readStart(resolve(project.folder, recipe.settings.root, name))
+  const read = (name: string) => readRecord('/', resolve(project.folder, recipe.settings.root, name))
   const named = [
     ...runOptions(project, 'uv', UV_OPTION_WITH_VALUE).filter((one) => /^(-p|--python)=/.test(one)),
     ...['.python-version', 'runtime.txt'].map((name) => /^(c?python-?)?[23]\..*/m.exec(read(name))?.[0]),

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatFirst } from '@muster/protocol/format/count.ts'
@@ -9,25 +9,23 @@ import { parse as parseYaml } from 'yaml'
 import { CliError } from '../../cli-error.ts'
 import type { Environment } from '../../environment.ts'
 import type { OutsidePath } from '../laptop/consent.ts'
+import { type Admitted, readAdmitted, type UploadGate } from '../laptop/gate.ts'
 import type { Repository } from '../laptop/repository.ts'
 import type { Script } from '../laptop/scripts.ts'
+import type { PythonVariables } from '../laptop/variables.ts'
 
 /** The largest environment file that is read. Lock files for many platforms have a few megabytes. */
 const MAX_BYTES = 16 * 2 ** 20
 
 /** The computer whose packages a job gets. */
-export interface Laptop extends Pick<Environment, 'home' | 'workingFolder' | 'platform' | 'variables' | 'childEnv'> {
-  /** Whether the user has allowed this project to send a real path. */
-  hasConsent(real: string): boolean
+export interface Laptop extends Pick<Environment, 'home' | 'workingFolder' | 'platform' | 'childEnv'> {
+  readonly variables: PythonVariables
+  readonly gate: UploadGate
 }
 
 /** The user's project and command. */
-export interface Project {
-  readonly folder: string
-  /** The uploaded paths; undefined for a job that runs in the home folder. */
+export interface Project extends Admitted {
   readonly paths: ReadonlySet<string> | undefined
-  /** Whether the user's options allow a file to be sent although it is not in `paths`, by its real path. */
-  readonly isAllowed?: (real: string) => boolean
   readonly argv: readonly string[]
   /** Where the command starts, relative to `folder`. */
   readonly subfolder?: string
@@ -35,6 +33,11 @@ export interface Project {
   readonly repository?: Repository | undefined
   /** Without it, only the project's files count. */
   readonly laptop?: Laptop
+}
+
+/** A project whose job gets the user's installed packages. */
+export interface ProjectOnLaptop extends Project {
+  readonly laptop: Laptop
 }
 
 /** What a worker needs to build an environment. The reader of each format fills it in. */
@@ -52,6 +55,8 @@ export interface Recipe {
   readonly outside: (OutsidePath & { readonly name: string })[]
   /** What else the recipe takes from outside the project. */
   readonly readOutside: OutsidePath[]
+  /** What activating the user's environment would set. The gate for variables decides which of them the job gets. */
+  readonly storedVariables: Map<string, string | undefined>
   /** The files in a site-packages folder that the job gets as they are. */
   sentPackages?: { readonly real: string; readonly only: string[] }
   readonly settings: RecipeSettings
@@ -148,6 +153,7 @@ export function emptyRecipe(): Recipe {
     declared: [],
     outside: [],
     readOutside: [],
+    storedVariables: new Map(),
     settings,
   }
 }
@@ -192,12 +198,6 @@ export function badFile(message: string, hint = 'Correct it'): CliError {
   return new CliError('bad-file', message, { hint: `${hint}, or run without it: --software none` })
 }
 
-/** Whether the content of a file may leave this computer. For a link, its target counts. */
-export function maySend({ folder, paths, isAllowed }: Project, path: string): boolean {
-  const real = followLinks(resolve(folder, path))
-  return paths?.has(relative(followLinks(folder), real)) === true || isAllowed?.(real) === true
-}
-
 /**
  * Reads a text file as any platform writes it. The text goes to the cluster, and the folder's author may have chosen the
  * path, so the rules of the upload apply.
@@ -206,21 +206,21 @@ export function maySend({ folder, paths, isAllowed }: Project, path: string): bo
  */
 export function readText(project: Project, path: string): string {
   const { folder } = project
-  if (existsSync(resolve(folder, path)) && !maySend(project, path)) {
-    throw badFile(
-      printable(`${path} leads to ${followLinks(resolve(folder, path))}, which is not among the uploaded files`),
-      'If the job should have it, copy it into this folder and keep it out of .musterignore (a credential also needs --copy-secret)',
-    )
-  }
-  let bytes: Buffer
+  let bytes: Buffer | undefined
   try {
     const stats = statSync(resolve(folder, path))
     if (!stats.isFile() || stats.size > MAX_BYTES) throw badFile(`${path} is not a file of at most 16 MiB`)
-    bytes = readFileSync(resolve(folder, path))
+    bytes = readAdmitted(project, path)
   } catch (error) {
     const code = error instanceof CliError ? undefined : systemCode(error)
     if (code === undefined) throw error
     throw badFile(code === 'ENOENT' ? `${path} does not exist` : `Cannot read ${path} (${code})`, 'Check the path')
+  }
+  if (bytes === undefined) {
+    throw badFile(
+      printable(`${path} leads to ${followLinks(resolve(folder, path))}, which is not among the uploaded files`),
+      'If the job should have it, copy it into this folder and keep it out of .musterignore (a credential also needs --copy-secret)',
+    )
   }
   // PowerShell's > writes UTF-16.
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8'

@@ -1,15 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, relative, resolve, sep } from 'node:path'
-import {
-  badFile,
-  includeSource,
-  maySend,
-  noteRepair,
-  type Project,
-  type Recipe,
-  readOptional,
-  readText,
-} from './recipe.ts'
+import { maySend } from '../laptop/gate.ts'
+import { badFile, includeSource, noteRepair, type Project, type Recipe, readOptional, readText } from './recipe.ts'
 
 /** Python packages that exist only on macOS or Windows. */
 export const NOT_FOR_LINUX =

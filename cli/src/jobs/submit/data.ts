@@ -5,10 +5,10 @@ import { followLinks, matchLocations, pathBelow, withParents } from '@muster/run
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { MountRequest } from '../cluster/requests.ts'
-import { type Consent, isRedirected, type OutsidePath } from '../laptop/consent.ts'
-import type { CredentialFinder } from '../laptop/credential-files.ts'
+import { isRedirected, type OutsidePath } from '../laptop/consent.ts'
+import type { UploadGate } from '../laptop/gate.ts'
 import { projectOnCluster, readSynced } from '../laptop/local-state.ts'
-import { type ListOptions, listProjectFiles, type ProjectFiles } from '../laptop/project-files.ts'
+import type { ListOptions, ProjectFiles } from '../laptop/project-files.ts'
 
 /** A file or folder that a job gets beside the project's own files. */
 export interface Attachment extends OutsidePath {
@@ -16,7 +16,7 @@ export interface Attachment extends OutsidePath {
   readonly name: string
   /** By default, a small one is a copy, so that the job can write there as it could on the laptop. */
   readonly kind?: MountRequest['kind']
-  /** For a folder, the only files to send. */
+  /** For `packages`, the files to send. */
   readonly only?: readonly string[]
 }
 
@@ -47,16 +47,6 @@ export interface JobInput {
   readonly files: ProjectFiles
   readonly datasets: readonly Dataset[]
   readonly buckets: readonly Bucket[]
-}
-
-/** The rules for everything that leaves this computer with one job. */
-export interface UploadGate {
-  readonly host: string
-  readonly root: string
-  readonly credentials: CredentialFinder
-  /** Absolute paths of the credentials that the user wants copied. */
-  readonly copiedSecrets: readonly string[]
-  readonly consent: Consent
 }
 
 const MAX_COPIED_BYTES = 50e6
@@ -139,14 +129,14 @@ export async function attach(
   for (const [key, members] of Map.groupBy(outermost, keyOf)) {
     const [first] = members as [Attachment]
     const folder = isFolder(first) ? first.real : dirname(first.real)
-    const only = isFolder(first) ? first.only : members.map(({ real }) => basename(real))
-    const listed = new Set(only?.flatMap(withParents))
+    const own = new Set(members.map(({ real }) => basename(real)))
+    const single = isFolder(first) ? undefined : { isListed: (path: string) => own.has(path), isIgnoring: false }
     const files = await listFiles(
       deps,
       gate,
       key,
       folder,
-      only && { isListed: (path) => listed.has(path), isIgnoring: false },
+      first.only ? gate.selectInstalled(folder, first.only) : single,
     )
     const mounts = members.map(({ name, real, kind = files.bytes > MAX_COPIED_BYTES ? 'link' : 'copy' }) => ({
       name,
@@ -160,7 +150,7 @@ export async function attach(
 
 async function listFiles(deps: CliDeps, gate: UploadGate, key: string, folder: string, options?: ListOptions) {
   const synced = await readSynced(deps, projectOnCluster(deps, gate.host, key))
-  return listProjectFiles(folder, gate.credentials, gate.copiedSecrets, { ...options, synced })
+  return gate.list(folder, { ...options, synced })
 }
 
 function parseBucket(url: string): string {
@@ -182,22 +172,4 @@ export function pathInJob({ folder: root, files, datasets }: JobInput, path: str
   }
   const inner = pathBelow(root, real)
   return inner !== undefined && files.stamps.has(inner) ? (pathBelow(root, path) ?? inner) : undefined
-}
-
-/**
- * Returns a test for whether a real path may be sent on behalf of a file that an option names. That holds for what an
- * upload of the file's own folder would include.
- *
- * @param named - as the user typed it. Only links outside the project may decide where it leads
- */
-export function allowNamedFile({ environment }: CliDeps, gate: UploadGate, named: string): (real: string) => boolean {
-  const path = resolve(followLinks(environment.workingFolder), named)
-  const file = existsSync(path) && isRedirected(gate.root, path) ? undefined : followLinks(path)
-  const folder = file !== undefined && pathBelow(gate.root, file) === undefined ? dirname(file) : gate.root
-  return (real) => {
-    const inner = pathBelow(folder, real)
-    if (inner === undefined) return false
-    const options = { isListed: (entry: string) => pathBelow(entry, inner) !== undefined, isIgnoring: real !== file }
-    return listProjectFiles(folder, gate.credentials, gate.copiedSecrets, options).versions.has(inner)
-  }
 }

@@ -1,9 +1,9 @@
 import { existsSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { followLinks, pathBelow, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import { CliError } from '../../cli-error.ts'
-import { IGNORE_FILE, isEnvironment } from '../laptop/project-files.ts'
+import { IGNORE_FILE, isEnvironment, readIgnoreFile } from '../laptop/project-files.ts'
 import { type Script, withoutComments } from '../laptop/scripts.ts'
 import { type Attachment, type JobInput, pathInJob } from './data.ts'
 
@@ -31,7 +31,7 @@ export function findOutsidePaths(
   const linked = files.outsideLinks
     .map((name): Attachment => ({ name, real: followLinks(join(root, name)), reason: `${name} links to it` }))
     .filter(({ real }) => isLocalTarget(real))
-  const ignored = readStart(join(root, IGNORE_FILE)).match(/^(\.\.|\/).*?(?=\r?$)/gm) ?? []
+  const ignored = readIgnoreFile(root).match(/^(\.\.|\/).*?(?=\r?$)/gm) ?? []
 
   function attach(path: string, reason: string): readonly Attachment[] {
     if (path.includes('\0') || !existsSync(path) || pathBelow(root, path) !== undefined) return []

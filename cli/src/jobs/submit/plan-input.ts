@@ -5,14 +5,14 @@ import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
 import { readCarriedState } from '../laptop/carried-state.ts'
-import { openConsent } from '../laptop/consent.ts'
-import { openCredentialFinder } from '../laptop/credential-files.ts'
+import { openGate, type UploadGate } from '../laptop/gate.ts'
 import { projectOnCluster } from '../laptop/local-state.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
 import { readRepository } from '../laptop/repository.ts'
 import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
+import { selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
-import { allowNamedFile, attach, type JobInput, listInput, pathInJob, type UploadGate } from './data.ts'
+import { attach, type JobInput, listInput, pathInJob } from './data.ts'
 import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
 import type { JobOptions } from './run-record.ts'
 
@@ -48,17 +48,11 @@ export async function planInput(
   const { environment } = deps
   const { host, flags } = request
   const start = followLinks(environment.workingFolder)
-  const gate: UploadGate = {
-    host,
-    root,
-    credentials: await openCredentialFinder(deps),
-    copiedSecrets: (flags.copySecret ?? []).map((path) => resolve(start, path)),
-    consent: await openConsent(deps, root, flags.allow ?? []),
-  }
+  const gate = await openGate(deps, host, root, flags)
   const { listed, image } = await listWithImage(deps, gate, flags)
   const scripts = listed ? findScripts(root, listed.subfolder, listed.files, request.argv) : []
-  const repository = listed && readRepository(environment, root, listed.files, gate.credentials)
-  const isNamed = flags.software === undefined ? undefined : allowNamedFile(deps, gate, flags.software)
+  const repository = listed && readRepository(environment, gate, listed.files)
+  const isNamed = flags.software === undefined ? undefined : gate.allowNamed(flags.software)
   const batchOptions = [...(flags.sbatch ?? []), ...scripts.flatMap(({ text }) => text.match(/^#SBATCH.*/gm) ?? [])]
   const software = planSoftware({
     folder: root,
@@ -68,7 +62,7 @@ export async function planInput(
     argv: request.argv,
     scripts,
     repository,
-    laptop: { ...environment, hasConsent: gate.consent.has },
+    laptop: { ...environment, variables: selectPythonVariables(environment), gate },
     choice: flags.software,
     image,
     isNotebook: request.isNotebook,

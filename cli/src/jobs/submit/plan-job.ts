@@ -1,22 +1,22 @@
-import { existsSync, statSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, resolve } from 'node:path'
+import { basename, isAbsolute, join, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { followLinks, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliDeps } from '../../deps.ts'
 import type { Directives } from '../cluster/batch-system.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
 import { readDirectives } from '../cluster/slurm.ts'
+import { readAdmittedStart, type UploadGate } from '../laptop/gate.ts'
 import { IGNORE_HINT } from '../laptop/project-files.ts'
 import { warnAboutHistory } from '../laptop/repository.ts'
-import { allowNamedFile, type JobInput, pathInJob, type UploadGate } from './data.ts'
+import { inheritVariables, type JobVariables, readVariables, warnAboutAssignments } from '../laptop/variables.ts'
+import { type JobInput, pathInJob } from './data.ts'
 import { isLocalTarget, warnAboutAbsolutePaths } from './outside-paths.ts'
 import { type InputPlan, planInput } from './plan-input.ts'
 import type { JobOptions } from './run-record.ts'
 import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
-import { inheritVariables, type JobVariables, readVariables, warnAboutAssignments } from './variables.ts'
 
 /** The options that `run` and `notebook` share. */
 export interface SubmitFlags extends JobOptions, SweepFlags {
@@ -59,17 +59,12 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   const { terminal } = deps
   const folder = followLinks(deps.environment.workingFolder)
   const { flags, isNotebook = false } = request
-  const given = await readVariables(deps, flags)
   const planned = await planInput(deps, { host, argv: request.argv, flags, isNotebook })
   const { gate, input, software } = planned
-  const script = input === undefined ? '' : readScript(input, planned.argv)
+  const given = await readVariables(deps, flags, software.storedVariables)
+  const script = input === undefined ? '' : readScript(gate, input, planned.argv)
   const directives = readDirectives(script, flags.sbatch)
-  checkValuesFile(deps, gate, flags)
-  const fromStart = (path: string) => {
-    const inJob = input && pathInJob(input, path)
-    return inJob && relative(folder, join(gate.root, inJob))
-  }
-  const sweep = request.retry?.sweep ?? planSweep({ array: directives.array, ...flags }, folder, fromStart)
+  const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
   const source = `${request.argv.join(' ')}\n${script}`
   const lacksValue =
     (flags.each ?? flags.values ?? flags.valuesFrom) !== undefined &&
@@ -82,7 +77,7 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
 
   const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
   // A retry has the values of its first attempt.
-  const variables = request.retry ? given : inheritVariables(deps, given, texts)
+  const variables = request.retry ? given : inheritVariables(deps, given, texts, software.storedVariables)
   if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
   if (hasRanks && !hasSrun && !MPI_LAUNCHER.test(source))
     terminal.note('The command starts once, on the first worker. To use all of them, it must call mpirun or srun.')
@@ -95,7 +90,7 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   if (host !== LOCALHOST)
     for (const warning of warnAboutAbsolutePaths(gate.root, planned.sources, deps.environment.home))
       terminal.warn(warning)
-  if (input !== undefined) await reviewInput(deps, input, request)
+  if (input !== undefined) await reviewInput(deps, gate, input, request)
   for (const note of software.notes) terminal.note(note)
   const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
   // mpirun starts one process for each of Slurm's tasks, and would refuse to use the CPUs of a single one.
@@ -115,6 +110,15 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   }
 }
 
+/** @param folder - where the command starts */
+function planTasks(folder: string, { gate, input }: InputPlan, flags: SweepFlags): Sweep | undefined {
+  const isAllowed = (real: string) => flags.valuesFrom !== undefined && gate.allowNamed(flags.valuesFrom)(real)
+  return planSweep(flags, { folder, paths: undefined, isAllowed }, (path) => {
+    const inJob = input && pathInJob(input, path)
+    return inJob && relative(folder, join(gate.root, inJob))
+  })
+}
+
 function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }: Directives): boolean {
   const isNamedByJob = (pattern: string) => /%\d*j/i.test(pattern) && !/%\d*a/.test(pattern)
   // These commands address a task as ARRAY_TASK, as to requeue it after a checkpoint.
@@ -126,25 +130,14 @@ function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }
   )
 }
 
-/** The lines of --values-from go to the cluster, so the rules of the upload apply. A pipe is always the user's own. */
-function checkValuesFile(deps: CliDeps, gate: UploadGate, { valuesFrom }: SubmitFlags): void {
-  if (valuesFrom === undefined || /^\/dev\/(stdin|fd\/\d+)$/.test(valuesFrom)) return
-  const path = resolve(deps.environment.workingFolder, valuesFrom)
-  if (!existsSync(path) || statSync(path).isFIFO()) return
-  const real = followLinks(path)
-  const isAllowed = allowNamedFile(deps, gate, valuesFrom)
-  if (isAllowed(real)) return
-  throw new CliError('bad-file', printable(`${valuesFrom} leads to ${real}, which is not among the uploaded files`), {
-    hint: 'If the job should have its lines, give that path to --values-from. A credential also needs --copy-secret.',
-  })
-}
-
 /** Reads the script of `./job.sh` or `bash job.sh`, or the file of `make`. Empty for any other command. */
-function readScript(input: JobInput, argv: readonly string[]): string {
-  // Its #SBATCH lines go to the cluster, so a link in the folder must not lead to another file of this computer.
+function readScript(gate: UploadGate, input: JobInput, argv: readonly string[]): string {
+  const folder = join(input.folder, input.subfolder)
+  // Its #SBATCH lines go to the cluster.
   const read = (name: string) => {
-    const path = resolve(input.folder, input.subfolder, name)
-    return isAbsolute(name) || pathInJob(input, path) !== undefined ? readStart(path) : ''
+    const isAllowed = (real: string) =>
+      pathInJob(input, real) !== undefined || (isAbsolute(name) && gate.allowNamed(name)(real))
+    return readAdmittedStart({ folder, paths: undefined, isAllowed }, name)
   }
   const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !/^\w+=/.test(arg)))
   if (program === 'make') return read('Makefile')
@@ -182,13 +175,13 @@ function requireCompleteData({ datasets }: JobInput): void {
   }
 }
 
-async function reviewInput(deps: CliDeps, input: JobInput, { flags }: JobRequest): Promise<void> {
+async function reviewInput(deps: CliDeps, gate: UploadGate, input: JobInput, { flags }: JobRequest): Promise<void> {
   const { terminal, signal } = deps
   requireCompleteData(input)
   const inData = input.datasets.flatMap(({ files, mounts }) =>
     files.credentials.map((path) => join(mounts[0]?.name ?? '', path)),
   )
-  const credentials = printable([...input.files.credentials, ...inData].join(', '))
+  const credentials = printable([...input.files.credentials, ...inData, ...gate.withheld].join(', '))
   if (credentials !== '')
     terminal.warn(`Credentials are not copied: ${credentials}. If the job needs one, add --copy-secret FILE.`)
   if (input.subfolder !== '')

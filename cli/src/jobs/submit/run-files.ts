@@ -40,7 +40,7 @@ export function renderRunFiles(
 ): Record<string, string> {
   const { argv, input, sweep, directives } = plan
   const { plain, secrets } = plan.variables
-  const endpoint = plain.get('AWS_ENDPOINT_URL_S3') ?? plain.get('AWS_ENDPOINT_URL')
+  const endpoint = (secrets.get('AWS_ENDPOINT_URL_S3') ?? secrets.get('AWS_ENDPOINT_URL'))?.reveal()
   const settings: RunSettings = {
     ...site,
     ...streams,

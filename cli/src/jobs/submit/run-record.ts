@@ -8,7 +8,7 @@ import { Sweep } from './sweep.ts'
 
 const Texts = Type.Immutable(Type.Array(Type.String()))
 
-/** The options that describe a job. Of a secret, they have only the name. */
+/** The options that describe a job. Of a variable that is no number or switch, they have only the name. */
 export const JobOptions = Type.Partial(
   Type.Object({
     cpus: Type.Integer(),
@@ -37,6 +37,8 @@ const RunRecord = Type.Object({
   folder: Type.String(),
   command: Texts,
   options: JobOptions,
+  /** The variables whose values were typed, as in `--env NAME=VALUE`, and are not recorded. */
+  unrecorded: Texts,
   /** The file or the environment that the software came from. */
   software: Type.Optional(Type.String()),
   /** Whether that is an environment on the laptop. */

@@ -15,6 +15,7 @@ import type { Run, RunInfo } from '../cluster/runs.ts'
 import { formatJobCommand, readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
 import { slurm } from '../cluster/slurm.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
+import { recordVariables } from '../laptop/variables.ts'
 import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
@@ -174,11 +175,13 @@ async function prepare(deps: CliDeps, connection: Connection, { flags, gate }: J
 
 function recordOf(deps: CliDeps, { typedArgv, flags, variables, software, sweep, commit }: JobPlan): RunRecord {
   const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
+  const { env, unrecorded } = recordVariables(flags, variables)
   return {
     muster: version,
     folder: deps.environment.workingFolder,
     command: typedArgv,
-    options: { ...options, env: Array.from(variables.plain, ([name, value]) => `${name}=${value}`) },
+    options: { ...options, env },
+    unrecorded,
     ...(software.source !== undefined && { software: software.source, isInstalled: software.isInstalled }),
     ...(commit !== undefined && { commit }),
     ...(sweep !== undefined && { sweep }),

@@ -1,9 +1,11 @@
-import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, globSync, statSync } from 'node:fs'
 import { basename, parse, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import { type Static, Type } from 'typebox'
 import { CliError } from '../../cli-error.ts'
+import { type Admitted, readAdmitted } from '../laptop/gate.ts'
 
 /** One command for many values. */
 export const Sweep = Type.Object({
@@ -37,22 +39,23 @@ const MAX_NAME_CHARS = 60
 /**
  * Lists a sweep's tasks. Returns undefined for a single job.
  *
+ * @param start - the working folder, and the file that --values-from may read
  * @param pathInJob - maps an absolute path to where the job finds it; undefined if it is not copied
  * @throws {CliError} usage, bad-file
  */
 export function planSweep(
   { each, values, valuesFrom, array }: SweepFlags,
-  folder: string,
+  start: Admitted,
   pathInJob: (path: string) => string | undefined,
 ): Sweep | undefined {
   if (each !== undefined) {
-    const paths = [...new Set(each.flatMap((pattern) => expand(pattern, folder, pathInJob)))]
+    const paths = [...new Set(each.flatMap((pattern) => expand(pattern, start.folder, pathInJob)))]
     const stems = paths.map((path) => parse(path).name)
     // A command would take such a name for an option.
     const safe = paths.map((path) => path.replace(/^-/, './-'))
     return sweepOf(safe, new Set(stems).size === paths.length ? stems : paths)
   }
-  const list = valuesFrom === undefined ? values?.split(',') : readLines(resolve(folder, valuesFrom))
+  const list = valuesFrom === undefined ? values?.split(',') : readLines(start, valuesFrom)
   if (list !== undefined) return sweepOf(list.filter((value) => value.trim() !== ''))
   return array === undefined ? undefined : parseArray(array)
 }
@@ -74,14 +77,18 @@ function expand(pattern: string, cwd: string, pathInJob: (path: string) => strin
   })
 }
 
-function readLines(file: string): readonly string[] {
+function readLines(start: Admitted, name: string): readonly string[] {
+  const file = resolve(start.folder, name)
   try {
     if (statSync(file).size > MAX_LIST_BYTES) throw new Error('it is too large')
-    const text = readFileSync(file, 'utf8').replace(/^\uFEFF/, '')
+    const bytes = readAdmitted(start, name)
+    if (bytes === undefined) throw new Error(`it leads to ${followLinks(file)}, which is not among the uploaded files`)
+    const text = bytes.toString().replace(/^\uFEFF/, '')
     if (text.includes('\0')) throw new Error('it is not UTF-8 text')
     return text.split(/\r?\n/)
   } catch (cause) {
-    const hint = '--values-from needs a text file with one value on each line.'
+    const hint =
+      '--values-from needs a text file with one value on each line. Name the file itself, and not a link to it. A credential also needs --copy-secret.'
     throw new CliError('bad-file', printable(`Cannot read ${file}: ${messageOf(cause)}`), { cause, hint })
   }
 }

@@ -1,46 +1,43 @@
-import { basename, join } from 'node:path'
-import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { mayBeSecretVariable } from '@muster/runtime/workstation/credential-patterns.ts'
-import { readStart } from '@muster/runtime/workstation/inspect-file.ts'
-import { maySend, noteRepair, type Project, type Recipe } from '../recipe.ts'
-import { readInside } from './environment.ts'
+import { basename } from 'node:path'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { maySend, readActivation, readAdmittedStart } from '../../laptop/gate.ts'
+import { noteRepair, type Project, type Recipe, tableAt } from '../recipe.ts'
 import { listShellTexts } from './find-environment.ts'
 
-/* What a job needs from the user's environment besides its packages, as lines of shell. */
+/* What a job needs from the user's environment besides its packages. */
 
-const EXPORT = /^export +(?!VIRTUAL_ENV|PATH=|PS1=)(\w+)=(["']?)(.*)\2$/gm
-/** A value that the shell does not expand, and that is no absolute path. */
-const LITERAL = /^[\w.,:+-][\w.,:+=/-]*$/
+/** An export whose value the shell does not expand. */
+const EXPORT = /^export +(\w+)=(["']?)([^$`\n]*)\2$/gm
 const MAX_PROGRAMS = 200
 
-/** Repeats the exports that the user has added to a virtual environment's `bin/activate`, if they are in effect. */
-export function exportActivated(job: Project, recipe: Recipe, prefix: string): readonly string[] {
+/** Adds what `conda env config vars set` has stored, and the exports that the user has added to `bin/activate`. */
+export function addStoredVariables(job: Project, { storedVariables }: Recipe, prefix: string): void {
+  const ofConda = tableAt(parseJson(readActivation(prefix, 'conda-meta/state')), 'env_vars')
+  for (const [name, value] of Object.entries(ofConda))
+    if (value !== '***unset***') storedVariables.set(name, `${value}`)
   const isActivatedByJob = listShellTexts(job).some((text) => text.includes('/bin/activate'))
-  const [lines, omitted]: [string[], string[]] = [[], []]
-  for (const [, name = '', , value = ''] of readInside(prefix, join(prefix, 'bin/activate')).matchAll(EXPORT)) {
-    const current = isActivatedByJob ? value : job.laptop?.variables[name]
-    if (current === value && LITERAL.test(value) && !mayBeSecretVariable(name, value))
-      lines.push(`export ${quoteShell(`${name}=${value}`)}`)
-    else if (current !== undefined) omitted.push(name)
-  }
-  noteRepair(recipe, 'Leaving out what bin/activate exports, unless you add --env', omitted)
-  return lines
+  for (const [, name = '', , value] of readActivation(prefix, 'bin/activate').matchAll(EXPORT))
+    storedVariables.set(name, isActivatedByJob ? value : undefined)
 }
 
 /**
  * Conda's compilers record the environment's path in what they link, and the job's environment has another one.
  * LD_LIBRARY_PATH also affects the system's programs, so it is set only for a job that may use such a binary.
  */
-export function exportLibraryPath(job: Project, recipe: Recipe, prefix: string): readonly string[] {
+export function addLibraryPath(job: Project, recipe: Recipe, prefix: string): void {
   const texts = [...listShellTexts(job), ...(job.scripts ?? []).map(({ text }) => text)]
   const tokens = new Set(texts.flatMap((text) => text.split(/[^\w.+-]+/)))
   const linked = [...(job.paths ?? [])]
     .filter((path) => (path.endsWith('.so') || tokens.has(basename(path))) && maySend(job, path))
     .slice(0, MAX_PROGRAMS)
     .filter((path) => {
-      const start = readStart(join(job.folder, path))
+      const start = readAdmittedStart(job, path)
       return start.startsWith('\x7fELF') && start.includes(`${prefix}/lib`)
     })
   noteRepair(recipe, "Adding the environment's libraries to LD_LIBRARY_PATH for", linked)
-  return linked.length === 0 ? [] : [`export LD_LIBRARY_PATH="$CONDA_PREFIX/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"`]
+  if (linked.length > 0)
+    recipe.files.set(
+      'variables.sh',
+      `export LD_LIBRARY_PATH="$CONDA_PREFIX/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"\n`,
+    )
 }

@@ -1,10 +1,8 @@
 import { join } from 'node:path'
-import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { parseJson } from '@muster/protocol/encoding/json.ts'
-import { isSecretVariable } from '@muster/runtime/workstation/credential-patterns.ts'
+import { readRecord } from '../../laptop/gate.ts'
 import { ANACONDA_CHANNEL, isOnlyElsewhere } from '../conda.ts'
-import { noteRepair, type Recipe, tableAt } from '../recipe.ts'
-import { type CondaPackage, type InstalledEnvironment, readInside } from './environment.ts'
+import { noteRepair, type Recipe } from '../recipe.ts'
+import type { CondaPackage, InstalledEnvironment } from './environment.ts'
 import { withDependencies } from './imports.ts'
 
 /** Channels that every mirror has, whichever one she has used. */
@@ -47,7 +45,7 @@ export function addCondaPackages(recipe: Recipe, { prefix, conda }: InstalledEnv
 
   const needed = new Set(conda.flatMap(({ depends }) => depends))
   const history =
-    readInside(prefix, join(prefix, 'conda-meta/history')).match(/^# (update|install|create) specs:.*/gm) ?? []
+    readRecord(prefix, join(prefix, 'conda-meta/history')).match(/^# (update|install|create) specs:.*/gm) ?? []
   const requested = new Set(history.join().match(/(?<=["']|::)[\w.-]+/g))
   const isEssential = ({ name }: CondaPackage) =>
     requested.has(name) || !needed.has(name) || WITH_VARIANTS.includes(name)
@@ -76,20 +74,4 @@ export function addCondaPackages(recipe: Recipe, { prefix, conda }: InstalledEnv
   settings.condaAttempts = [{ message: '', specs: needed.has('python') ? [...specs, 'pip'] : specs }]
   settings.essential = portable.filter(isEssential).map(({ name }) => name)
   settings.versions = Object.fromEntries(portable.map(({ name, version }) => [name, version]))
-  addVariables(recipe, prefix)
-}
-
-/** Adds what `conda env config vars set` has stored. */
-function addVariables(recipe: Recipe, prefix: string): void {
-  const stored = Object.entries(tableAt(parseJson(readInside(prefix, join(prefix, 'conda-meta/state'))), 'env_vars'))
-  const { secret = [], plain = [] } = Object.groupBy(
-    stored.filter(([, value]) => value !== '***unset***'),
-    ([name, value]) => (isSecretVariable(name, String(value)) ? 'secret' : 'plain'),
-  )
-  noteRepair(
-    recipe,
-    "Leaving out the environment's secret variables, unless you add --secret",
-    secret.map(([name]) => name),
-  )
-  recipe.files.set('variables.sh', plain.map(([name, value]) => `export ${quoteShell(`${name}=${value}`)}\n`).join(''))
 }

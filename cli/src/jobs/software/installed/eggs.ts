@@ -1,8 +1,9 @@
 import { existsSync, lstatSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
+import { readRecord } from '../../laptop/gate.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
-import { type InstalledEnvironment, type PythonPackage, readInside } from './environment.ts'
+import type { InstalledEnvironment, PythonPackage } from './environment.ts'
 
 /*
  * `python setup.py install` records neither a package's origin nor its files, and no index need have that code. It leaves
@@ -21,7 +22,7 @@ export function listUnrecordedFiles(
   { location, modules }: PythonPackage,
 ): readonly string[] {
   const site = dirname(location)
-  const read = (name: string) => readInside(site, join(location, name))
+  const read = (name: string) => readRecord(site, join(location, name))
   const commands = new Set([
     ...(read('entry_points.txt').match(/^[\w.-]+/gm) ?? []),
     ...read('SOURCES.txt')

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { followLinks, ifAccessible, pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
+import { isSiteFolder, readRecord } from '../../laptop/gate.ts'
 import { stringsOf, type Table, tableAt } from '../recipe.ts'
 import { packageName } from '../requirements.ts'
 
@@ -58,18 +59,9 @@ export interface InstalledEnvironment {
   readonly packages: readonly PythonPackage[]
 }
 
-const MAX_BYTES = 64 * 2 ** 20
-
-/** Reads a file as text. It is empty unless the path resolves to a regular file inside the folder. */
-export function readInside(folder: string, path: string): string {
-  const stats = ifAccessible(() => statSync(path, { throwIfNoEntry: false }))
-  const isReadable = stats?.isFile() && stats.size <= MAX_BYTES && pathBelow(folder, followLinks(path)) !== undefined
-  return (isReadable && ifAccessible(() => readFileSync(path, 'utf8'))) || ''
-}
-
 /** Returns a value of pyvenv.cfg. */
 export function readVenvSetting(prefix: string, name: string): string | undefined {
-  return new RegExp(`^${name} *= *(.*)`, 'm').exec(readInside(prefix, join(prefix, 'pyvenv.cfg')))?.[1]?.trim()
+  return new RegExp(`^${name} *= *(.*)`, 'm').exec(readRecord(prefix, join(prefix, 'pyvenv.cfg')))?.[1]?.trim()
 }
 
 /** Reads an environment. @param known - for a Python that is no virtual or conda environment */
@@ -85,7 +77,9 @@ export function readEnvironment(
   const own = ['lib', 'lib64']
     .map((lib) => followLinks(join(prefix, lib, `python${python?.split('.', 2).join('.')}`, 'site-packages')))
     .filter((site) => pathBelow(prefix, site) !== undefined)
-  const sites = [...new Set(known?.sites.map((site) => followLinks(site)) ?? own)].filter(existsSync)
+  const sites = [...new Set(known?.sites.map((site) => followLinks(site)) ?? own)].filter(
+    (site) => isSiteFolder(site) && existsSync(site),
+  )
   // Of two records in one folder, the older is a leftover.
   const newestFirst = (site: string) => {
     const timeOf = (path: string) => ifAccessible(() => statSync(path).ctimeMs) ?? 0
@@ -103,16 +97,8 @@ export function readEnvironment(
   }
 }
 
-/** Removes a login and a token of Anaconda's kind. */
-export function withoutCredentials(url: string): string {
-  return url
-    .replace(/(?<=:\/\/)(?!git@)[^/]*@/, '')
-    .replace(/(?<=:\/\/[^/]+)\/t\/[^/]+/, '')
-    .replace(/\?.*/, '')
-}
-
 function readCondaPackage(prefix: string, path: string): readonly CondaPackage[] {
-  const record = tableAt(parseJson(readInside(prefix, path)))
+  const record = tableAt(parseJson(readRecord(prefix, path)))
   const text = (key: string) => stringsOf(record[key])[0] ?? ''
   if (!/^[\w.-]+$/.test(text('name'))) return []
   const entries = stringsOf(record['files']).flatMap(
@@ -124,7 +110,7 @@ function readCondaPackage(prefix: string, path: string): readonly CondaPackage[]
       version: text('version'),
       build: text('build'),
       subdir: text('subdir'),
-      url: withoutCredentials(text('url')),
+      url: text('url'),
       hash: text('sha256') || text('md5'),
       depends: stringsOf(record['depends']).map((spec) => spec.replace(/[ =<>!~[].*/, '')),
       record: path,
@@ -134,7 +120,7 @@ function readCondaPackage(prefix: string, path: string): readonly CondaPackage[]
 }
 
 function readPythonPackage(location: string): readonly PythonPackage[] {
-  const read = (name: string) => readInside(dirname(location), join(location, name)).replaceAll('\r', '')
+  const read = (name: string) => readRecord(dirname(location), join(location, name)).replaceAll('\r', '')
   const [headers = ''] = (read('METADATA') || read('PKG-INFO') || read('')).split('\n\n', 1)
   const valuesOf = (key: string, text = headers) => text.match(new RegExp(`(?<=^${key}: ).*`, 'gm')) ?? []
   const [name, version] = [packageName(valuesOf('Name')[0] ?? ''), valuesOf('Version')[0]?.trim() ?? '']

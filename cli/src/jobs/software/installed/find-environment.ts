@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { followLinks, pathBelow, pathsIn, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
 import { CliError } from '../../../cli-error.ts'
+import { readRecord } from '../../laptop/gate.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
 import { findProjectRoot, listCandidateRoots } from '../../laptop/project-root.ts'
 import { withoutComments } from '../../laptop/scripts.ts'
@@ -112,7 +113,7 @@ export function listProjectEnvironments(laptop: Laptop): readonly string[] {
 
 /** Finds a program as the user's shell would, except in the working folder. */
 export function findOnPath({ variables }: Laptop, name: string): string | undefined {
-  const folders = (variables['PATH'] ?? '').split(':').filter((folder) => isAbsolute(folder))
+  const folders = (variables.PATH ?? '').split(':').filter((folder) => isAbsolute(folder))
   return folders.map((folder) => join(folder, name)).find(existsSync)
 }
 
@@ -124,7 +125,7 @@ function listCondaEnvironments({ home, variables }: Laptop): readonly string[] {
     ...CONDA_HOMES.map((name) => join(home, name)),
   ]
   const folders = [...CONDA_ENVS_PATH.split(':'), ...roots.map((root) => (root ? join(root, 'envs') : ''))]
-  const listed = readStart(join(home, '.conda/environments.txt')).split('\n')
+  const listed = readRecord('/', join(home, '.conda/environments.txt')).split('\n')
   return [CONDA_PREFIX ?? '', ...folders.flatMap(pathsIn), ...listed].filter(
     (path) => isAbsolute(path) && isEnvironment(path),
   )

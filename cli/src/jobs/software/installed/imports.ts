@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
-import { followLinks, pathBelow, readStart } from '@muster/runtime/workstation/inspect-file.ts'
-import { type Laptop, maySend, type Project, stringsOf } from '../recipe.ts'
+import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
+import { readAdmittedStart, readPythonName, readRecord } from '../../laptop/gate.ts'
+import { type Laptop, type Project, stringsOf } from '../recipe.ts'
 import { findCondaOwner, type InstalledEnvironment, readEnvironment } from './environment.ts'
 import { findOnPath, listShellTexts } from './find-environment.ts'
 
@@ -32,14 +33,14 @@ export function readDefaultPython(
   isNotebook: boolean,
 ): InstalledEnvironment | undefined {
   const [program = ''] = project.argv
-  const shebang = /^#!.*/.exec(readStart(findOnPath(laptop, basename(program)) ?? ''))?.[0] ?? ''
+  const shebang = readPythonName(findOnPath(laptop, basename(program)) ?? '')
   const texts = [...listShellTexts(project), shebang, isNotebook ? 'python3' : '']
   const name = /(?<![\w.-])python(3[\d.]*)?(?![\w-])/.exec(texts.join('\n'))?.[0]
   const python = name && (findOnPath(laptop, name) ?? findOnPath(laptop, 'python3'))
   if (!python || pathBelow(project.folder, followLinks(dirname(python))) !== undefined) return undefined
   // It starts outside the project, so pyenv does not see this file by itself. A path in it would choose a program.
   const version =
-    laptop.variables['PYENV_VERSION'] ?? /^\w[\w.-]*$/m.exec(readStart(join(project.folder, '.python-version')))?.[0]
+    laptop.variables.PYENV_VERSION ?? /^\w[\w.-]*$/m.exec(readRecord('/', join(project.folder, '.python-version')))?.[0]
   const env = { ...laptop.childEnv, ...(version && { PYENV_VERSION: version }) }
   const { stdout } = spawnSync(python, ['-c', DESCRIBE_PYTHON], {
     cwd: '/',
@@ -95,12 +96,12 @@ export function withDependencies<T extends { readonly name: string }>(
 }
 
 function listImports(project: Project): ReadonlySet<string> {
-  const { folder, subfolder = '', paths = new Set(), scripts = [] } = project
+  const { subfolder = '', paths = new Set(), scripts = [] } = project
   const sources = [...paths].filter((path) => /\.(py|ipynb|smk)$/.test(path)).slice(0, MAX_SCANNED_FILES)
   const texts = [
     ...listShellTexts(project),
     ...scripts.map(({ text }) => text),
-    ...sources.filter((path) => maySend(project, path)).map((path) => readStart(join(folder, path))),
+    ...sources.map((path) => readAdmittedStart(project, path)),
   ]
   const names = texts.flatMap((text) => [
     ...text

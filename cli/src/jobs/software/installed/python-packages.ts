@@ -4,29 +4,24 @@ import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { followLinks, ifAccessible, pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
+import { hashInstalled, readRecord } from '../../laptop/gate.ts'
 import {
   badFile,
   includeSource,
   noteRepair,
   type PinnedPackage,
-  type Project,
+  type ProjectOnLaptop,
   type Recipe,
   stringsOf,
   tableAt,
 } from '../recipe.ts'
 import { NOT_FOR_LINUX, NOT_IN_AN_INDEX, RENAMED } from '../requirements.ts'
 import { formatEggPath, isFromSetupPy, listFilesAt, listUnrecordedFiles } from './eggs.ts'
-import {
-  findCondaOwner,
-  type InstalledEnvironment,
-  type PythonPackage,
-  readInside,
-  withoutCredentials,
-} from './environment.ts'
+import { findCondaOwner, type InstalledEnvironment, type PythonPackage } from './environment.ts'
 
 /** What the packages of one environment are added to. */
 interface Target {
-  readonly project: Project
+  readonly project: ProjectOnLaptop
   readonly recipe: Recipe
   readonly environment: InstalledEnvironment
 }
@@ -40,7 +35,7 @@ const isPure = ({ tags }: PythonPackage) => tags.length > 0 && tags.every((tag) 
 const isOutsideSite = (path: string) => path.includes('../') || isAbsolute(path)
 
 /** Adds the packages that pip or uv has installed, and her edits to conda's, so that the job gets the same code. */
-export function addPythonPackages(project: Project, recipe: Recipe, environment: InstalledEnvironment): void {
+export function addPythonPackages(project: ProjectOnLaptop, recipe: Recipe, environment: InstalledEnvironment): void {
   const target = { project, recipe, environment }
   const notes = environment.packages
     .filter((one) => !isNeedless(one))
@@ -74,7 +69,7 @@ function addPackage(target: Target, one: PythonPackage): string | undefined {
   const canSend = one.files.size > 0 && (isPure(one) || recipe.settings.platform.startsWith('linux'))
   const isPrivate = url !== '' && !url.startsWith('http')
   const isInProject = pathBelow(project.folder, location) !== undefined
-  const isChosen = project.laptop?.hasConsent(location) === true
+  const isChosen = project.laptop.gate.consent.has(location)
   if (isChosen ? canSend : isPure(one) && (isPrivate || (url !== '' && isInProject)))
     return sendCopy(target, one, source)
   if (source !== undefined && existsSync(source)) {
@@ -136,15 +131,13 @@ function pin(one: PythonPackage, canSend: boolean): PinnedPackage {
   // A distribution's packages have no record of their files.
   const present = () => modules.flatMap((module) => [join(site, `${module}.py`), ...pathsIn(join(site, module))])
   const found =
-    files.size > 0
-      ? recorded
-      : present().flatMap((path) => (path.endsWith('.py') ? hashOf(readInside(site, path)) : []))
+    files.size > 0 ? recorded : present().flatMap((path) => (path.endsWith('.py') ? hashInstalled(site, path) : []))
   const hashes = [...new Set(found)].toSorted()
   // ensurepip installs the distribution's patched wheels.
   const isVerbatim =
     /^(pip|uv|poetry|pdm)/i.test(installer) && files.size > 0 && !['setuptools', 'wheel'].includes(name)
   const { vcs, commit_id: commit } = tableAt(origin, 'vcs_info')
-  const [address] = stringsOf(origin['url']).map(withoutCredentials)
+  const [address] = stringsOf(origin['url'])
   const fragments = [
     ...stringsOf(tableAt(origin, 'archive_info')['hash']),
     ...stringsOf(origin['subdirectory']).map((path) => `subdirectory=${path}`),
@@ -172,9 +165,7 @@ function listEditedFiles({ location, files }: PythonPackage, record: string): re
     ([path, hash]) => !/-info\/|\.(so|dylib)\b/.test(path) && hash !== '' && !isOutsideSite(path),
   )
   return sources
-    .filter(
-      ([path, hash]) => timeOf(`${site}/${path}`) > installedAt && hashOf(readInside(site, join(site, path))) !== hash,
-    )
+    .filter(([path, hash]) => timeOf(`${site}/${path}`) > installedAt && hashInstalled(site, join(site, path)) !== hash)
     .map(([path]) => path)
 }
 
@@ -216,7 +207,7 @@ function addEditable(target: Target, one: PythonPackage, source: string): string
   const inJob = includeSource(project, recipe, source, name)
   const site = dirname(location)
   const paths = [...files.keys()].filter((path) => !isOutsideSite(path))
-  const texts = new Map(paths.map((path) => [path, readInside(site, join(site, path))]))
+  const texts = project.laptop.gate.readInstalled(site, paths)
   const isCompiled =
     one.tags.some((tag) => !tag.endsWith('-none-any')) || texts.values().some((text) => text.includes('\0'))
   recipe.settings.projects.push({ name, version, requirement: isCompiled ? ['-e', `./${inJob}`] : [] })
@@ -243,7 +234,7 @@ function listUnowned({ sites, packages, conda }: InstalledEnvironment, suffix: s
 }
 
 /** Adds the modules that the user has copied into site-packages, such as a sitecustomize.py. */
-export function addLooseModules(project: Project, recipe: Recipe, environment: InstalledEnvironment): void {
+export function addLooseModules(project: ProjectOnLaptop, recipe: Recipe, environment: InstalledEnvironment): void {
   // Names such as _virtualenv.py belong to the tools that made the environment.
   const paths = listUnowned(environment, '.py').filter(
     (path) => /^[a-z]/i.test(basename(path)) && lstatSync(path).isFile(),
@@ -260,11 +251,11 @@ export function addLooseModules(project: Project, recipe: Recipe, environment: I
 }
 
 /** Adds the eggs and folders that setup.py, `conda develop` or the user has put on Python's path. */
-export function addPathFiles(project: Project, recipe: Recipe, environment: InstalledEnvironment): void {
+export function addPathFiles(project: ProjectOnLaptop, recipe: Recipe, environment: InstalledEnvironment): void {
   const { prefix } = environment
   const files = listUnowned(environment, '.pth')
   const folders = files.flatMap((file) =>
-    (readInside(prefix, file).match(/^[./].*/gm) ?? [])
+    (readRecord(prefix, file).match(/^[./].*/gm) ?? [])
       .map((line) => resolve(dirname(file), line.trim()))
       .filter(existsSync),
   )
@@ -283,10 +274,8 @@ export function addPathFiles(project: Project, recipe: Recipe, environment: Inst
     .map((path) => includeSource(project, recipe, path, basename(path)))
   recipe.settings.runFiles['@SITE@/muster-paths.pth'] =
     `${[...paths.map(placeholderOf), ...names.map(formatEggPath)].join('\n')}\n`
-  const commands = pathsIn(join(prefix, 'bin')).filter(
-    (path) => lstatSync(path).size < 4096 && /# EASY-INSTALL-(ENTRY-)?SCRIPT/.test(readInside(prefix, path)),
-  )
-  addCommands(target, commands)
+  const small = pathsIn(join(prefix, 'bin')).filter((path) => lstatSync(path).size < 4096)
+  addCommands(target, small, /# EASY-INSTALL-(ENTRY-)?SCRIPT/)
   noteRepair(recipe, "Using the folders on your Python's path", paths)
 }
 
@@ -294,15 +283,16 @@ export function addPathFiles(project: Project, recipe: Recipe, environment: Inst
 const placeholderOf = (inJob: string) => `@PATH:${inJob}:PATH@`
 
 function listCommands({ files, location }: PythonPackage): readonly string[] {
-  const paths = [...files.keys()].filter(isOutsideSite).map((path) => resolve(dirname(location), path))
-  return paths.filter((path) => basename(dirname(path)) === 'bin')
+  return [...files.keys()].filter(isOutsideSite).map((path) => resolve(dirname(location), path))
 }
 
-function addCommands({ recipe, environment }: Target, paths: readonly string[]): void {
-  for (const path of paths) {
-    const text = readInside(environment.prefix, path)
+/** @param pattern - what their text must match */
+function addCommands({ project, recipe, environment }: Target, paths: readonly string[], pattern = /^#!/): void {
+  const bin = join(environment.prefix, 'bin')
+  const names = paths.filter((path) => dirname(path) === bin).map((path) => basename(path))
+  for (const [name, text] of project.laptop.gate.readInstalled(bin, names)) {
     // For a path with spaces, installers write a prologue that is valid both in sh and in Python.
     const portable = text.replace(/^#!(.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/, '#!/usr/bin/env python')
-    if (text.startsWith('#!')) recipe.settings.runFiles[`bin/${basename(path)}`] = portable
+    if (pattern.test(text)) recipe.settings.runFiles[`bin/${name}`] = portable
   }
 }

@@ -3,8 +3,8 @@ import { basename, dirname, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { followLinks, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
-import { badFile, type Laptop, type Project, type Recipe } from '../recipe.ts'
-import { exportActivated, exportLibraryPath } from './activation.ts'
+import { badFile, type Laptop, type ProjectOnLaptop, type Recipe } from '../recipe.ts'
+import { addLibraryPath, addStoredVariables } from './activation.ts'
 import { addCondaPackages } from './conda-packages.ts'
 import {
   findCondaOwner,
@@ -18,8 +18,7 @@ import { readDefaultPython, selectImported } from './imports.ts'
 import { addLooseModules, addPathFiles, addPythonPackages } from './python-packages.ts'
 
 /** A job, as far as reproducing the user's packages depends on it. */
-export interface Reproduction extends Project {
-  readonly laptop: Laptop
+export interface Reproduction extends ProjectOnLaptop {
   readonly hasGpus: boolean
   readonly isNotebook: boolean
 }
@@ -42,9 +41,8 @@ export function reproduceEnvironment(
   addEnvironment(job, recipe, withInherited(job, environment), `Using ${label}`)
   addLooseModules(job, recipe, environment)
   addPathFiles(job, recipe, environment)
-  const lines = isConda ? exportLibraryPath(job, recipe, prefix) : exportActivated(job, recipe, prefix)
-  if (lines.length > 0)
-    recipe.files.set('variables.sh', `${recipe.files.get('variables.sh') ?? ''}${lines.join('\n')}\n`)
+  if (isConda) addLibraryPath(job, recipe, prefix)
+  addStoredVariables(job, recipe, prefix)
 }
 
 /** Makes the recipe install what the project imports from conda's base or the system's Python. @returns its label */
@@ -73,9 +71,7 @@ function withInherited(job: Reproduction, environment: InstalledEnvironment): In
   const system = [`local/${library}/dist-packages`, `${library}/site-packages`, 'lib/python3/dist-packages'].map(
     (path) => join(base, path),
   )
-  const user = job.laptop.variables['PYTHONNOUSERSITE']
-    ? []
-    : [join(job.laptop.home, '.local', library, 'site-packages')]
+  const user = job.laptop.variables.PYTHONNOUSERSITE ? [] : [join(job.laptop.home, '.local', library, 'site-packages')]
   const sites = [...user, ...(isOpen ? system : [])].filter((site) => pathsIn(site).length > 0)
   if (sites.length === 0) return environment
   const inherited = selectImported(
