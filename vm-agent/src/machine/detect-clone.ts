@@ -1,13 +1,18 @@
-import { rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { takeApplyLock } from '../apply/state/apply-lock.ts'
-import { ORDERS_FILE, SEALING_KEY_FILE } from '../orders/orders-record.ts'
-import { AGENT_KEY_FILE } from './agent-key.ts'
-import { type CloneNote, type IdentityRecord, isSameRecord, loadIdentity, saveIdentity } from './identity-record.ts'
+import { APPLY_LOCK, takeApplyLock } from '../apply/state/apply-lock.ts'
+import {
+  type CloneNote,
+  IDENTITY_FILE,
+  type IdentityRecord,
+  isSameRecord,
+  loadIdentity,
+  saveIdentity,
+} from './identity-record.ts'
 import {
   type ChangedEvidence,
   compareEvidence,
@@ -15,7 +20,6 @@ import {
   mergeEvidence,
   readMachineEvidence,
 } from './machine-evidence.ts'
-import { PAIRING_RECORD_FILE } from './pairing-record.ts'
 import { createTreeReader } from './small-file.ts'
 import { unusableState } from './state-file.ts'
 
@@ -34,24 +38,16 @@ export interface IdentityOptions {
   readonly signal: AbortSignal
 }
 
-/**
- * State that is specific to one machine and must be deleted on a clone. The records of what was applied to the disk
- * (`journal`, `memory.json`, `history.json`) are equally true of the clone, and are kept.
- */
-export const MACHINE_SPECIFIC_STATE: readonly string[] = [
-  PAIRING_RECORD_FILE,
-  AGENT_KEY_FILE,
-  ORDERS_FILE,
-  SEALING_KEY_FILE,
-  'mesh',
-  // The standing context tracks a cluster that the clone is not a member of.
-  'context.json',
-  // The assignment, which contains cluster secrets.
-  'assignment.json',
-  // Run-once scripts and user-data must run once on each machine.
-  'runs.json',
-  'user-data.json',
-]
+/** What a clone keeps of the state directory. All else may be the original's keys, secrets or contexts, and is deleted. */
+const KEPT_BY_A_CLONE: ReadonlySet<string> = new Set([
+  // The running agent's own.
+  ...[IDENTITY_FILE, 'run.lock', APPLY_LOCK, 'agent.sock', 'agent.log', 'versions', 'update.json'],
+  // The records of what was applied to the disk, which are equally true of the clone.
+  ...['journal', 'memory.json', 'history.json', 'past-runs.json', 'usage.json', 'output'],
+  ...['interrupted-packages.json', 'packages'],
+  // Users' files that an apply has replaced.
+  ...['originals', 'saved'],
+])
 
 /** How long to wait for a manual apply that is running while the agent starts. */
 const LOCK_WAIT_SECONDS = 30
@@ -106,7 +102,8 @@ async function resetClone(
     signal,
   })
   try {
-    for (const name of MACHINE_SPECIFIC_STATE) {
+    for (const name of await readdir(stateDir)) {
+      if (KEPT_BY_A_CLONE.has(name)) continue
       await remove(join(stateDir, name))
       onStep?.(name)
     }

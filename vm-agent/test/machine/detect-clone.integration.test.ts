@@ -6,14 +6,21 @@ import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { loadAgentKey } from '../../src/machine/agent-key.ts'
-import { checkIdentity, MACHINE_SPECIFIC_STATE } from '../../src/machine/detect-clone.ts'
+import { checkIdentity } from '../../src/machine/detect-clone.ts'
 import { IDENTITY_FILE, loadIdentity } from '../../src/machine/identity-record.ts'
 import { temporaryDirectory } from '../apply/tree-fixture.ts'
 import { bundleEntry } from '../bundled-entry.ts'
 
 const KILLED_SETTLE = bundleEntry(join(import.meta.dirname, 'killed-settle.ts'))
 const UUID = '0c4f1b1e-94a1-4b52-9c2b-57a5b1b0f5aa'
+const MACHINE_SPECIFIC_STATE = [
+  ...['machine.json', 'agent.key', 'sealing.key', 'mesh', 'assignment.json', 'runs.json'],
+  ...['applied-contexts.json', 'unfinished-apply.json', 'of-a-later-version.json'],
+]
 const STAYS = [
+  'originals/etc/motd',
+  'saved/0123/etc/motd',
+  'past-runs.json',
   'memory.json',
   'history.json',
   'journal/t00000001/log',
