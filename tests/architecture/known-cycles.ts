@@ -15,15 +15,12 @@ export const KNOWN_CYCLES: Readonly<Record<string, Cycles>> = {
       'console',
       'control',
       'demand',
-      'eviction',
       'lease',
-      'machine',
       'orders',
       'pairing',
       'update',
-      'user-data',
     ],
-    pairs: ['agent <-> cluster', 'agent <-> console', 'agent <-> control', 'console <-> pairing', 'machine <-> orders'],
+    pairs: ['agent <-> cluster', 'agent <-> console', 'agent <-> control', 'console <-> pairing'],
   },
   'coordinator/web': {
     folders: [

@@ -1,7 +1,9 @@
+import { randomUUID } from 'node:crypto'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT, SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { frameFields } from './framed-fields.ts'
 
 /** `no-queue`: a batch system command failed or timed out. `bad-report`: a custom command printed an invalid report. */
 export type QueueErrorCode = 'no-queue' | 'bad-report'
@@ -46,13 +48,22 @@ export function batchPath(batchCommands: string | undefined): string {
 
 /** Creates a runner for batch system commands on this machine. */
 export function createQueueProgramRunner(clock: Clock, batchCommands?: string): RunQueueProgram {
-  return async ([program = '', ...args], signal, options = {}) => {
-    const { environment = {}, input = '', outputLimit = OUTPUT_LIMIT, onPartial } = options
-    const env = { ...environmentFor(ROOT_ACCOUNT), PATH: batchPath(batchCommands), LC_ALL: 'C', ...environment }
+  return async (argv, signal, options = {}) => {
+    const framed = frameFields(argv, randomUUID().slice(0, 8))
+    const [program = '', ...args] = framed.argv
+    const { environment = {}, input = '', onPartial } = options
+    const outputLimit = (options.outputLimit ?? OUTPUT_LIMIT) * framed.growth
+    const env = {
+      ...environmentFor(ROOT_ACCOUNT),
+      PATH: batchPath(batchCommands),
+      LC_ALL: 'C',
+      ...environment,
+      ...framed.environment,
+    }
     const limits = { timeoutMs: TIMEOUT_MS, outputLimit }
     const ended = await runProgram({ argv: [program, ...args], env, input, clock, signal, ...limits })
     signal.throwIfAborted()
-    const text = new TextDecoder().decode(ended.output)
+    const text = framed.decode(new TextDecoder().decode(ended.output))
     const isTooLong = ended.outputBytes > outputLimit
     if (ended.exitCode === 0 && !isTooLong) return text
     if (onPartial !== undefined && (isTooLong || ended.isTimedOut)) {

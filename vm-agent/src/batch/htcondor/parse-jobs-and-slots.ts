@@ -10,16 +10,17 @@ export function asInteger(expression: string): string {
   return `ceiling(${expression})`
 }
 
-/** Returns an expression for a job attribute as one line of at most `length` characters. */
+/** Returns an expression for a job attribute as one column of at most `length` characters. */
 export function asText(expression: string, length: number): string {
-  return `replaceall("[[:cntrl:]]", substr(string(${expression}), 0, ${length}), "?")`
+  return `replaceall("[^!-~]", substr(string(${expression}), 0, ${length}), "_")`
 }
 
 const DEMAND = asInteger(`isInteger(MusterDemand) && time() < QDate + ${SWEEP_DEMAND_SECONDS} ? MusterDemand : 0`)
 
 const JOB_COLUMNS = [
+  `strcat(${asInteger('AutoClusterId ?: 0')}, "/", Owner)`,
   ...[
-    ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
+    ...['ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
     // For job factories: the number of jobs not yet materialized, and the limit on materialized jobs.
     'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
     'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
@@ -67,8 +68,11 @@ export const CONDOR_MACHINES = [
 
 /** A job of the queue. */
 export interface CondorJob {
-  /** Autocluster ID, shared by jobs with the same requirements; 0 until HTCondor assigns one. */
-  readonly kind: number
+  /**
+   * Shared by one user's jobs with the same requirements, once HTCondor has assigned their autocluster ID. So the values
+   * that he sets affect no other user's jobs.
+   */
+  readonly kind: string
   /** Cluster ID, shared by jobs that were submitted together. */
   readonly cluster: number
   readonly status: number
@@ -98,7 +102,7 @@ export interface CondorJob {
   readonly hosts: readonly string[]
   /** Address of the first host; empty if unknown. */
   readonly address: string
-  /** Time of the last failed match in epoch milliseconds (0 if none), and (`refusal`) its reason. */
+  /** Time of the last failed match in epoch milliseconds (0 if none), and (`refusal`) its reason, with `_` for spaces. */
   readonly refusedAt: number
   readonly refusal: string
 }
@@ -121,12 +125,11 @@ export interface CondorMachine {
 export function decodeCondorJobs(text: string): readonly CondorJob[] {
   return text.split('\n').flatMap((line): readonly CondorJob[] => {
     const tokens = line.trim().split(' ')
-    const [kind = 0, cluster = 0, status = 0, universe = 0, slots = 0, machines = 1, ...times] = tokens
-      .slice(0, 9)
-      .map(Number)
+    const [kind = ''] = tokens
+    const [cluster = 0, status = 0, universe = 0, slots = 0, machines = 1, ...times] = tokens.slice(1, 9).map(Number)
     const [beginsAt = 0, toCome = 0, limit = 0] = times
     const [memory = 0, gpus = 0, requirements = 0, demand = 0] = (tokens[9] ?? '').split('/').map(Number)
-    const [hosts = '', contact = '', refusedAt = '0', ...refusal] = tokens.slice(10)
+    const [hosts = '', contact = '', refusedAt = '0', refusal = ''] = tokens.slice(10)
     if (!(cluster >= 1) || !(slots >= 1)) return []
     return [
       {
@@ -141,7 +144,7 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
         machines: machines || 1,
         ...{ beginsAt: beginsAt * 1000, toCome, limit, hosts: hosts.split(',').map(hostOf) },
         ...{ memoryMiB: memory > 0 ? Math.ceil(memory) : 0, gpus: Math.max(0, gpus || 0), address: addressOf(contact) },
-        ...{ refusedAt: Number(refusedAt) * 1000, refusal: refusal.join(' ') },
+        ...{ refusedAt: Number(refusedAt) * 1000, refusal },
       },
     ]
   })

@@ -107,11 +107,11 @@ function unmaterializedJobs({ toCome, limit }: CondorJob, present: number): numb
 }
 
 /** Finds jobs blocked by a concurrency limit, such as a license. More machines would not help them. */
-function limitedKinds(jobs: readonly CondorJob[], now: number): ReadonlySet<number> {
-  const latest = new Map<number, CondorJob>()
+function limitedKinds(jobs: readonly CondorJob[], now: number): ReadonlySet<string> {
+  const latest = new Map<string, CondorJob>()
   for (const job of jobs) if (job.refusedAt > (latest.get(job.kind)?.refusedAt ?? 0)) latest.set(job.kind, job)
   const limited = [...latest.values()].filter(
-    ({ refusal, refusedAt }) => refusal.startsWith('concurrency limit') && now - refusedAt < CONCURRENCY_LIMIT_TTL_MS,
+    ({ refusal, refusedAt }) => refusal.startsWith('concurrency_limit') && now - refusedAt < CONCURRENCY_LIMIT_TTL_MS,
   )
   return new Set(limited.map(({ kind }) => kind))
 }

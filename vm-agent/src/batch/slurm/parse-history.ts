@@ -8,7 +8,6 @@ const RUN_COMMENT = 'muster-run'
 /** Command that lists finished jobs. Slurm keeps them for five minutes. */
 export const SLURM_ENDED = [
   ...['squeue', '--noheader', '--all', '--states=COMPLETED,FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL,CANCELLED'],
-  // Users write the comment, so it is cut too short to forge a line.
   `--Format=StateCompact:|,TimeUsed:|,NodeList:|,UserID:|,JobArrayID:|,EndTime:|,${JOB_GPU_FIELDS}|,Comment:${RUN_COMMENT.length + 1}`,
   // A long list is cut off, so the latest come first.
   '--sort=-e',

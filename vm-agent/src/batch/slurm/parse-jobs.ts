@@ -4,7 +4,7 @@ import { JOB_GPU_FIELDS } from './gres.ts'
 
 /**
  * The fields of `squeue`, which cover every option of `sbatch` that affects where a job runs; docs/reference/slurm.md
- * lists them. None is free text, so no user can forge a line.
+ * lists them. Users write several of them: see `frameFields`.
  */
 export const JOB_FIELDS = {
   state: 'State:',

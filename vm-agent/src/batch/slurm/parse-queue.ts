@@ -42,12 +42,16 @@ export function decodeSlurmQueue(
   const context = { ...DEFAULT_CONTEXT, ...known }
   const { policy } = context
   const malformed: string[] = []
+  const unreadable: string[] = []
   const parseLines = <T>(text: string, parse: (line: string) => T | undefined) =>
     // Slurm's tools print warnings about their configuration first.
     (text.match(/^(?!squeue: |sinfo: ).+/gm) ?? []).flatMap((line) => {
       const parsed = parse(line)
-      if (parsed === undefined) malformed.push(line)
-      return parsed === undefined ? [] : [parsed]
+      if (parsed !== undefined) return [parsed]
+      // A pending job is on no worker, so it must not keep all of them.
+      if (/^PENDING\|\|\d/.test(line)) unreadable.push(line)
+      else malformed.push(line)
+      return []
     })
   const jobs = parseLines(jobText, parseJob)
   const byName = new Map(parseLines(nodeText, parseNode).map((node) => [node.name, node]))
@@ -58,7 +62,7 @@ export function decodeSlurmQueue(
   const { machines, unexplained } = withUseOfJobs(listed, runningOf(jobs, listed), before)
   const kept = policy.keptNodes.flatMap(({ names, count }) => names.filter((name) => listed.has(name)).slice(0, count))
   const retained = retainedOf(jobs, nodes, new Set([...policy.reservedNodes, ...kept]))
-  const notices = noticesOf(jobs, malformed)
+  const notices = [...noticesOf(jobs, malformed), ...unreadableNoticesOf(unreadable)]
   const report = {
     ...decodePendingJobs(jobs, context),
     machines: [...machines.values()],
@@ -82,6 +86,14 @@ function noticesOf(jobs: readonly SlurmJob[], malformed: readonly string[]) {
     ...quoteUnrecognized('the job state', states, 'It keeps the workers of such jobs, and launches none'),
     ...quoteUnrecognized('the pending reason', reasons, 'It launches at most one worker for such jobs'),
   ]
+}
+
+function unreadableNoticesOf(lines: readonly string[]) {
+  const job = `${Number.parseInt(lines[0]?.split('|')[2] ?? '', 10)}`
+  return quoteUnrecognized('the pending job', lines, 'It launches no worker for it').map((notice) => ({
+    ...notice,
+    job,
+  }))
 }
 
 /** Names the nodes that have a job according to either command, that a job requires, or that are reserved or cordoned. */

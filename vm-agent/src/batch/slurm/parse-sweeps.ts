@@ -1,8 +1,8 @@
 import { SWEEP_DEMAND_SECONDS } from '../sweep-demand.ts'
 
 /**
- * Command that lists the comments of pending jobs. Users write those, so they are cut too short to forge a line. A sweep
- * may have canceled its jobs since they were listed as pending, and they must not count in full then.
+ * Command that lists the comments of pending jobs. A sweep may have canceled its jobs since they were listed as pending,
+ * and they must not count in full then.
  */
 export const SLURM_SWEEPS = [
   ...['squeue', '--noheader', '--all', '--states=PENDING,CANCELLED'],

@@ -6,21 +6,21 @@ import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../../src/batch/htco
 const NOW = 1_798_044_340_000
 
 /** Jobs that need one license, two machines or four processors, and jobs from two factories. */
-const JOBS = `6 9 2 5 1 1 0 0 0 128 slot1_1@w1@w1 <10.99.0.2:17927?alias=w1> 1798044281 concurrency limit licence reached\u0020
-6 9 1 5 1 1 0 0 0 128 - - 1798044321 concurrency limit licence reached\u0020
+const JOBS = `6 9 2 5 1 1 0 0 0 128 slot1_1@w1@w1 <10.99.0.2:17927?alias=w1> 1798044281 concurrency_limit_licence_reached_
+6 9 1 5 1 1 0 0 0 128 - - 1798044321 concurrency_limit_licence_reached_
 6 9 1 5 1 1 0 0 0 128 - - 0 -
 2 10 1 11 1 2 0 0 0 128 - - 0 -
-2 11 2 5 1 1 0 92 50 128 slot1_1@w2@w2 <10.99.0.3:5955?alias=w2> 1798044281 no match found\u0020
+2 11 2 5 1 1 0 92 50 128 slot1_1@w2@w2 <10.99.0.3:5955?alias=w2> 1798044281 no_match_found_
 2 11 2 5 1 1 0 92 50 128 slot1_2@w1@w1 <10.99.0.2:17927?alias=w1> 0 -
 2 11 2 5 1 1 0 92 50 128 slot1_2@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
 2 11 2 5 1 1 0 92 50 128 slot1_3@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
 2 11 2 5 1 1 0 92 50 128 slot1_4@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
-2 11 1 5 1 1 0 92 50 128 - - 1798044321 no match found\u0020
+2 11 1 5 1 1 0 92 50 128 - - 1798044321 no_match_found_
 2 11 1 5 1 1 0 92 50 128 - - 0 -
 2 11 1 5 1 1 0 92 50 128 - - 0 -
-7 12 1 5 1 1 0 0 0 128 - - 1798044321 no match found\u0020
+7 12 1 5 1 1 0 0 0 128 - - 1798044321 no_match_found_
 7 12 1 5 1 1 0 0 0 128 - - 0 -
-8 13 1 5 4 1 0 0 0 128 - - 1798044321 no match found\u0020
+8 13 1 5 4 1 0 0 0 128 - - 1798044321 no_match_found_
 `
 const MACHINES = `w1 <10.99.0.2:17927?addrs=10.99.0.2-17927&alias=w1> Unclaimed false 0 2 true 0 2000
 w2 <10.99.0.3:5955?addrs=10.99.0.3-5955&alias=w2> Unclaimed false 0 4 true 0 4000
@@ -67,7 +67,7 @@ test('jobs that are deferred, run on the head or belong to other queues launch n
 })
 
 test('a limit with stale data does not keep a job from getting a machine', () => {
-  const job = (refusedAt: number) => `1 1 1 5 1 1 0 0 0 128 - - ${refusedAt} concurrency limit licence reached\n`
+  const job = (refusedAt: number) => `1 1 1 5 1 1 0 0 0 128 - - ${refusedAt} concurrency_limit_licence_reached\n`
   expect(waitingOf(job(NOW / 1000 - 60))).toEqual([])
   expect(waitingOf(job(NOW / 1000 - 600))).toEqual([{ slots: 1, jobs: 1, memoryMiB: 128 }])
 })
@@ -134,3 +134,11 @@ test('a line that is cut off is quoted', () => {
     notices: [{ message: expect.stringContaining('4 7 2 5') }],
   })
 })
+
+test.each(['1 0 error 9 128 - - 0 -', '-5 0 0 0 128 - - 0 -', `1 0 0 0 128 - - ${NOW} concurrency_limit`])(
+  "what one user sets does not hide another's jobs: %s",
+  (forged) => {
+    const jobs = `0/max 1 1 5 1 ${forged}\n0/ada 2 1 5 1 1 0 0 0 128 - - 0 -\n`
+    expect(waitingOf(jobs)).toContainEqual({ slots: 1, memoryMiB: 128, jobs: 1 })
+  },
+)

@@ -273,3 +273,9 @@ test('the totals count every pending task, whatever it waits for', () => {
   const jobs = [running(), running({ state: 'COMPLETING' }), { reason: 'Dependency' }, { id: '4_[1-50%5]' }]
   expect(read(jobs).totals).toEqual({ running: 1, pending: 51 })
 })
+
+test('an unreadable job is named, and stops scale-downs only if it may be on a worker', () => {
+  const reportOf = (state: string) => decodeSlurmQueue(jobLine({ state, id: 7, cpus: '?' }), node('w1', 0)).report
+  expect(reportOf('PENDING')).toMatchObject({ notices: [{ code: 'unrecognized', job: '7' }] })
+  expect([reportOf('PENDING').isIncomplete, reportOf('RUNNING').isIncomplete]).toEqual([undefined, true])
+})
