@@ -44,8 +44,9 @@ export async function startBatchClouds(
   const started = stack.adopt(await startLxdClouds(), (clouds) => clouds.remove())
   await started.addImage(archive, IMAGE)
   if (variant === 'stock')
-    stack.adopt(await startMirror(gatewayOf(started), { [release]: [...BATCH_PACKAGES, ...packages] }), (mirror) =>
-      mirror.remove(),
+    stack.adopt(
+      await startMirror(gatewayOf(started), { [release]: [...BATCH_PACKAGES, 'nftables', ...packages] }),
+      (mirror) => mirror.remove(),
     )
   if (isBehindNat) stack.use(await addPrivateNetworks(started, gatewayOf(started)))
   const running = stack.move()

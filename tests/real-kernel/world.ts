@@ -35,7 +35,7 @@ export interface World extends PersonAtTerminal {
 export const SLOW = { timeoutMs: 1_500_000, everyMs: 3_000 }
 /** The guests have no package mirror, because installing under emulation would take too long. */
 const PACKAGES =
-  'linux-image-cloud-amd64 e2fsprogs nfs-kernel-server wireguard-tools wireguard-go slurmctld slurmd slurm-client munge slurmdbd mariadb-server-core mariadb-client-core libpmix2 sudo rsync quota cron'
+  'linux-image-cloud-amd64 e2fsprogs nfs-kernel-server wireguard-tools wireguard-go slurmctld slurmd slurm-client munge slurmdbd mariadb-server-core mariadb-client-core libpmix2 sudo rsync quota cron nftables'
 
 /** Starts everything; `stack` stops it. */
 export async function startWorld(stack: AsyncDisposableStack): Promise<World> {

@@ -1,6 +1,7 @@
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { defaultUid } from '@muster/clusters/definition/validate-users.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { PORTS } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -58,6 +59,14 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     expect(await as('ada', 'sbatch -Q --array=1-40 --wrap true; squeue -h -o %l')).toBe('1-00:00:00')
     expect(await read()).toMatchObject({ waiting: [{ jobs: 2 }], machines: [], awaited: [] })
     await head.must('scancel --user=ada; sacctmgr --immediate modify user ada set MaxJobs=-1')
+  })
+
+  test('keeps one user from filling the queue, breaking its listing, or taking its port', async () => {
+    await expect(as('ada', 'sbatch --hold --array=0-10000 --wrap true')).rejects.toThrow('MaxSubmitJobLimit')
+    await expect(as('ada', 'sbatch --hold -C "[north*1\n]" --wrap true')).rejects.toThrow('control characters')
+    await head.must(`systemctl stop slurmctld; systemd-run --uid=ada python3 -m http.server ${PORTS.head}
+      until ss -Htln sport = :${PORTS.head} | grep -q .; do sleep 0.1; done; systemctl --no-block start slurmctld`)
+    await untilTrue(head, '! pgrep --uid ada python3 && systemctl is-active slurmctld && scontrol ping')
   })
 
   test('takes the partitions from its configuration again once they have changed there', async () => {

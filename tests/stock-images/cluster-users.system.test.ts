@@ -41,7 +41,7 @@ describe('the users of an HTCondor cluster on stock Debian 13', { tags: ['nspawn
     await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'id')])
     key = readFileSync(join(folder, 'id.pub'), 'utf8')
     roster = withUser(withUser(undefined, { name: 'ada', keys: [key], admin: true }), { name: 'emmy', keys: [key] })
-    const packages = ['condor', 'rsync', 'sudo', 'wireguard-tools', 'wireguard-go']
+    const packages = ['condor', 'nftables', 'rsync', 'sudo', 'wireguard-tools', 'wireguard-go']
     head = first = await startStockMachine({ release: 'trixie', packages, writableBinds })
     worker = await first.addMachine('worker')
     await Promise.all([joinNetwork(head, 'head'), joinNetwork(worker, 'worker')])

@@ -18,6 +18,7 @@ import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.t
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
+import { listGatewayEndpoints } from '../assignments/machine-setup.ts'
 import { BASTION_FOLDER } from '../bastion/bastion-account.ts'
 import { type BastionController, createBastionController } from '../bastion/bastion-controller.ts'
 import { type Bootstrap, createBootstrap } from '../bootstrap/bootstrap.ts'
@@ -445,7 +446,7 @@ function openBastion(
 }
 
 function openAssignments(
-  { journal, clock, settings }: AgentDeps,
+  { journal, clock, settings, enrollment }: AgentDeps,
   {
     changeNotifier,
     events,
@@ -460,6 +461,7 @@ function openAssignments(
     'forwarding' | 'volumes' | 'changeNotifier' | 'events' | 'deployments' | 'reconciler' | 'scaling' | 'instanceCache'
   >,
 ): Assignments {
+  const ownAddresses = readOwnAddresses().slice(0, MAX_SSH_RELAYS)
   return createAssignments({
     journal,
     clock,
@@ -470,7 +472,10 @@ function openAssignments(
     instanceOf: instanceCache.instance,
     volumes,
     forwarding,
-    sshRelays: (settings.bastion ?? forwarding) && readOwnAddresses().slice(0, MAX_SSH_RELAYS),
+    ssh: {
+      sshRelays: (settings.bastion ?? forwarding) && ownAddresses,
+      gateways: settings.bastion && listGatewayEndpoints(settings.bastion, ownAddresses, enrollment.coordinatorUrl),
+    },
     onStatus(record, status) {
       const event = eventOfStatus(record, status)
       if (event !== undefined) events.add(event)

@@ -21,7 +21,7 @@ import type { AgentState } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import { machineStorage } from '../volumes/machine-volumes.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
-import { machineSetup } from './machine-setup.ts'
+import { machineSetup, type SshAddresses } from './machine-setup.ts'
 import { type MachineStatus, openMachineStatuses } from './machine-statuses.ts'
 import { publicAddressOf } from './public-address.ts'
 import {
@@ -62,8 +62,7 @@ export interface AssignmentsDeps {
   instanceOf(id: string): Pick<Instance, 'addresses'> | undefined
   /** Present if machines with public access are reached through this host. */
   readonly forwarding?: Pick<ForwardingController, 'endpointOf'> | undefined
-  /** This host's addresses, if users reach ssh through it. */
-  readonly sshRelays?: string[] | undefined
+  readonly ssh?: SshAddresses
   /** Called when a machine reports a new context state. */
   onStatus(record: InstanceRecord, status: MachineStatus): void
   /** Called on every poll with the machine's eviction notice, if any. */
@@ -120,7 +119,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const storage = machineStorage(volumes, deployment, record)
     const { isComplete } = storage
     const assignment = {
-      ...withSetup(shared, machineSetup(deployment, record, storage, deps.sshRelays)),
+      ...withSetup(shared, machineSetup(deployment, record, storage, deps.ssh)),
       isComplete,
       volumes,
     }

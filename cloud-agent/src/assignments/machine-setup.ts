@@ -1,8 +1,10 @@
+import { isIPv4 } from 'node:net'
 import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { hostKeySecret, hostKeySeedOf } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { hostKeyOf } from '@muster/contexts/cluster/host-key.ts'
+import { hasLimitedUsers } from '@muster/contexts/resources/cluster-setup.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -19,7 +21,7 @@ export function machineSetup(
   deployment: Deployment,
   { slot, size }: Pick<InstanceRecord, 'slot' | 'size'>,
   { volumes, removed, home }: MachineStorage,
-  sshRelays?: string[],
+  { sshRelays, gateways }: SshAddresses = {},
 ): MachineSetup {
   const { name: cluster, definition, network } = deployment
   const service = definition.services.find(({ name }) => name === slot.service)
@@ -43,9 +45,31 @@ export function machineSetup(
       packages: packages.length === 0 ? undefined : packages,
       mirrors: definition.mirrors,
       sshRelays: access.isPublic === true ? sshRelays : undefined,
+      gateways: hasLimitedUsers(deployment.roster ?? {}) ? gateways : undefined,
       home,
     }),
   }
+}
+
+/** What machines must know about the hosts that relay ssh to them. */
+export interface SshAddresses {
+  /** This host's addresses, if users reach ssh through it. */
+  readonly sshRelays?: MachineSetup['sshRelays'] | undefined
+  readonly gateways?: MachineSetup['gateways'] | undefined
+}
+
+/**
+ * Lists where a gateway listens for ssh. The coordinator's host is included, because with a second cloud it is the first
+ * one's gateway.
+ */
+export function listGatewayEndpoints(
+  bastion: { readonly address: string; readonly port: number },
+  ownAddresses: readonly string[],
+  coordinatorUrl: string,
+): NonNullable<MachineSetup['gateways']> {
+  const coordinator = URL.parse(coordinatorUrl)?.hostname ?? ''
+  const others = [...ownAddresses, coordinator].filter((address) => isIPv4(address) && !address.startsWith('127.'))
+  return [{ address: bastion.address, port: bastion.port }, ...others.map((address) => ({ address, port: 22 }))]
 }
 
 /** Derives the users and the ssh host key of a service's machines. */

@@ -6,6 +6,7 @@ import { CLUSTER_ORIGIN, MIRRORS_FILE, CLUSTER_ORIGIN as origin, textFile } from
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { planBackups } from './backups.ts'
+import { planConnectionLimits } from './connection-limits.ts'
 import { planGpuDriver } from './gpu-driver.ts'
 import { planHome } from './home.ts'
 import { planHostName } from './host-name.ts'
@@ -29,6 +30,7 @@ const PLANNERS: readonly SetupPlanner[] = [
   planHome,
   planUsers,
   planSsh,
+  planConnectionLimits,
   planBackups,
   planPackages,
   planMirrors,

@@ -38,6 +38,8 @@ const CONFIG_TEXT = `HostKey ${HOST_KEY}
 HostCertificate ${CERTIFICATE}
 # A whole class may log in at once.
 MaxStartups 100:30:200
+# With the limits on new connections, this keeps silent ones from using those up.
+LoginGraceTime 30
 # The cluster's keys are outside the home, where root cannot write, and work while its server is away.
 Match Group ${USERS_GROUP.name}
   AuthorizedKeysFile ${KEYS_FOLDER}/%u .ssh/authorized_keys ${CLUSTER_KEY}.pub

@@ -29,7 +29,7 @@ cancel_slurm_jobs() {
   echo "$jobs" | awk -v uids="$uids" 'index(uids, "," $1 ",") { print $2 }' | sort -u | xargs -r timeout 60 scancel --quiet
 }
 remove_condor_jobs() {
-  theirs="JobStatus != 3 && stringListMember(Owner, \\"$names\\")"
+  theirs="JobStatus =!= 3 && stringListMember(Owner, \\"$names\\")"
   jobs=$(condor_q -allusers -constraint "$theirs" -autoformat ClusterId) || return 1
   [ -z "$jobs" ] || condor_rm -constraint "$theirs"
 }

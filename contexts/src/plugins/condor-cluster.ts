@@ -1,6 +1,13 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { quoteShell } from '../bootstrap/shell-quote.ts'
-import { afterHome, afterState, stateFolderOf, stateNeeds, textFile } from '../resources/cluster-setup.ts'
+import {
+  afterHome,
+  afterState,
+  hasLimitedUsers,
+  stateFolderOf,
+  stateNeeds,
+  textFile,
+} from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
 import { afterSetup, planRequeue, type RequeueCommands } from './batch-worker.ts'
@@ -12,7 +19,7 @@ import { planSecretCleanup } from './slurm/job-secrets.ts'
 
 /*
  * What HTCondor takes from the machine's cluster: its network, its home, its users and its volume. None of it names a
- * user, so adding one changes no file of HTCondor's.
+ * user, so adding one does not restart HTCondor.
  */
 
 type Role = 'head' | 'worker'
@@ -24,8 +31,18 @@ export interface CondorMachine {
   readonly hasUserNamespaces: boolean | undefined
 }
 
+/** The port through which all daemons of a machine are reached. */
+export const CONDOR_PORT = 9618
 /** The settings that the `[condor]` plugin writes. */
 export const CONDOR_CONFIG = '/etc/condor/config.d/50-muster'
+/** Has the limits on each user. It precedes `CONDOR_CONFIG`, so that `extra_vars` overrides them. */
+const LIMITS_CONFIG = '/etc/condor/config.d/49-muster-limits'
+/** HTCondor cannot exempt an admin from these. A sweep has only its next jobs in the queue. */
+const LIMITS = `MAX_JOBS_PER_OWNER = 10000
+MAX_RUNNING_SCHEDULER_JOBS_PER_OWNER = 20
+# Such jobs would run on the head, and HTCondor has no limit on them for each user.
+START_LOCAL_UNIVERSE = False
+`
 const PREPARE_SCRIPT = '/etc/condor/muster-prepare.sh'
 const DROP_IN = '/etc/systemd/system/condor.service.d/muster.conf'
 const DROP_IN_TEXT = `[Unit]
@@ -92,20 +109,23 @@ export function planCondorService(
     steps.length === 0
       ? []
       : [textFile(PREPARE_SCRIPT, `set -e\n${steps.join('\n')}\n`), textFile(DROP_IN, DROP_IN_TEXT)]
-  const planned = afterHome(role === 'worker' ? afterSetup(service, cluster) : service, cluster).flatMap((one) =>
-    one.kind === 'service' && role === 'head' ? afterState(one, cluster) : one,
-  )
+  const limits = role === 'head' && hasUsers ? [textFile(LIMITS_CONFIG, hasLimitedUsers(cluster) ? LIMITS : '')] : []
+  const reloadOn = [...(service.reloadOn ?? []), ...limits.map(() => LIMITS_CONFIG)]
+  const planned = afterHome(
+    role === 'worker' ? afterSetup(service, cluster) : { ...service, reloadOn },
+    cluster,
+  ).flatMap((one) => (one.kind === 'service' && role === 'head' ? afterState(one, cluster) : one))
   const { origin } = service
   const label =
     spool === undefined
       ? []
       : planSelinuxLabel({ name: 'condor-spool', path: spool, original: '/var/lib/condor/spool' }, facts, origin)
   return [
-    ...[...files, ...forJobs].map((one) => ({ ...one, origin })),
+    ...[...files, ...limits, ...forJobs].map((one) => ({ ...one, origin })),
     ...label.map((one) => ({ ...one, needs: stateNeeds(cluster) })),
     ...(role === 'worker' ? planRequeue(service, REQUEUE) : []),
     ...planned,
-    ...(role === 'head' ? planLoginLimits(facts) : []),
+    ...(role === 'head' ? planLoginLimits(facts, service.unit) : []),
   ]
 }
 

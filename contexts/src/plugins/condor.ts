@@ -9,7 +9,14 @@ import type { KeySchema, PluginSchema } from '../sections/schema.ts'
 import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
 import type { Option, Section } from '../userdata/ini/ini.ts'
 import { JOB_KEYS } from './batch-worker.ts'
-import { CONDOR_CONFIG, type CondorMachine, clusterLines, planCondorService, spoolOf } from './condor-cluster.ts'
+import {
+  CONDOR_CONFIG,
+  CONDOR_PORT,
+  type CondorMachine,
+  clusterLines,
+  planCondorService,
+  spoolOf,
+} from './condor-cluster.ts'
 import { isHostName } from './names.ts'
 import { type Decoded, defineContextPlugin } from './plugin.ts'
 import { checkSoftware, withSoftware } from './software.ts'
@@ -19,9 +26,6 @@ const MIN_SECRET_CHARS = 16
 
 /** Default `UID_DOMAIN`. It must be the same on all machines of a pool. */
 const DEFAULT_UID_DOMAIN = 'muster'
-
-/** The port through which all daemons of a machine are reached. */
-const SHARED_PORT = 9618
 
 /** Default bounds for a port range of which only one end is set. */
 const DEFAULT_PORTS = { low: 9600, high: 9700 }
@@ -294,7 +298,7 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
     ...(settings.role === 'worker' ? [slotAccounts(slotCount(settings, facts))] : []),
     configFile(CONDOR_CONFIG, condorConfig(settings, facts)),
     configFile(HEAD_CONFIG, `CONDOR_HOST = ${head}\n`),
-    ...planPorts(facts.cluster, ORIGIN, { port: SHARED_PORT }),
+    ...planPorts(facts.cluster, ORIGIN, { port: CONDOR_PORT }),
     ...planCondorService(
       {
         kind: 'service',

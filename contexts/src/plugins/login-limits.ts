@@ -7,22 +7,30 @@ const UNIT = 'muster-login-limits'
 const UNITS = '/etc/systemd/system'
 /** Memory that stays free for the kernel, the agent, the queue and its database: this much, or a quarter if that is more. */
 const MIN_RESERVED_MIB = 640
+/** Processes and threads of one user on a shared head. */
+const MAX_TASKS = 4096
 /** Services that run users' commands outside a login session. */
 const SCHEDULERS = ['cron', 'crond', 'atd']
 
-/** Plans the limits on the memory that a cluster's users can take on its head, each and together. */
-export function planLoginLimits({ cluster, memoryMiB, os }: InstanceFacts): readonly Resource[] {
+/**
+ * Plans the limits on the memory, processes and CPU time that a cluster's users can take on its head, each and together.
+ * @param unit - a service that runs jobs on the head
+ */
+export function planLoginLimits({ cluster, memoryMiB, os }: InstanceFacts, unit?: string): readonly Resource[] {
   if (cluster?.users === undefined) return []
   const all = Math.round(Math.max(memoryMiB / 3, memoryMiB - Math.max(MIN_RESERVED_MIB, memoryMiB / 4)))
   const each = cluster.users.length > 1 ? Math.round((all * 2) / 3) : all
+  // With a weight, a user's CPU time does not grow with the number of his processes.
+  const shared = cluster.users.length > 1 ? `TasksMax=${MAX_TASKS}\nCPUWeight=100\n` : ''
   const service = (mib: number) => `[Service]\nMemoryMax=${mib}M\nOOMPolicy=continue\n`
   const dropIn = (unit: string) => `${UNITS}/${unit}.d/50-muster-memory.conf`
   const files = new Map([
     [dropIn('user.slice'), `[Slice]\nMemoryMax=${all}M\n`],
-    [dropIn('user-.slice'), `[Slice]\nMemoryMax=${each}M\n`],
-    ...SCHEDULERS.map((name) => [dropIn(`${name}.service`), `${service(each)}Slice=user.slice\n`] as const),
+    [dropIn('user-.slice'), `[Slice]\nMemoryMax=${each}M\n${shared}`],
+    ...SCHEDULERS.map((name) => [dropIn(`${name}.service`), `${service(each)}${shared}Slice=user.slice\n`] as const),
     // On an image without pam_systemd, all sessions stay in this unit.
     [dropIn(`${layoutOf(os).sshUnit}.service`), service(all)],
+    ...(unit === undefined ? [] : [[dropIn(`${unit}.service`), service(all)] as const]),
     [`${UNITS}/${UNIT}.service`, renderUnit(all)],
   ])
   return [

@@ -51,10 +51,15 @@ export function homeVolumeOf({ home, volumes = [] }: MachineSetup): AttachedVolu
   return volumes.find(({ name }) => home !== undefined && 'volume' in home && name === home.volume)
 }
 
+/** Whether the cluster has a user who is no admin, and from whom the others therefore need protection. */
+export function hasLimitedUsers({ users = [] }: Pick<MachineSetup, 'users'>): boolean {
+  return users.some(({ admin }) => !admin)
+}
+
 /** The volume on which this machine limits each user: a home on a block device, once there is a user who is no admin. */
 export function quotaVolumeOf(setup: MachineSetup): AttachedVolume | undefined {
   const volume = homeVolumeOf(setup)
-  return volume?.source.type === 'device' && setup.users?.some(({ admin }) => !admin) ? volume : undefined
+  return volume?.source.type === 'device' && hasLimitedUsers(setup) ? volume : undefined
 }
 
 /** The volume that this machine serves by NFS. */

@@ -121,3 +121,37 @@ describe("Slurm's isolation", () => {
     })
   })
 })
+
+describe('the guard of the ports', () => {
+  const users = [
+    { name: 'ada', uid: 2001, admin: true, keys: [] },
+    { name: 'max', uid: 2002, admin: false, keys: [] },
+  ]
+  const cluster = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'site', users }
+  const [script = 'false'] = planSetup({ ...factsOf('debian-13'), cluster }).flatMap((one) =>
+    one.kind === 'file' && one.path.endsWith('libexec/muster-port-guard') ? contentOf(one.content) : [],
+  )
+  const bound = (uid: number, port = 6817) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:* uid:${uid} ino:1\n`
+  const connected = (uid: number, count: number, peer = '10.0.0.1:6817') =>
+    `0 0 10.0.0.1:40000 ${peer} users:(("nc",pid=77,fd=3)) uid:${uid} ino:1\n`.repeat(count)
+
+  test.each([
+    ["a user on a service's port", bound(2002), '', ['2002 -1']],
+    ['his container there', bound(231_073), '', ['2002 -1', '231073 -1']],
+    ['the service itself, an admin, or her container', bound(64_030) + bound(2001) + bound(165_536), '', []],
+    ['a user on the port of a service that this machine lacks', bound(2002, 9618), '', []],
+    ['a user with too many connections', '', connected(2002, 513), ['2002 77']],
+    ['too many to one worker', '', connected(2002, 513, '10.0.0.2:6818'), ['2002 77']],
+    ['as many to two workers', '', connected(2002, 300, '10.0.0.2:6818') + connected(2002, 300, '10.0.0.3:6818'), []],
+    ['a user at the limit, or an admin beyond it', '', connected(2002, 512) + connected(2001, 513), []],
+  ])('kills only what it must, given %s', (_, all, established, killed) => {
+    const files = {
+      ...{ all, established, 'etc/subuid': 'ada:165536:65536\nmax:231072:65536\n', 'bin/id': 'true' },
+      'bin/ss': 'case $* in *--all*) cat all ;; *) cat established ;; esac',
+      'bin/systemctl': '[ "$3" = slurmctld ]',
+      'bin/setpriv': 'echo "as $2 $(echo "$*" | sed "s/.* //")"',
+    }
+    const { stdout } = runOn(files, `set +e\n${script.replace(/^PATH=.*/m, '')}`)
+    expect([...new Set(stdout.match(/(?<=^as ).*/gm))]).toEqual(killed)
+  })
+})

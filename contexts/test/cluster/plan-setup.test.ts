@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest'
+import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
+import { describe, expect, test } from 'vitest'
 import { planText } from '../plugins/plan-text.ts'
 
 const CLUSTER = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north' }
@@ -42,4 +43,43 @@ test('sshd is told of revoked keys only once their list exists, and only if ther
   expect(planText('[amiconfig]\n', { cluster }).of('file')).not.toContainEqual(
     expect.objectContaining({ path: config }),
   )
+})
+
+describe('a user who is no admin', () => {
+  const ada = { name: 'ada', uid: 2001, admin: true, keys: [] }
+  const max = { name: 'max', uid: 2002, admin: false, keys: [] }
+  const SLURM = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\n'
+  const CONDOR = '[amiconfig]\nplugins=condor\n[condor]\nrole=head\nsecret=0123456789abcdef\n'
+  const plan = (text: string, setup: Partial<MachineSetup>) =>
+    planText(text, { cluster: { ...CLUSTER, users: [ada, max], ...setup } })
+  const rulesOf = (setup: Partial<MachineSetup>) =>
+    plan('[amiconfig]\n', setup).file('/etc/muster-connection-limits.nft')
+
+  test("cannot reach a gateway's sshd, while an admin can", () => {
+    const rules = rulesOf({ gateways: [{ address: '192.0.2.1', port: 2222 }] })
+    expect(rules).toMatch(/skuid \{ 2001 \} return\n.*skuid \{ 2002 \} goto user/)
+    expect(rules).toContain('ip daddr 192.0.2.1 tcp dport 2222 reject')
+  })
+
+  test("cannot use up the head's logins, which are not limited for those who come from outside", () => {
+    const network = { range: '198.18.0.0/15', port: 51_820, address: '198.18.0.1' }
+    expect(rulesOf({ sshRelays: ['10.0.0.2'] })).toMatch(/saddr \{ 10.0.0.2 \} return\n +tcp dport 22 .* drop/)
+    expect(rulesOf({ network: { ...network, isPublic: true } })).toMatch(/iifname \{ "lo", "muster0" \} tcp dport 22/)
+    expect(rulesOf({ network })).not.toContain('dport 22')
+  })
+
+  test('gets a part of the queue', () => {
+    const condorLimits = (users: (typeof ada)[]) =>
+      plan(CONDOR, { users }).file('/etc/condor/config.d/49-muster-limits')
+    expect([condorLimits([ada]), condorLimits([ada, max])]).toEqual(['', expect.stringContaining('MAX_JOBS_PER_OWNER')])
+    expect(plan(SLURM, {}).file('/etc/slurm/muster/register-users')).toContain("limited='max'\n")
+  })
+
+  test('is the only reason for a firewall', () => {
+    expect(
+      plan('[amiconfig]\n', { users: [ada] })
+        .of('package')
+        .map(({ name }) => name),
+    ).not.toContain('nftables')
+  })
 })

@@ -146,6 +146,20 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
+  'limit-user': {
+    title: "a colleague reaches the gateway's sshd from no machine, and has a limit on her jobs",
+    after: ['add-user'],
+    async run(rig) {
+      const [gateway] = (await runOn(rig, 'gateway', 'hostname -I')).split(' ')
+      const connect = `bash -c ': </dev/tcp/${gateway}/22'`
+      await ssh(rig, `${NEAR}.lab`, waitFor('systemctl is-active muster-connection-limits'))
+      for (const host of ['emmy', `${NEAR}.emmy`])
+        await expect(ssh(rig, host, connect), host).rejects.toThrow('refused')
+      await ssh(rig, 'lab', connect)
+      await expect(ssh(rig, 'emmy', 'sbatch --hold --array=0-10000 --wrap true')).rejects.toThrow('MaxSubmitJobLimit')
+    },
+  },
+
   'list-jobs': {
     title: 'status shows the way in, the gateway and the jobs, and removing their user cancels them',
     after: ['up'],

@@ -6,6 +6,8 @@ import { ORIGIN, planTimer, SCRIPT_FOLDER, scriptFile } from './layout.ts'
 const SCRIPT = `${SCRIPT_FOLDER}/register-users`
 const ACCOUNT = 'users'
 const PAUSE_SECONDS = 120
+/** `MaxSubmitJobs` of a user who is no admin: a small part of `MaxJobCount`. Each task of an array counts. */
+const MAX_SUBMITTED_JOBS = 10_000
 
 /**
  * Lines of `slurm.conf` that put first the jobs of whoever has used least, recalculated every minute, and that
@@ -40,14 +42,27 @@ if [ -n "$missing" ]; then
 fi
 [ "$(cat "$registered" 2>/dev/null)" = "$users" ] || echo "$users" >"$registered"`
 
+/** The limit is set or lifted only when a user's role changes, so an admin can choose another. */
+const LIMIT_USERS = `set_limit() { [ -z "$2" ] || manage modify user where "name=$2" cluster=muster set "MaxSubmitJobs=$1"; }
+except() { printf '%s\\n' $1 | grep -vxF "$(printf '%s\\n' $2)" | paste -sd,; }
+before=$(cat "$registered-limited" 2>/dev/null)
+[ "$before" != "$limited" ] || exit 0
+[ "$1" = before-start ] || timeout 20 sh -c 'until sshare >/dev/null; do sleep 1; done' || exit
+# sacctmgr also fails if there was nothing to change.
+set_limit -1 "$(except "$before" "$limited")"
+set_limit ${MAX_SUBMITTED_JOBS} "$(except "$limited" "$before")"
+manage show cluster >/dev/null && echo "$limited" >"$registered-limited"`
+
 /**
- * Plans an equal share for each user. The timer catches up if the database was down, or has been restored.
+ * Plans an equal share for each user, and a limit on the jobs of those who are no admins. The timer catches up if the database was down, or has been restored.
  * @param database - the database's folder, with which the list of registered users comes and goes
  */
 export function planFairShare(users: readonly UserAccount[], database: string): readonly Resource[] {
   const names = users.map(({ name }) => name).join(' ')
+  const limited = users.flatMap(({ name, admin }) => (admin ? [] : name)).join(' ')
+  const settings = [`users='${names}'`, `limited='${limited}'`, `registered=${database}/muster-users`]
   return [
-    scriptFile(SCRIPT, `users='${names}'`, `registered=${database}/muster-users`, REGISTER_USERS),
+    scriptFile(SCRIPT, ...settings, REGISTER_USERS, LIMIT_USERS),
     {
       kind: 'command',
       name: 'slurm-users',

@@ -26,6 +26,8 @@ local function is_several(count, unset)
   return count ~= nil and count > 1 and count < (unset or slurm.NO_VAL)
 end
 
+${CHECK_TEXT}
+
 ${CHECK_MEMORY}
 
 ${CHECK_SIZE}
@@ -41,6 +43,7 @@ ${KEEP_IN_ONE_CLOUD}
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
+  if not check_text(job) then return slurm.ERROR end
   drop_foreign_names(job)
   if not check_memory() then return slurm.ERROR end
   -- Clients print the code's text after the message. Older releases have only some of these codes.
@@ -54,9 +57,33 @@ function slurm_job_submit(job, partitions, uid)
 end
 
 function slurm_job_modify(request, job, partitions, uid)
-  return slurm.SUCCESS
+  return check_text(request) and slurm.SUCCESS or slurm.ERROR
 end`
 }
+
+/**
+ * Slurm stores these fields as they are, and prints them to the agent and to everybody's terminal. A name or a comment may
+ * have line breaks, and a list of nodes can be long.
+ */
+const CHECK_TEXT = `local REQUIREMENTS = "features batch_features prefer licenses partition reservation qos account wckey"
+  .. " tres_per_job tres_per_node tres_per_socket tres_per_task cpus_per_tres mem_per_tres"
+
+local function check_fields(job, fields, length, forbidden)
+  for field in fields:gmatch("%S+") do
+    local text = job[field] or ""
+    if #text > length or text:find(forbidden) then
+      slurm.log_user("The job's %s has control characters, or more than %d bytes.", field, length)
+      return false
+    end
+  end
+  return true
+end
+
+local function check_text(job)
+  return check_fields(job, REQUIREMENTS, 1024, "%c")
+    and check_fields(job, "name comment extra mail_user", 4096, "\\27")
+    and check_fields(job, "req_nodes exc_nodes", 65536, "\\27")
+end`
 
 /** The queue is in the head's memory, where the limits on users do not apply. A loop of `sbatch` must not fill it. */
 const CHECK_MEMORY = `local function check_memory()

@@ -29,6 +29,8 @@ export const NO_LIMITS_COMMENT = '# No limits: '
 export const DRAIN_REASON = 'drained by Muster'
 /** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
 export const MAX_WORKERS = 10_000
+/** An option of slurmctld and slurmd. In Slurm 24.11, 50 silent connections would block either. */
+export const MANY_CONNECTIONS = 'conmgr_max_connections=16384'
 /** Ports of slurmctld, slurmd and slurmdbd. */
 export const PORTS = { head: 6817, worker: 6818, accounting: 6819 }
 /** Ports on which `srun` listens for its tasks. By default they are random, so no firewall could allow them. */

@@ -1,5 +1,5 @@
 import { quoteShell } from '../../bootstrap/shell-quote.ts'
-import { DETECTED_CONFIG, releaseOf } from './layout.ts'
+import { DETECTED_CONFIG, MANY_CONNECTIONS, releaseOf } from './layout.ts'
 import { setsAny } from './own-lines.ts'
 
 /*
@@ -8,6 +8,8 @@ import { setsAny } from './own-lines.ts'
  */
 
 const NO_POWER_UP = 'SlurmctldParameters=max_powered_nodes=0'
+/** Keeps one user from occupying slurmctld. Beyond this rate of requests, his commands wait. */
+const FAIR_SERVICE = [MANY_CONNECTIONS, 'rl_enable', 'rl_bucket_size=2000', 'rl_refill_rate=200', 'rl_log_freq=60']
 /** Ten years, so that Slurm never powers down an idle worker. */
 const SUSPEND_SECONDS = 315_360_000
 
@@ -22,7 +24,8 @@ export function isControllerParameters(line: string): boolean {
 /** Returns shell commands that print the lines for `slurm.conf`. `max_powered_nodes` came with Slurm 24.05. */
 export function detectOnDemand(ownLines: readonly string[]): string {
   const own = ownLines.findLast(isControllerParameters) ?? ''
-  const parameters = NO_POWER_UP + own.replace(/^\w+=/, ',').replaceAll('"', '')
+  const added = FAIR_SERVICE.filter((option) => !own.toLowerCase().includes(option.replace(/=.*/, '')))
+  const parameters = [NO_POWER_UP, ...added].join(',') + own.replace(/^\w+=/, ',').replaceAll('"', '')
   return `if [ "${releaseOf('slurmctld')}" -ge 2405 ]; then
   echo ${quoteShell(parameters)}
   printf '%s\\n' ResumeProgram=/bin/true SuspendProgram=/bin/true SuspendTime=${SUSPEND_SECONDS}

@@ -13,7 +13,14 @@ const RESERVED: ReadonlySet<string> = new Set(
 const NAMED = /^(?:partitionname|nodename|nodeset|downnodes)=\S*/
 
 /** Lists of options, where the owner's are added to Muster's. */
-const LISTS = ['schedulerparameters', 'prologflags', 'debugflags', 'grestypes', 'accountingstoragetres']
+const LISTS = [
+  'schedulerparameters',
+  'slurmdparameters',
+  'prologflags',
+  'debugflags',
+  'grestypes',
+  'accountingstoragetres',
+]
 
 /** Decodes the owner's `NAME=VALUE` lines for `slurm.conf`. Only Slurm knows which names exist. */
 export function decodeOwnLines(option: Option | undefined, problems: ProblemList): readonly string[] {

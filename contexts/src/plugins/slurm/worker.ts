@@ -22,6 +22,7 @@ import {
   dropInOf,
   INHERITED_FILE,
   KEEP_RUNNING,
+  MANY_CONNECTIONS,
   ORIGIN,
   PREPARE_SCRIPT,
   SCRIPT_FOLDER,
@@ -64,7 +65,11 @@ export function planWorker(
     hook('TaskProlog', 'task-prolog', taskProlog(cluster)),
   ])
   const otherLines = ownLines.filter((line) => !setsAny([line], ...hooks.keys()))
-  const roleLines = [...accountingLines(address), ...Array.from(hooks, ([key, { path }]) => `${key}=${path}`)]
+  const roleLines = [
+    ...accountingLines(address),
+    `SlurmdParameters=${MANY_CONNECTIONS}`,
+    ...Array.from(hooks, ([key, { path }]) => `${key}=${path}`),
+  ]
   // Jobs are kept in one cloud by its feature, which must start with a letter.
   const cloud = cluster !== undefined && /^[a-z]/.test(cluster.cloud) ? [cluster.cloud] : []
   const optionsWith = (more: readonly string[]) => workerOptions(facts, [...new Set([...cloud, ...features])], more)

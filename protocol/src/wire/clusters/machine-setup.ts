@@ -5,7 +5,7 @@ import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
 import { ClusterLabel, MAX_PACKAGES, MachineName, PackageName } from './labels.ts'
 import { Mirrors } from './mirrors.ts'
-import { AddressRange, OverlayNetwork } from './network.ts'
+import { AddressRange, OverlayNetwork, Port } from './network.ts'
 import { Ipv4Address } from './network-report.ts'
 import { Roster } from './users.ts'
 import { AttachedVolume, MAX_MACHINE_VOLUMES, RemovedVolume, VolumeBackup } from './volumes.ts'
@@ -59,6 +59,10 @@ export const MachineSetup = Type.Object({
   createsHomes: Type.Optional(Type.Boolean()),
   /** The addresses of the gateway, from which all users' ssh connections seem to come. */
   sshRelays: Type.Optional(Type.Array(Ipv4Address, { maxItems: MAX_SSH_RELAYS })),
+  /** Where the cluster's gateways listen for ssh. Absent if it has none, or only admins. */
+  gateways: Type.Optional(
+    Type.Array(Type.Object({ address: Ipv4Address, port: Port }), { maxItems: MAX_SSH_RELAYS + 2 }),
+  ),
   /** The secret that its service's ssh host key is derived from, in hexadecimal. Absent if the cluster has no users. */
   hostKey: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
   /** The public host keys of all services. Absent without a shared home. */
