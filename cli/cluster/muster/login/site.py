@@ -122,7 +122,7 @@ class Site:
 
 
 def _find_store_problem(store: Path) -> Optional[str]:
-    """The default store is as trustworthy as the home, unless it is a link to another place. A missing one is harmless."""
+    """The default store is as trustworthy as the home, unless it is a link. A missing one is harmless."""
     if store == real_path(Path.home()) / "muster-runs":
         return None
     try:
