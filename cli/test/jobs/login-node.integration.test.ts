@@ -81,6 +81,17 @@ describe('a login node', { tags: ['rsync', 'python3'] }, () => {
     expect(existsSync(join(root, 'planted'))).toBe(false)
   })
 
+  test('has HTCondor check the owner of a runs folder outside the home, before it runs anything there', async () => {
+    const { root, write, read, muster } = createCluster()
+    write(
+      { 'cluster/bin/condor_submit': '#!/bin/sh\ncp job.sub ~; exit 1', 'cluster/bin/condor_q': '#!/bin/sh' },
+      0o755,
+    )
+    write({ 'cluster/.config/muster/batch': 'HTCondor' })
+    await muster(['run', '--runs-folder', join(root, 'scratch'), '--', 'true'])
+    expect(read('cluster/job.sub')).toContain(`"-c 'test -O . || exit 125; exec /bin/bash program/shell/start.sh job'"`)
+  })
+
   test('says at once that its queue is full', async () => {
     const { write, run } = createCluster()
     const message = 'sbatch: error: Slurm temporarily unable to accept job, sleeping and retrying'

@@ -113,12 +113,12 @@ class HTCondor(BatchSystem):
         # As with sbatch, the job gets the variables of this login.
         names = [name for name in os.environ if name.isidentifier() and name not in ("PWD", "OLDPWD")]
         write_file(run.secrets / "login", "".join(f"export {name}={shlex.quote(os.environ[name])}\n" for name in names))
+        arguments = "program/shell/start.sh " + ("runner $(ProcId)" if run.is_sweep else "job")
         # As in job.sh. But HTCondor keeps no copy of a script, so the check cannot be in the run's folder.
-        guard = "" if is_below(run.folder, real_path(Path.home())) else "test -O . || exit 125; "
-        mode = "runner $(ProcId)" if run.is_sweep else "job"
-        start = f"{guard}exec /bin/bash program/shell/start.sh {mode}"
+        if not is_below(run.folder, real_path(Path.home())):
+            arguments = f"\"-c 'test -O . || exit 125; exec /bin/bash {arguments}'\""
         lines = self._describe(run.name, options) + [
-            f"arguments = \"-c '{start}'\"",
+            "arguments = " + arguments,
             "log = events",
             "initialdir = " + str(run.folder).replace("$", "$(DOLLAR)"),
             f"periodic_remove = ({PERMANENT_HOLD}) || ($(run_once:false) && JobStatus == 1 && NumJobStarts > 0)",
