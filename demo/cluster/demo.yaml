@@ -17,6 +17,6 @@ services:
     context: demo-node
     dependsOn: [head]
 clouds:
-  - { agent: meadow, weight: 2, max: 2 } # the head and one worker
+  - { agent: meadow, max: 2 } # the head and one worker
   - { agent: harbor }
 budget: { amount: 50, currency: EUR, per: day } # the demo's prices are made up

@@ -6,7 +6,7 @@ const definitionOf = (more = '') => `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
 services: [{ name: worker, type: scalable, min: 0, max: 9 }]
-clouds: [{ agent: north }, { agent: south }]
+clouds: [{ agent: north, weight: 1 }, { agent: south, weight: 1 }]
 ${more}
 `
 const LONG = { timeoutMs: 180_000 }

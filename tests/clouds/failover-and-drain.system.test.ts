@@ -22,7 +22,7 @@ services:
   - { name: worker, type: scalable, max: 3, slotsPerVm: 1, idleSeconds: 10, context: ./worker.context, dependsOn: [web, head] }
 clouds:
   - { agent: north, weight: 2, max: 3 }
-  - { agent: south, openAfterSeconds: 5 }
+  - { agent: south, weight: 1, openAfterSeconds: 5 }
 `
 const WORKERS = ['worker-north-0', 'worker-south-0', 'worker-south-1']
 const WORKER_CONTEXT = `[amiconfig]

@@ -8,7 +8,7 @@ metadata: { name: farm }
 services:
   - { name: head, type: fixed }
   - { name: worker, type: scalable, min: 1, max: 1 }
-clouds: [{ agent: north, weight: 2, max: 1 }, { agent: south }]
+clouds: [{ agent: north, max: 1 }, { agent: south }]
 `
 const LONG = { timeoutMs: 300_000 }
 

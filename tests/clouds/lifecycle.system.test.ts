@@ -11,7 +11,7 @@ const LONG = { timeoutMs: 300_000 }
 const definitionOf = (services: readonly object[], rest: object = {}) =>
   JSON.stringify({
     ...{ apiVersion: 'muster/v1', kind: 'Cluster', metadata: { name: 'lab' }, services },
-    ...{ clouds: [{ agent: 'north' }, { agent: 'south' }], ...rest },
+    ...{ clouds: ['north', 'south'].map((agent) => ({ agent, weight: 1 })), ...rest },
   })
 
 test("a deleted cluster's head outlasts the workers of the other cloud, unless that cloud's agent is away", async () => {

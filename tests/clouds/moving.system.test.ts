@@ -20,7 +20,7 @@ metadata: { name: farm }
 services:
   - { name: head, type: fixed, demand: { source: command, command: [/bin/cat, ${queue}] } }
   - { name: worker, type: scalable, min: 1, max: 1, drainSeconds: 600, dependsOn: [head] }
-clouds: [{ agent: north, weight: 2 }, { agent: south }]
+clouds: [{ agent: north, weight: 2 }, { agent: south, weight: 1 }]
 `
 /** Most polls start a process. */
 const LONG = { timeoutMs: 180_000, everyMs: 1000 }

@@ -14,7 +14,7 @@ services:
   - { name: head, type: fixed, dependsOn: [squid], demand: { source: command, command: [/bin/cat, ${queue}] } }
   - { name: worker, type: scalable, max: 3, slotsPerVm: 2, idleSeconds: 10, dependsOn: [head, squid] }
 clouds:
-  - { agent: north, weight: 2, max: 3 }
+  - { agent: north, max: 3 }
   - { agent: south, openAfterSeconds: 10, closeAfterSeconds: 10 }
 `
 const LONG = { timeoutMs: 180_000 }

@@ -12,7 +12,7 @@ services:
   - { name: squid, type: fixed, placement: perCloud }
   - { name: head, type: fixed, dependsOn: [squid], demand: { source: command, command: [/bin/cat, ${queue}] } }
   - { name: worker, type: scalable, max: 1, dependsOn: [head, squid] }
-clouds: [{ agent: north, weight: 2 }, { agent: south }]
+clouds: [{ agent: north, weight: 2 }, { agent: south, weight: 1 }]
 `
 const LONG = { timeoutMs: 180_000 }
 

@@ -6,7 +6,7 @@ const DEFINITION = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
 services: [{ name: worker, type: scalable, min: 0, max: 9 }]
-clouds: [{ agent: north }, { agent: south }]
+clouds: [{ agent: north, weight: 1 }, { agent: south, weight: 1 }]
 `
 const LONG = { timeoutMs: 120_000 }
 

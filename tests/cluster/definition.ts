@@ -16,7 +16,7 @@ services:
     context: slurm-head
     provides: [{ name: slurmctld, port: 6817, probe: { type: tcp } }]
   - { name: worker, type: scalable, min: ${workers}, max: 8, context: slurm-worker, dependsOn: [cache, head] }
-clouds: [{ agent: cloud-a }, { agent: cloud-b }]
+clouds: [{ agent: cloud-a, weight: 1 }, { agent: cloud-b, weight: 1 }]
 `
 }
 

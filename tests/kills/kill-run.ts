@@ -106,7 +106,7 @@ function definitionOf(version: number): ClusterDefinition {
       { name: 'head', kind: 'singleton', context: 'head@1' },
       { name: 'worker', kind: 'scalable', min: 0, max: 5, context: `worker@${version}`, dependsOn: ['head'] },
     ],
-    clouds: [{ name: 'north' }, { name: 'south' }],
+    clouds: ['north', 'south'].map((name) => ({ name, weight: 1 })),
   }
 }
 

@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net'
+import { cloudsBefore } from '@muster/clusters/definition/cloud-order.ts'
 import { maxWorkers, sizeClassesFor } from '@muster/clusters/definition/cluster-size.ts'
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
 import { packagesFor } from '@muster/clusters/definition/packages.ts'
@@ -28,6 +29,7 @@ export function machineSetup(
   const address = network && overlayAddress(network, slot)
   const access = service?.access === 'public' ? { isPublic: true } : {}
   const packages = packagesFor(definition, service)
+  const earlier = cloudsBefore(definition.clouds, slot.cloud, service)
   return {
     cluster,
     name: machineName(slot, service?.kind),
@@ -36,6 +38,7 @@ export function machineSetup(
     ...userSetup(deployment, slot.service),
     ...withoutUndefined({
       sizedFor: sizeClassesFor(maxWorkers(definition))[0]?.upTo,
+      cloudsBefore: earlier.length === 0 ? undefined : earlier.length,
       gpus: gpusOfService(service?.flavor, size.gpus),
       network:
         network && address !== undefined ? { range: network.range, port: network.port, address, ...access } : undefined,

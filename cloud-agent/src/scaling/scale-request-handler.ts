@@ -58,10 +58,10 @@ export interface ScaleContext extends CountInputs {
   readonly bootTimeoutMs: number
   /** Why a pending record cannot launch now, if anything blocks it. */
   whyPending(record: InstanceRecord): string | undefined
-  /** Why launches of a service at this price are suspended, if they are. */
-  whySuspended(service: string, price: Price | undefined): string | undefined
+  /** Why launches of a service at this price are suspended, if they are. @param record - the one to launch */
+  whySuspended(service: string, price: Price | undefined, record?: string): string | undefined
   /** The backoff that currently blocks launches of a service, if any. */
-  backoffOf(service: string): Pick<ActiveBackoff, 'since' | 'code' | 'message'> | undefined
+  backoffOf(service: string): Pick<ActiveBackoff, 'since' | 'until' | 'code' | 'message'> | undefined
   /** Called with an event message when the targets change. */
   onTargets(text: string, isProblem: boolean): void
   /** Called when the caller is not allowed to set targets. */
@@ -127,8 +127,8 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       isLost: reconciler.isLost,
       bootTimeoutMs: reconciler.bootTimeoutMs(),
       whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
-      whySuspended: (service, price) =>
-        limits.suspensionOf(cluster, service, price) ?? limits.whyNotInCatalog(cluster, service),
+      whySuspended: (service, price, record) =>
+        limits.suspensionOf(cluster, service, price, record) ?? limits.whyNotInCatalog(cluster, service),
       backoffOf(service) {
         if (state.backoffs.size === 0) return undefined
         const flavor = machinesHere(deployment, service)?.flavor ?? ''
@@ -166,6 +166,8 @@ function lazyUsage(state: AgentState, now: number, { userOf }: CloudLimits): () 
  * cloud is reported immediately.
  */
 const BLOCKED_REPORT_DELAY_MS = 30_000
+/** How long jobs wait for a trial machine before they overflow. It covers an ordinary boot. */
+const TRIAL_TIMEOUT_MS = 300_000
 
 /**
  * Stores the head's scaling targets, and responds with the state of each scalable service in this cloud.
@@ -283,19 +285,20 @@ function stateOf(
 ): ScaleState {
   const { deployment, targets, catalog, userQuota, isLost, now } = context
   const { name: service, spot } = serviceDefinition
-  const backoff = context.backoffOf(service)
+  const trial = findTrial(service, serviceRecords, context)
+  const backoff = trial === undefined ? context.backoffOf(service) : undefined
   const isCloudFull = backoff !== undefined && isFull(backoff)
   const areWorkersBlocked = targets.workers.whyBlocked(deployment.cluster, service, now) !== undefined
   const isBlocked = (since: number) => isCloudFull || areWorkersBlocked || now - since > BLOCKED_REPORT_DELAY_MS
   const pending = serviceRecords.filter(
-    (record) => record.phase === 'pending' && isActive(record) && isBlocked(record.since),
+    (record) => trial === undefined && record.phase === 'pending' && isActive(record) && isBlocked(record.since),
   )
   const pendingReasons = pending.map((record) => context.whyPending(record))
   const blockedRecords = new Set(pending.filter((_, index) => pendingReasons[index] !== undefined))
   const flavor = machinesHere(deployment, service)?.flavor
   const catalogFlavor = catalog?.flavors.find(({ id }) => id === flavor)
   const price = meanPrice(catalogFlavor, spot)
-  const suspension = context.whySuspended(service, price)
+  const suspension = context.whySuspended(service, price, trial?.name)
   const blockedReason =
     suspension ??
     (backoff !== undefined && isBlocked(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
@@ -326,6 +329,25 @@ function stateOf(
   if (suspension !== undefined) state.isSuspended = true
   if (blockedReason !== undefined) state.refusal = blockedReason.slice(0, MAX_MESSAGE_LENGTH)
   return state
+}
+
+/**
+ * Finds the machine that is testing whether the cloud works again. Until it has failed or is late, the cloud reports no
+ * problem, or the machines that wait for it would be launched in a later cloud although this one has recovered.
+ */
+function findTrial(
+  service: string,
+  serviceRecords: readonly InstanceRecord[],
+  { deployment, targets, backoffOf, now }: ScaleContext,
+): InstanceRecord | undefined {
+  const backoff = backoffOf(service)
+  const isBlocked = (record?: string) =>
+    targets.workers.whyBlocked(deployment.cluster, service, now, record) !== undefined
+  if (backoff === undefined && !isBlocked()) return undefined
+  const since = Math.max(now - TRIAL_TIMEOUT_MS, backoff?.until ?? 0)
+  // A launch block names its trial before the launch. Under a backoff, only the launch identifies it.
+  const startOf = (record: InstanceRecord) => record.requestedAt ?? (backoff === undefined ? record.since : -1)
+  return serviceRecords.find((record) => isActive(record) && startOf(record) >= since && !isBlocked(record.name))
 }
 
 function sizeOf({ cpus, memoryMiB, gpus }: Flavor): Pick<ScaleState, 'cpus' | 'memoryMiB' | 'gpus'> {

@@ -1,5 +1,6 @@
 import { maxSurge } from '@muster/clusters/definition/surge.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type CloudCount, spreadMachines } from '@muster/clusters/planning/spread-machines.ts'
+import type { ClusterCloud, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -81,28 +82,40 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
       record.phase !== 'pending' || whyBlocked(cluster, name, now, record.name) === undefined
     return { service: name, count: records.filter(isActive).filter(mayRun).length, idle: [], why: [blockedReason] }
   }
+  const share = shareOf(service, deployment)
   const { count, why } = decideVacuum({
     records,
-    maxCount: Math.max(0, Math.min(remainingCapacity, shareOf(service, deployment))),
+    maxCount: Math.max(0, Math.min(remainingCapacity, share.count)),
     quota: deps.catalogPoller.current()?.quota.instances,
     fizzleMs: fizzleMsOf(service),
     fizzle: deps.scaling.fizzles.of(cluster, name),
     now,
   })
-  const limit = shareOf(service, deployment) + shareOf({ max: maxSurge(service.max ?? 0) }, deployment)
-  return { service: name, count, limit, idle: [], why: [why] }
+  return { service: name, count, limit: share.count + share.surge, idle: [], why: [why] }
 }
 
-/** This cloud's share of a service's `max`, by weight. The shares of all clouds never add up to more than `max`. */
+/**
+ * This cloud's share of a service's `max`, and of its surge. No agent knows the state of another cloud, so a cloud counts as
+ * full only at its own `max`. The shares of all clouds never add up to more than the whole.
+ */
 export function shareOf(
   { max = 0 }: Pick<ClusterService, 'max'>,
   { definition, cloud, evacuatingClouds }: Pick<Deployment, 'definition' | 'cloud' | 'evacuatingClouds'>,
-): number {
-  const eligibleClouds = definition.clouds.filter((item) => item.max !== 0 && !evacuatingClouds.includes(item.name))
-  const weightOf = (clouds: typeof eligibleClouds) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
-  const index = eligibleClouds.findIndex(({ name }) => name === cloud)
-  const totalWeight = weightOf(eligibleClouds)
-  if (index < 0 || totalWeight === 0) return 0
-  const cumulativeShare = (end: number) => Math.ceil((max * weightOf(eligibleClouds.slice(0, end))) / totalWeight)
-  return cumulativeShare(index + 1) - cumulativeShare(index)
+): { readonly count: number; readonly surge: number } {
+  const divide = (total: number, clouds: readonly ClusterCloud[]) => {
+    const shares = clouds.map(({ name }) => ({ cloud: name, count: 0 }))
+    const maxIn = (name: string) => clouds.find((one) => one.name === name)?.max ?? Infinity
+    spreadMachines({ kind: 'scalable', total, maxIn }, shares, clouds, () => true)
+    return shares
+  }
+  const counts = divide(
+    max,
+    definition.clouds.filter(({ name }) => !evacuatingClouds.includes(name)),
+  )
+  const surges = divide(
+    maxSurge(max),
+    counts.map((share) => ({ name: share.cloud, weight: share.count })),
+  )
+  const own = (shares: readonly CloudCount[]) => shares.find((share) => share.cloud === cloud)?.count ?? 0
+  return { count: own(counts), surge: own(surges) }
 }

@@ -149,8 +149,13 @@ describe('the head of a cluster', () => {
     const state = { records: new Map(records.map((record) => [record.name, record])), spending: new Map() }
     const userQuota = quotaOfUser(user, () => usageOf(state, NOW, () => user))
     expect(stateWith({ catalog: CATALOG, userQuota })?.maxCount).toBe(2 + 2)
-    expect(stateWith({ backoffOf: () => ({ since: NOW, code: 'quota', message: 'no more' }) })?.countWhenFull).toBe(1)
-    expect(stateWith({ backoffOf: () => ({ since: 0, code: 'auth', message: 'who?' }) })?.countWhenFull).toBeUndefined()
+    expect(
+      stateWith({ backoffOf: () => ({ since: NOW, until: NOW + 1, code: 'quota', message: 'no more' }) })
+        ?.countWhenFull,
+    ).toBe(1)
+    expect(
+      stateWith({ backoffOf: () => ({ since: 0, until: NOW + 1, code: 'auth', message: 'who?' }) })?.countWhenFull,
+    ).toBeUndefined()
   })
 
   test('receives a quota that excludes machines about to be launched', () => {
@@ -198,7 +203,7 @@ describe('the head of a cluster', () => {
 
   test('learns of a full cloud immediately, and of other errors only when they persist', () => {
     const refusalAfter = (ms: number, code: 'quota' | 'throttled') => {
-      const backoff = { since: NOW - ms, code, message: 'no' } as const
+      const backoff = { since: NOW - ms, until: NOW + 1, code, message: 'no' } as const
       return send('head', {}, { backoffOf: () => backoff }).services[0]?.refusal
     }
     expect(refusalAfter(0, 'quota')).toBe('quota: no')
@@ -227,4 +232,20 @@ describe('the head of a cluster', () => {
     const withHead = { ...deployment, machines: [machines('head', 1), machines('proxy', 1)] }
     expect(send('head', {}, { deployment: withHead }).phase).toBeUndefined()
   })
+})
+
+test.each([
+  ['is booting', { requestedAt: NOW - 60_000 }, NOW - 90_000, undefined],
+  ['is late', { requestedAt: NOW - 400_000 }, NOW - 500_000, 'not-joined: no machine joins'],
+  ['has failed again', { requestedAt: NOW - 60_000 }, NOW + 1, 'not-joined: no machine joins'],
+])('jobs wait for a trial machine only for a while: it %s', (_, launch, until, refusal) => {
+  const { services } = send(
+    'head',
+    {},
+    {
+      records: [sampleRecord({ phase: 'booting', ...launch })],
+      backoffOf: () => ({ since: 0, until, code: 'not-joined', message: 'no machine joins' }),
+    },
+  )
+  expect(services[0]?.refusal).toBe(refusal)
 })

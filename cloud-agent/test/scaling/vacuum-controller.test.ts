@@ -71,11 +71,30 @@ test('a cloud that is being evacuated has a target of zero', () => {
 })
 
 test('the maximum is divided among the clouds by weight and never exceeded', () => {
-  const clouds = [{ name: 'a', weight: 3 }, { name: 'b' }, { name: 'off', max: 0 }, { name: 'c', weight: 3 }]
+  const clouds = [
+    { name: 'a', weight: 3 },
+    { name: 'b', weight: 1 },
+    { name: 'off', max: 0 },
+    { name: 'c', weight: 3 },
+  ]
   const sharesOf = (max: number, evacuatingClouds: readonly string[] = []) =>
-    clouds.map(({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, evacuatingClouds }))
+    clouds.map(
+      ({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, evacuatingClouds }).count,
+    )
   expect(sharesOf(70)).toEqual([30, 10, 0, 30])
   expect(sharesOf(1)).toEqual([1, 0, 0, 0])
   expect(sharesOf(40, ['a'])).toEqual([0, 10, 0, 30])
   for (let max = 0; max < 50; max += 1) expect(sharesOf(max).reduce((sum, one) => sum + one)).toBe(max)
+})
+
+test('without weights, a cloud gets what exceeds the "max" of those before it, and the surge follows', () => {
+  const clouds = [{ name: 'site', max: 10 }, { name: 'aws' }, { name: 'last' }]
+  const shares = clouds.map(({ name }) =>
+    shareOf({ max: 40 }, { definition: { services: [], clouds }, cloud: name, evacuatingClouds: [] }),
+  )
+  expect(shares).toEqual([
+    { count: 10, surge: 1 },
+    { count: 30, surge: 3 },
+    { count: 0, surge: 0 },
+  ])
 })

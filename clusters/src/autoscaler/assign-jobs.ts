@@ -1,3 +1,5 @@
+import type { ClusterCloud } from '@muster/protocol/wire/clusters/clusters.ts'
+import { orderClouds } from '../definition/cloud-order.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import { byCost, serviceForJob, slotsIn } from '../definition/scalable-services.ts'
 import type { QueueWorker } from './autoscaler.ts'
@@ -24,8 +26,8 @@ export interface JobAssignment {
 }
 
 /**
- * Assigns each job to the cheapest service that can run it. One whose machines are not to be had in any cloud comes
- * last, so that the job does not wait for them while another type would do.
+ * Assigns each job to the cheapest service that can run it in the first cloud that can. One whose machines are not to be
+ * had in any cloud comes last, so that the job does not wait for them while another type would do.
  *
  * @param shapes - only needed if `dependsOnShape` is true for some job
  */
@@ -33,12 +35,15 @@ export function assignJobs(
   waiting: readonly WaitingJobs[],
   services: readonly ScalableService[],
   shapes: readonly WorkerShape[],
+  clouds: readonly ClusterCloud[] = [],
 ): JobAssignment {
   const assigned: AssignedJobs[] = []
   const unschedulable: WaitingJobs[] = []
   for (const jobs of waiting) {
     if (jobs.jobs === 0) continue
-    const assignment = dependsOnShape(jobs, services) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
+    const assignment = dependsOnShape(jobs, services)
+      ? assignByShape(jobs, shapes, clouds)
+      : assignBySlots(jobs, services)
     if (assignment === undefined) unschedulable.push(jobs)
     else assigned.push(assignment)
   }
@@ -109,7 +114,11 @@ export function maxConcurrentWorkers(shapes: readonly WorkerShape[], limit: 'max
   return Math.max(0, ...sums)
 }
 
-function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): AssignedJobs | undefined {
+function assignByShape(
+  waiting: WaitingJobs,
+  shapes: readonly WorkerShape[],
+  definedClouds: readonly ClusterCloud[],
+): AssignedJobs | undefined {
   const { slots, jobs, machines = 1, memoryMiB = 0, gpus } = waiting
   const isInOneCloud = waiting.inOneCloud === true && machines > 1
   const shapesByService = Map.groupBy(
@@ -118,7 +127,15 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
     ),
     ({ service }) => service,
   )
-  const rankOf = (group: readonly WorkerShape[]) => Number(group.every(({ isUnobtainable }) => isUnobtainable))
+  const obtainable = [...shapesByService.values()].flat().filter(({ isUnobtainable }) => isUnobtainable !== true)
+  const isIn = (group: readonly ClusterCloud[], shape: WorkerShape) => group.some(({ name }) => name === shape.cloud)
+  const first = orderClouds(definedClouds).find((group) => obtainable.some((shape) => isIn(group, shape))) ?? []
+  const isByPrice = obtainable.some(({ service }) => service.movesForPrice === true)
+  const rankOf = (group: readonly WorkerShape[]) => {
+    if (group.every(({ isUnobtainable }) => isUnobtainable)) return 2
+    // A shape has no CPUs in a cloud that has no flavor for it.
+    return isByPrice || group.some((shape) => isIn(first, shape) && shape.cpus !== undefined) ? 0 : 1
+  }
   // A multi-machine job needs capacity for all its machines up front. A single-machine job can simply wait for
   // capacity.
   const [best] = [...shapesByService]

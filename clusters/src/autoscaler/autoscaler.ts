@@ -191,7 +191,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const services = sizedServices(input)
   const { workers = [], unlisted = [] } = queue ?? {}
   const unlistedSince = trackSince(unlisted, state.unlistedSince, now)
-  const unregistered = unlistedToRemove(input, unusable, unlistedSince)
+  const unregistered = unlistedToRemove(input, unlistedSince)
   const blackHoles = queue === undefined ? state.blackHoles : nextBlackHoles(state.blackHoles, workers, now)
   const clouds = definition.clouds
     .flatMap((cloud) => buildCloudView(cloud, input, { unregistered, unusable }))
@@ -240,7 +240,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   )
   const growingClouds = new Set(scaleUp.requests.map(({ cloud }) => cloud))
   const phaseDecision = decidePhases(
-    { now, clouds: responsiveClouds, shortages: scaleUp.shortages, growing: growingClouds },
+    { now, services, clouds: responsiveClouds, shortages: scaleUp.shortages, growing: growingClouds },
     state.phases,
   )
   const untilIdleMs = Math.min(
@@ -401,7 +401,7 @@ function demandOf(
   const shapes = waiting.some((jobs) => dependsOnShape(jobs, services))
     ? withCurrentCapacity(workerShapes(input, state.shapes), input, state.ceilings)
     : []
-  const { assigned, unschedulable } = assignJobs(waiting, services, shapes)
+  const { assigned, unschedulable } = assignJobs(waiting, services, shapes, input.definition.clouds)
   const packed = packJobs(assignOneCloudJobs(assigned, { shapes, clouds, workers }), workers)
   const { notices, stuckJobs } = explainUnservedJobs({ unschedulable, stalled, blocked }, services, shapes)
   const ofQueue = [...(queue.notices ?? []), ...(skipped === undefined ? [] : [{ code: 'skipped', message: skipped }])]

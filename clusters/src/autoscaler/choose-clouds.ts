@@ -1,11 +1,36 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { orderClouds } from '../definition/cloud-order.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import { spreadMachines, sumOf } from '../planning/spread-machines.ts'
 import type { ScalingRequest } from './scale-up.ts'
-import { type CloudView, isPendingDestination, isUsable, serviceIn } from './scaling-view.ts'
+import { type CloudView, isAwaited, isUsable, serviceIn } from './scaling-view.ts'
 
 /**
- * Cancels the drain of up to `count` machines, cheapest cloud first. Machines that are migrating or being evicted keep
+ * Groups the clouds in the order in which a service uses them. That is `orderClouds`, with these exceptions: the
+ * destination of a move is first, `moveForPrice` sorts by price, and a cloud that is reclaiming spot instances or being
+ * evacuated is last.
+ *
+ * @param clouds - in the order of the definition
+ */
+export function orderCloudsFor<Cloud extends CloudView>(
+  service: ScalableService,
+  clouds: readonly Cloud[],
+): readonly (readonly Cloud[])[] {
+  const isByPrice = service.movesForPrice === true && currenciesOf(service, clouds).length === 1
+  const rankOf = (cloud: CloudView) => {
+    const { isEvicting, price = Number.MAX_VALUE } = serviceIn(service, cloud)
+    if (isEvicting === true || cloud.isLeaving === true) return Number.POSITIVE_INFINITY
+    if (cloud.isDestination === true) return -1
+    if (!isByPrice) return 0
+    return cloud.weight === 0 ? Number.MAX_VALUE : price
+  }
+  return [...Map.groupBy(clouds, rankOf)]
+    .toSorted(([left], [right]) => left - right)
+    .flatMap(([, sameRank]) => orderClouds(sameRank))
+}
+
+/**
+ * Cancels the drain of up to `count` machines, in the order of their clouds. Machines that are migrating or being evicted keep
  * draining.
  */
 export function cancelDrains(
@@ -14,7 +39,7 @@ export function cancelDrains(
   count: number,
 ): readonly ScalingRequest[] {
   const requests: ScalingRequest[] = []
-  for (const cloud of clouds.filter(isUsable).toSorted(cheapestFirst(service))) {
+  for (const cloud of orderCloudsFor(service, clouds).flat().filter(isUsable)) {
     const { draining, moving = 0, isEvicting } = serviceIn(service, cloud)
     const resumableCount = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
     if (resumableCount > 0) requests.push({ service: service.name, cloud: cloud.name, count: resumableCount })
@@ -23,9 +48,8 @@ export function cancelDrains(
 }
 
 /**
- * Distributes new machines over the clouds: by weight, as the planner does, or by price first if the service has
- * `moveForPrice`. A cloud that is reclaiming spot instances is the last resort. The destination cloud of a migration
- * comes first, and while that cloud is opening, nothing is launched elsewhere.
+ * Distributes new machines over the clouds, in the order of `orderCloudsFor`. Machines for a cloud that is about to be
+ * ready wait for it, instead of going to a later one.
  *
  * @param capacities - free machine count by cloud name; this function subtracts the machines that it requests
  */
@@ -35,21 +59,12 @@ export function requestLaunches(
   capacities: Map<string, number>,
   count: number,
 ): readonly ScalingRequest[] {
-  if (count <= 0 || clouds.some((cloud) => isPendingDestination(service.name, cloud))) return []
-  const usableClouds = clouds
-    .filter((cloud) => isUsable(cloud) && serviceIn(service, cloud).refusal === undefined)
-    .toSorted(cheapestFirst(service))
-  const isByPrice = service.movesForPrice === true && currenciesOf(service, clouds).length === 1
-  const rankOf = (cloud: CloudView) => {
-    const { isEvicting, price = Number.MAX_VALUE } = serviceIn(service, cloud)
-    if (isEvicting === true) return Number.POSITIVE_INFINITY
-    if (cloud.isDestination === true) return -1
-    if (!isByPrice) return 0
-    return cloud.weight === 0 ? Number.MAX_VALUE : price
-  }
+  if (count <= 0) return []
   const requests: ScalingRequest[] = []
-  for (const [, sameRankClouds] of [...Map.groupBy(usableClouds, rankOf)].toSorted(([left], [right]) => left - right)) {
-    requests.push(...spread(service, sameRankClouds, capacities, count - sumOf(requests)))
+  for (const group of orderCloudsFor(service, clouds)) {
+    const usableClouds = group.filter((cloud) => isUsable(cloud) && serviceIn(service, cloud).refusal === undefined)
+    requests.push(...spread(service, usableClouds, capacities, count - sumOf(requests)))
+    if (group.some((cloud) => isAwaited(service.name, cloud))) break
   }
   return requests
 }
@@ -57,12 +72,6 @@ export function requestLaunches(
 /** The distinct currencies in which the clouds price a service. Prices are comparable only if there is exactly one. */
 export function currenciesOf(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
   return [...new Set(clouds.flatMap((cloud) => serviceIn(service, cloud).currency ?? []))].toSorted(compareStrings)
-}
-
-/** Sorts clouds by price, unpriced ones last. Ties are broken by name to keep decisions deterministic. */
-export function cheapestFirst(service: ScalableService): (left: CloudView, right: CloudView) => number {
-  const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? Number.MAX_VALUE
-  return (left, right) => priceOf(left) - priceOf(right) || compareStrings(left.name, right.name)
 }
 
 function spread(
@@ -77,7 +86,6 @@ function spread(
   })
   const capacityIn = (cloud: string) => capacities.get(cloud) ?? 0
   const target = {
-    service: service.name,
     kind: 'scalable',
     total: sumOf(allocations) + count,
     maxIn: () => Infinity,

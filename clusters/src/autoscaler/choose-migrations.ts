@@ -1,7 +1,7 @@
 import { formatPrice } from '../costs/format-costs.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import type { QueueWorker } from './autoscaler.ts'
-import { cheapestFirst, currenciesOf } from './choose-clouds.ts'
+import { currenciesOf } from './choose-clouds.ts'
 import { removableAboveMinimums } from './cloud-minimums.ts'
 import { disruptionBudget } from './scale-up.ts'
 import { type CloudView, countAcross, isUsable, serviceIn } from './scaling-view.ts'
@@ -80,12 +80,12 @@ function choosePriceMigrations(
   if (service.movesForPrice !== true) return undefined
   const [currency, ...otherCurrencies] = currenciesOf(service, clouds)
   if (currency === undefined || otherCurrencies.length > 0) return undefined
+  const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? 0
   const pricedClouds = clouds
     .filter((cloud) => serviceIn(service, cloud).currency === currency)
-    .toSorted(cheapestFirst(service))
-  const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? 0
+    .toSorted((left, right) => priceOf(left) - priceOf(right))
   const canReceiveWorkers = (cloud: CloudView) =>
-    isUsable(cloud) && cloud.weight > 0 && serviceIn(service, cloud).isEvicting !== true
+    isUsable(cloud) && cloud.weight !== 0 && serviceIn(service, cloud).isEvicting !== true
   // Idle workers are about to be removed anyway, so they migrate only if `min` keeps them running.
   const isAtMinimum =
     service.min > 0 && countAcross(service, clouds, 'live') <= service.min + disruptionBudget(service, clouds)

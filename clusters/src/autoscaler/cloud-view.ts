@@ -3,6 +3,7 @@ import type { ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import { serviceForJob } from '../definition/scalable-services.ts'
 import type { AutoscalerInput, CloudSnapshot } from './autoscaler.ts'
 import { bootTimeoutMs as defaultBootTimeoutMs } from './boot-timeout.ts'
+import { isOpening } from './overflow-clouds.ts'
 import { type CloudView, NO_MACHINES, type OverflowCloud } from './scaling-view.ts'
 import { type WorkerId, workerKey } from './worker-id.ts'
 import { sizedServices } from './worker-shapes.ts'
@@ -11,6 +12,8 @@ import { sizedServices } from './worker-shapes.ts'
 const UNRESPONSIVE_AFTER_MS = 20_000
 /** After this long without a response, a cloud is considered lost and its machines are replaced elsewhere. */
 const LOST_AFTER_MS = 900_000
+/** How long the fixed services of the head's cloud may take longer than the head, before that cloud counts as failing. */
+const STARTING_TIMEOUT_MS = 300_000
 const OPEN_AFTER_SECONDS = 120
 const CLOSE_AFTER_SECONDS = 900
 
@@ -63,10 +66,10 @@ export function withUnreachedClouds(input: AutoscalerInput): AutoscalerInput {
  */
 export function buildCloudView(
   cloud: ClusterCloud,
-  { now, clouds, queue, definition }: AutoscalerInput,
+  { now, startedAt, clouds, queue, definition }: AutoscalerInput,
   { unregistered, unusable }: Record<'unregistered' | 'unusable', readonly WorkerId[]>,
 ): readonly CloudView[] {
-  const { name, weight = 1, max = Number.POSITIVE_INFINITY } = cloud
+  const { name, weight, max = Number.POSITIVE_INFINITY } = cloud
   const snapshot = clouds.get(name)
   if (snapshot === undefined) return []
   const {
@@ -116,10 +119,13 @@ export function buildCloudView(
   const freeCapacity = Math.max(0, Math.min(quota, max - machines))
   const overflow = overflowSettings(cloud, definition, snapshot.response)
   const minimum = isLeaving ? undefined : minimumOf(cloud, { definition, clouds })
+  const isStarting =
+    !isReady && (overflow === undefined ? now - startedAt < STARTING_TIMEOUT_MS : isOpening(overflow.phase, now))
   return [
     {
       name,
       isReady,
+      isStarting,
       isLost,
       isLeaving,
       isDestination,
@@ -142,8 +148,8 @@ function minimumOf(
 
 /** The timing for opening and closing an overflow cloud; undefined for a cloud that is always in use. */
 function overflowSettings(
-  { min = 0, openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
-  { services }: Pick<ClusterDefinition, 'services'>,
+  { name, min = 0, openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
+  { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
   { phase, isLeaving, isDestination, bootTimeoutMs = defaultBootTimeoutMs([]) }: ScaleResponse,
 ): OverflowCloud | undefined {
   if (phase === undefined) return undefined
@@ -154,7 +160,7 @@ function overflowSettings(
     // Allow one boot timeout per service, since the services may depend on each other, plus one more to replace a
     // failed machine.
     startTimeoutMs: (perCloudServices.length + 1) * bootTimeoutMs,
-    openAfterMs: isDestination === true || min > 0 ? 0 : openAfterSeconds * 1000,
+    openAfterMs: isDestination === true || min > 0 || name === clouds[0]?.name ? 0 : openAfterSeconds * 1000,
     closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,
   }
 }

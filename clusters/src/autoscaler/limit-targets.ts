@@ -1,6 +1,7 @@
 import { MAX_REASONS, type ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import { workerLimit } from '../definition/surge.ts'
+import { orderCloudsFor } from './choose-clouds.ts'
 import { type CloudView, serviceIn } from './scaling-view.ts'
 
 /** The targets of one service, for the clouds whose agents are responding. */
@@ -23,12 +24,16 @@ export function limitTargets(
   return grantLimits(service, clouds, trimCounts(service, targets, maxCount))
 }
 
-/** Lowers counts that add up to too many, as they do after `max` was lowered. Launches are canceled first. */
+/** Lowers counts that add up to too many, as they do after `max` was lowered. Launches are canceled first, and the last cloud loses first. */
 function trimCounts(service: ScalableService, targets: Targets, maxCount: number): Targets {
   const trimmed = new Map(targets)
   let excess = [...targets.values()].reduce((sum, { count }) => sum + count, 0) - maxCount
   for (const keepsLive of [true, false]) {
-    for (const [cloud, target] of trimmed) {
+    for (const cloud of orderCloudsFor(service, [...targets.keys()])
+      .flat()
+      .toReversed()) {
+      const target = trimmed.get(cloud)
+      if (target === undefined) continue
       const { live, drained } = serviceIn(service, cloud)
       const removed = Math.min(excess, target.count - drained - (keepsLive ? live : 0))
       if (removed <= 0) continue

@@ -5,7 +5,7 @@ import type { ScalableService } from '../definition/scalable-services.ts'
 import { formatMachineNames } from '../definition/slots.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import type { QueueWorker } from './autoscaler.ts'
-import { requestLaunches } from './choose-clouds.ts'
+import { orderCloudsFor, requestLaunches } from './choose-clouds.ts'
 import { chooseMigrations, type Migrations, priceObstacles } from './choose-migrations.ts'
 import { isFresh, type ScaleUp, type ScalingRequest } from './scale-up.ts'
 import { type CloudView, countAcross, type ScalingView, serviceIn } from './scaling-view.ts'
@@ -186,7 +186,7 @@ function limitSurge(
   const surplus = waiting === 0 || isEvacuating ? 0 : surge - migratingCount
   const removals: ScalingRequest[] = []
   for (const key of ['provisioning', 'live'] as const) {
-    for (const cloud of clouds) {
+    for (const cloud of orderCloudsFor(service, clouds).flat().toReversed()) {
       const count = Math.min(serviceIn(service, cloud)[key], surplus - sumOf(removals))
       if (count > 0) removals.push({ service: service.name, cloud: cloud.name, count })
     }

@@ -1,8 +1,8 @@
 import type { ScalableService } from '../definition/scalable-services.ts'
 import type { AssignedJobs } from './assign-jobs.ts'
 import type { QueueWorker } from './autoscaler.ts'
-import { cheapestFirst } from './choose-clouds.ts'
-import { type CloudView, isUsable, serviceIn } from './scaling-view.ts'
+import { orderCloudsFor } from './choose-clouds.ts'
+import { type CloudView, isAwaited, isUsable, serviceIn } from './scaling-view.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
 /** What the choice of a cloud depends on. */
@@ -17,11 +17,13 @@ interface Candidate {
   readonly cloud: string
   /** Machines that are idle, starting or can be launched, and that no job has been given yet. */
   available: number
+  /** Those of them that need no launch. */
+  unused: number
 }
 
 /**
- * Restricts each job that must stay in one cloud to a single cloud, so that all its machines are launched there. The
- * choice needs no state: the cloud that got machines in the last decision has the most unused ones, and wins again.
+ * Restricts each job that must stay in one cloud to a single cloud, so that all its machines are launched there. A
+ * cloud that has enough unused machines comes first, so the choice needs no state. Launches follow the order of the clouds.
  */
 export function assignOneCloudJobs(assigned: readonly AssignedJobs[], input: OneCloudInput): readonly AssignedJobs[] {
   const known = new Map<ScalableService, readonly Candidate[]>()
@@ -36,12 +38,17 @@ export function assignOneCloudJobs(assigned: readonly AssignedJobs[], input: One
     const slotsFor = (jobs: number) => Math.max(machines * service.slots, jobs * slotsPerJob)
     const counts = new Map<string, number>()
     let left = request.jobs
-    for (const candidate of candidates) {
-      if (left === 0 || candidate.available < machines) continue
-      const jobs = Math.min(left, Math.max(1, Math.floor((candidate.available * service.slots) / slotsPerJob)))
-      candidate.available -= Math.ceil(slotsFor(jobs) / service.slots)
-      counts.set(candidate.cloud, jobs)
-      left -= jobs
+    for (const supply of ['unused', 'available'] as const) {
+      for (const candidate of candidates) {
+        const count = Math.min(candidate[supply], candidate.available)
+        if (left === 0 || count < machines) continue
+        const jobs = Math.min(left, Math.max(1, Math.floor((count * service.slots) / slotsPerJob)))
+        const taken = Math.ceil(slotsFor(jobs) / service.slots)
+        candidate.available -= taken
+        candidate.unused -= taken
+        counts.set(candidate.cloud, (counts.get(candidate.cloud) ?? 0) + jobs)
+        left -= jobs
+      }
     }
     // The other jobs wait for running ones to end, which needs the fewest new machines in the largest cloud.
     const [fallback = largestOf(candidates, service, input.clouds)] = counts.keys()
@@ -59,21 +66,22 @@ export function assignOneCloudJobs(assigned: readonly AssignedJobs[], input: One
 /** Best first. */
 function rankClouds(service: ScalableService, { shapes, clouds, workers }: OneCloudInput): readonly Candidate[] {
   const busyWorkers = workers.filter((worker) => worker.service === service.name && worker.usedSlots > 0)
-  const candidates = clouds.toSorted(cheapestFirst(service)).map((view) => {
-    const { live, provisioning, refusal, isEvicting } = serviceIn(service, view)
+  const toCandidate = (view: CloudView) => {
+    const { live, provisioning, refusal } = serviceIn(service, view)
     const shape = shapes.find((one) => one.service.name === service.name && one.cloud === view.name)
     const canLaunch = refusal === undefined && view.isLost !== true && view.isLeaving !== true
     const capacity = canLaunch ? (shape?.maxCountNow ?? shape?.maxCount ?? 0) : live
     const busy = busyWorkers.filter(({ cloud }) => cloud === view.name).length
-    const preferences = [isEvicting !== true, view.isDestination === true, isUsable(view), view.weight > 0]
     return {
       cloud: view.name,
       available: Math.min(capacity - busy, service.max - busyWorkers.length),
       unused: live + provisioning - busy,
-      preference: preferences.reduce((sum, isMet) => 2 * sum + Number(isMet), 0),
+      isFailing: !isUsable(view) && !isAwaited(service.name, view),
     }
-  })
-  return candidates.toSorted((left, right) => right.unused - left.unused || right.preference - left.preference)
+  }
+  return orderCloudsFor(service, clouds)
+    .flatMap((group) => group.map(toCandidate).toSorted((left, right) => right.unused - left.unused))
+    .toSorted((left, right) => Number(left.isFailing) - Number(right.isFailing))
 }
 
 function largestOf(candidates: readonly Candidate[], service: ScalableService, clouds: readonly CloudView[]) {

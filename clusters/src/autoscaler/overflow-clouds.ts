@@ -1,8 +1,9 @@
-import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
+import { orderCloudsFor } from './choose-clouds.ts'
 import { type CloudView, isPendingDestination, type OverflowCloud } from './scaling-view.ts'
 
 /** Machines that a service needs but that no open cloud has capacity for. */
@@ -32,6 +33,7 @@ export interface PhaseInput {
   readonly now: number
   /** Clouds whose agents are responding. The others keep their phase. */
   readonly clouds: readonly CloudView[]
+  readonly services: readonly ScalableService[]
   readonly shortages: readonly Shortage[]
   /** Names of the clouds that get new workers in this decision. */
   readonly growing: ReadonlySet<string>
@@ -91,12 +93,10 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
     ]),
   )
   // Pause the shortage timer while a cloud is opening: its capacity is not known yet.
-  const isOpening = [...phases.values()].some(
-    ({ state, since }) => state === 'opening' && now - since < OPENING_OVERDUE_MS,
-  )
-  const shortage = isOpening ? undefined : shortageAt(now, shortages.length > 0, state.shortage)
+  const isPaused = [...phases.values()].some((phase) => isOpening(phase, now))
+  const shortage = isPaused ? undefined : shortageAt(now, shortages.length > 0, state.shortage)
   if (shortage?.seenAt === now) {
-    const openedCloud = cloudToOpen(overflowClouds, shortages, now, shortage.since)
+    const openedCloud = cloudToOpen({ ...input, shortages }, shortage.since)
     if (openedCloud !== undefined) {
       const reason = `opened ${openedCloud.name}: ${formatOpenReason(openedCloud, shortages, input, now - shortage.since)}`
       phases.set(openedCloud.name, {
@@ -110,6 +110,11 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
   const waits =
     shortage === undefined ? [] : overflowClouds.map(({ overflow }) => shortage.since + overflow.openAfterMs - now)
   return { phases, state: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
+}
+
+/** Whether a cloud is opening, and is not overdue. */
+export function isOpening({ state, since }: CloudPhase, now: number): boolean {
+  return state === 'opening' && now - since < OPENING_OVERDUE_MS
 }
 
 function nextPhase(
@@ -144,41 +149,25 @@ function shortageAt(now: number, hasShortage: boolean, previous: PhaseState['sho
   return hasShortage ? { since: ongoing?.since ?? now, seenAt: now } : ongoing
 }
 
-/**
- * Picks the cloud to open among those that can cover the shortage. Order of preference: fewest failures, the migration
- * destination, lowest price, highest weight.
- */
-function cloudToOpen(
-  overflowClouds: readonly OverflowCloudView[],
-  shortages: readonly Shortage[],
-  now: number,
-  since: number,
-): OverflowCloudView | undefined {
-  const pricesIn = (cloud: CloudView) =>
-    shortagesFor(cloud, shortages).flatMap(({ service }) => {
-      const counts = cloud.services.get(service)
-      return counts === undefined || counts.refusal !== undefined ? [] : [counts.price ?? Number.MAX_VALUE]
-    })
-  const candidates = overflowClouds.filter((cloud) => {
-    const { phase, perCloudMachines, openAfterMs } = cloud.overflow
+/** Picks the cloud to open: the first in the order of use that can cover a shortage, or the one with the fewest failures. */
+function cloudToOpen({ now, clouds, services, shortages }: PhaseInput, since: number): OverflowCloudView | undefined {
+  const mayOpen = ({ overflow, isLeaving, quota }: OverflowCloudView) => {
+    const { phase, perCloudMachines, openAfterMs } = overflow
     const isDue = now - since >= openAfterMs && now - phase.since >= retryMs(phase)
-    return (
-      phase.state === 'closed' &&
-      cloud.isLeaving !== true &&
-      isDue &&
-      cloud.quota > perCloudMachines &&
-      pricesIn(cloud).length > 0
-    )
-  })
-  const [best] = candidates.toSorted(
-    (left, right) =>
-      left.overflow.phase.failures - right.overflow.phase.failures ||
-      Number(right.isDestination === true) - Number(left.isDestination === true) ||
-      Math.min(...pricesIn(left)) - Math.min(...pricesIn(right)) ||
-      right.weight - left.weight ||
-      compareStrings(left.name, right.name),
+    // A cloud that is still starting is neither full nor failing.
+    const isNeeded = openAfterMs === 0 || !clouds.some(({ isStarting }) => isStarting)
+    return phase.state === 'closed' && isLeaving !== true && isDue && isNeeded && quota > perCloudMachines
+  }
+  const candidates = services.flatMap((service) =>
+    orderCloudsFor(service, clouds.filter(isOverflow))
+      .flat()
+      .filter((cloud) => {
+        const counts = cloud.services.get(service.name)
+        const isShort = shortagesFor(cloud, shortages).some((shortage) => shortage.service === service.name)
+        return isShort && counts !== undefined && counts.refusal === undefined && mayOpen(cloud)
+      }),
   )
-  return best
+  return candidates.toSorted((left, right) => left.overflow.phase.failures - right.overflow.phase.failures)[0]
 }
 
 function shortagesFor({ name }: CloudView, shortages: readonly Shortage[]): readonly Shortage[] {
@@ -197,6 +186,7 @@ function formatOpenReason(
 ): string {
   if (openedCloud.isDestination === true) return 'the workers were moved to this cloud'
   if (openedCloud.minimum !== undefined) return `its "min" is ${formatCount(openedCloud.minimum.count, 'worker')}`
+  if (clouds[0] === openedCloud) return 'it is the first cloud, and workers are needed'
   const count = shortages.reduce((sum, shortage) => sum + shortage.count, 0)
   const inUse = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed')
   const namesOf = (isReady: boolean) =>

@@ -1,7 +1,8 @@
 import type { ScalableService } from '../definition/scalable-services.ts'
 import type { AutoscalerState, QueueWorker } from './autoscaler.ts'
+import { orderCloudsFor } from './choose-clouds.ts'
 import { removableAboveMinimums } from './cloud-minimums.ts'
-import type { CloudView } from './scaling-view.ts'
+import { type CloudView, countAcross, minIn, serviceIn } from './scaling-view.ts'
 import { workerKey } from './worker-id.ts'
 
 /**
@@ -57,7 +58,10 @@ export function departingWorkers(
   return new Set(departing)
 }
 
-/** The workers of a service to remove now for being idle, within the minimums and the scale-down rate limit. */
+/**
+ * The workers of a service to remove now for being idle, within the minimums and the scale-down rate limit. They leave the
+ * last cloud first, so the workers that `min` keeps end up in the first.
+ */
 export function idleWorkers(
   service: ScalableService,
   {
@@ -74,12 +78,24 @@ export function idleWorkers(
 ): readonly QueueWorker[] {
   const { name, min, idleMs } = service
   const evacuatingClouds = new Set(clouds.filter(({ isLeaving }) => isLeaving === true).map((cloud) => cloud.name))
-  const candidates = workers.filter((worker) => {
-    const since = worker.service === name ? idleSince.get(workerKey(worker)) : undefined
-    return since !== undefined && (now - since >= idleMs || evacuatingClouds.has(worker.cloud))
-  })
-  const idle = removableAboveMinimums(service, clouds, candidates)
-  const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
+  const isDue = (worker: QueueWorker) =>
+    now - (idleSince.get(workerKey(worker)) ?? now) >= idleMs || evacuatingClouds.has(worker.cloud)
+  const candidates = workers
+    .filter((worker) => worker.service === name)
+    .toSorted((left, right) => Number(isDue(right)) - Number(isDue(left)))
+  const removable = removableAboveMinimums(service, clouds, candidates)
+  const live = countAcross(service, clouds, 'live')
+  const idle: QueueWorker[] = []
+  /** The workers above `min`, apart from those that later clouds will lose sooner or later. */
+  let surplus = live - min
+  for (const group of orderCloudsFor(service, clouds).toReversed()) {
+    const leaving = removable
+      .filter(({ cloud }) => group.some((one) => one.name === cloud))
+      .slice(0, Math.max(0, surplus))
+    idle.push(...leaving.filter(isDue))
+    if (!leaving.every(isDue)) break
+    for (const cloud of group) surplus -= Math.max(0, serviceIn(service, cloud).live - minIn(service, cloud))
+  }
   const removedLastMinute = recentlyRemoved.filter((removal) => removal.service === name).length
   return idle.slice(0, decideScaleDown({ live, min, idle: idle.length, removedLastMinute }))
 }

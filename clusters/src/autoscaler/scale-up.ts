@@ -3,12 +3,14 @@ import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { type ScalableService, slotsIn } from '../definition/scalable-services.ts'
 import { maxSurge } from '../definition/surge.ts'
 import { sumOf } from '../planning/spread-machines.ts'
-import { cancelDrains, requestLaunches } from './choose-clouds.ts'
+import { cancelDrains, orderCloudsFor, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
 import {
   type CloudView,
   countAcross,
+  isAwaited,
   isPendingDestination,
+  isUsable,
   type OverflowCloud,
   type QueueView,
   type ScalingView,
@@ -254,8 +256,20 @@ function requestEvacuations(
 /** Explains why these clouds cannot take the remaining machines. */
 export function obstaclesIn(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
   const pendingDestination = clouds.find((cloud) => isPendingDestination(service.name, cloud))
-  if (pendingDestination === undefined) return clouds.map((cloud) => obstacleIn(service, cloud))
-  return [`${pendingDestination.name}: the workers were moved there; waiting for its fixed services to be ready`]
+  if (pendingDestination !== undefined)
+    return [`${pendingDestination.name}: the workers were moved there; waiting for its fixed services to be ready`]
+  const ordered = orderCloudsFor(service, clouds).flat()
+  const awaited = ordered.findIndex((cloud) => isAwaited(service.name, cloud))
+  // A later cloud that is ready has no obstacle of its own.
+  const isWaiting = (cloud: CloudView, index: number) =>
+    awaited >= 0 &&
+    index > awaited &&
+    isUsable(cloud) &&
+    cloud.quota > 0 &&
+    serviceIn(service, cloud).refusal === undefined
+  return ordered.map((cloud, index) =>
+    isWaiting(cloud, index) ? `${cloud.name}: only when ${ordered[awaited]?.name} is full` : obstacleIn(service, cloud),
+  )
 }
 
 function obstacleIn(service: ScalableService, cloud: CloudView): string {

@@ -90,11 +90,10 @@ export interface CloudView {
   readonly name: string
   /** True if the fixed services are ready, so workers can be launched. */
   readonly isReady: boolean
-  /**
-   * Relative share of the workers. A cloud with weight 0 only gets the workers that the other clouds have no capacity
-   * for.
-   */
-  readonly weight: number
+  /** True if the fixed services are not ready, but have not had enough time to count as failing. */
+  readonly isStarting?: boolean
+  /** See `orderClouds`. */
+  readonly weight?: number | undefined
   /** How many more machines the quota and the definition allow. */
   readonly quota: number
   /** Workers to keep even when idle; undefined if there is no minimum. */
@@ -121,6 +120,7 @@ export interface ScalingView {
   readonly services: readonly ScalableService[]
   /** Demand by service name. A service is absent while the queue is not responding. */
   readonly queues: ReadonlyMap<string, QueueView>
+  /** In the order of the definition. */
   readonly clouds: readonly CloudView[]
 }
 
@@ -149,13 +149,17 @@ export function isUsable({ isReady, isLeaving, overflow }: CloudView): boolean {
 }
 
 /**
- * Whether launches should wait for this cloud: it is the migration destination, it is not open yet, and it has had no
- * failures or rejected launches.
+ * Whether launches should wait for this cloud instead of going to a later one: it is closed or starting, and neither full
+ * nor failing.
  */
+export function isAwaited(service: string, cloud: CloudView): boolean {
+  const { isStarting, isLeaving, overflow, quota, services } = cloud
+  if (isUsable(cloud) || isLeaving === true || services.get(service)?.refusal !== undefined) return false
+  if (overflow !== undefined && overflow.phase.failures > 0) return false
+  return overflow?.phase.state === 'closed' ? quota > overflow.perCloudMachines : isStarting === true && quota > 0
+}
+
+/** Whether a cloud is the destination of a move, and launches wait for it. */
 export function isPendingDestination(service: string, cloud: CloudView): boolean {
-  const { isDestination, overflow, quota, services } = cloud
-  if (isDestination !== true || overflow === undefined || isUsable(cloud)) return false
-  const { state, failures } = overflow.phase
-  const canOpen = state === 'opening' || (state === 'closed' && quota > overflow.perCloudMachines)
-  return canOpen && failures === 0 && services.get(service)?.refusal === undefined
+  return cloud.isDestination === true && isAwaited(service, cloud)
 }

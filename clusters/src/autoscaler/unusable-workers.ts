@@ -1,12 +1,9 @@
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import { scalableServices } from '../definition/scalable-services.ts'
 import type { AutoscalerInput } from './autoscaler.ts'
 import { type WorkerId, workerKey } from './worker-id.ts'
 
 /** A member that has not accepted jobs for this long is deleted. Until then, it can be inspected and may recover. */
 export const REGISTRATION_TIMEOUT_MS = 600_000
-/** The timeout for an unusable worker that keeps its service at `max` while another machine could run the jobs. */
-const CROWDING_TIMEOUT_MS = 60_000
 
 /**
  * Moves the workers that their agents report as unusable from the queue's workers to its unlisted ones. A queue may
@@ -37,35 +34,15 @@ function reportedWorkers({ clouds }: AutoscalerInput, list: 'unusable' | 'instal
 /** Selects the unlisted workers to delete. @param unlistedSince - see `AutoscalerState` */
 export function unlistedToRemove(
   input: AutoscalerInput,
-  unusable: readonly WorkerId[],
   unlistedSince: ReadonlyMap<string, number>,
 ): readonly WorkerId[] {
   const { now, queue } = input
   if (queue?.isIncomplete === true) return []
-  const crowded = unusable.length === 0 ? [] : crowdedServices(input)
-  const crowding = new Set(unusable.filter(({ service }) => crowded.includes(service)).map(workerKey))
   const installing = new Set(reportedWorkers(input, 'installing').map(workerKey))
   const retained = new Set(queue?.retained?.map(workerKey))
   return (queue?.unlisted ?? []).filter((worker) => {
     const key = workerKey(worker)
     if (installing.has(key) || retained.has(key) || worker.isCordoned === true) return false
-    return (
-      now - (unlistedSince.get(key) ?? now) >=
-      stretched(input, crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)
-    )
-  })
-}
-
-/** The services that need more workers and have a cloud for them, but are at their `max`. */
-function crowdedServices({ definition, clouds, queue }: AutoscalerInput): readonly string[] {
-  const hasPendingJobs = queue?.waiting.some(({ jobs }) => jobs > 0) === true
-  return scalableServices(definition.services).flatMap(({ name, min, max }) => {
-    const states = [...clouds.values()].flatMap(({ response }) =>
-      response.services.filter((one) => one.service === name),
-    )
-    const usableCount = queue?.workers.filter(({ service }) => service === name).length ?? 0
-    const isAtMax = states.reduce((sum, { allowed }) => sum + allowed, 0) >= max
-    const hasCloud = states.some(({ refusal }) => refusal === undefined)
-    return isAtMax && hasCloud && (hasPendingJobs || usableCount < min) ? [name] : []
+    return now - (unlistedSince.get(key) ?? now) >= stretched(input, REGISTRATION_TIMEOUT_MS)
   })
 }

@@ -29,7 +29,8 @@ export function compareDefinitions(
   first: ClusterDefinition,
   second: ClusterDefinition,
 ): readonly DefinitionDifference[] {
-  const [before, after] = [settingsBySubject(first), settingsBySubject(second)]
+  const showsOrder = isReordered(first, second)
+  const [before, after] = [settingsBySubject(first, showsOrder), settingsBySubject(second, showsOrder)]
   const addedOrChanged = [...after].flatMap(([subject, settings]): readonly DefinitionDifference[] => {
     const previousSettings = before.get(subject)
     if (previousSettings === undefined) return [{ change: 'added', subject, details: settings.map(formatSetting) }]
@@ -42,12 +43,23 @@ export function compareDefinitions(
   return [...addedOrChanged, ...removed]
 }
 
-function settingsBySubject({ users = [], ...definition }: ClusterDefinition): SettingsBySubject {
+/** Whether the order of the clouds has changed other than by removing some, or by appending new ones. */
+function isReordered(first: ClusterDefinition, second: ClusterDefinition): boolean {
+  const [before, after] = [enabledCloudsOf(first), enabledCloudsOf(second)]
+  return before.filter((name) => after.includes(name)).some((name, index) => after[index] !== name)
+}
+
+function enabledCloudsOf({ clouds }: Pick<ClusterDefinition, 'clouds'>): readonly string[] {
+  return clouds.filter(({ max }) => max !== 0).map(({ name }) => name)
+}
+
+function settingsBySubject({ users = [], ...definition }: ClusterDefinition, showsOrder: boolean): SettingsBySubject {
+  const order = showsOrder ? [{ label: 'Order of clouds', value: enabledCloudsOf(definition).join(', ') }] : []
   return new Map([
     ...definition.services.map((service) => [`service ${service.name}`, formatServiceSettings(service)] as const),
     ...definition.clouds.map((cloud) => [`cloud ${cloud.name}`, formatCloudSettings(cloud)] as const),
     ...users.map((user) => [`user ${user.name}`, formatUserSettings(user)] as const),
-    ['cluster', formatClusterSettings(definition)],
+    ['cluster', [...formatClusterSettings(definition), ...order]],
   ])
 }
 

@@ -19,7 +19,7 @@ export interface ScalableService {
   /** Idle timeout: a worker without jobs is removed after this long. */
   readonly idleMs: number
   /**
-   * If true, price takes priority over weight, and workers migrate out of clouds that are much more expensive than
+   * If true, price takes priority over the order of the clouds, and workers migrate out of clouds that are much more expensive than
    * another.
    */
   readonly movesForPrice?: boolean

@@ -1,6 +1,7 @@
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, LeavingClouds } from '@muster/protocol/wire/clusters/deployments.ts'
+import { orderClouds } from '../definition/cloud-order.ts'
 import { findQueueService } from '../definition/scalable-services.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type CountOverride, isCloudEnabled } from '../planning/machine-targets.ts'
@@ -90,9 +91,9 @@ export function planManualMove(cluster: MovingCluster, { from, to }: MoveWorkers
   const { clouds, services } = definition
   requireValidSource(clouds, from, to)
   const otherClouds = clouds.filter((cloud) => isCloudEnabled(cloud) && cloud.name !== from)
-  const [highestWeightCloud] = otherClouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
+  const [nextCloud] = orderClouds(otherClouds).flat()
   const isSourceRemoved = pinnedServices(cluster, from).length === 0
-  const target = to ?? (isSourceRemoved ? undefined : highestWeightCloud && referenceOf(highestWeightCloud))
+  const target = to ?? (isSourceRemoved ? undefined : nextCloud && referenceOf(nextCloud))
   if (otherClouds.length === 0 && target === undefined) throw noRemainingCloudError(from)
   const remainingClouds = clouds
     .filter((cloud) => isCloudEnabled(cloud) && (cloud.name !== from || !isSourceRemoved))

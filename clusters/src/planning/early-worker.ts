@@ -1,8 +1,10 @@
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { CatalogFlavor } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { cloudsBefore } from '../definition/cloud-order.ts'
 import { byCost, findQueueService, scalableServices } from '../definition/scalable-services.ts'
 import { isStateful } from '../definition/stateful.ts'
+import { isCloudEnabled } from './machine-targets.ts'
 import { sumOf } from './spread-machines.ts'
 
 /** The one worker that boots beside the head, so that the first job does not wait for a second boot. */
@@ -45,9 +47,9 @@ export function chooseEarlyWorker(
     ({ gpus, max }) => gpus === undefined && max > 0,
   )
   const isExtra = !machines.some(({ service, count }) => count > 0 && workers.some(({ name }) => name === service))
-  const belongsElsewhere = clouds.some(
-    ({ name, weight = 1, min = 0 }) => name !== cloud.name && (min > 0 || (cloud.weight === 0 && weight > 0)),
-  )
+  const belongsElsewhere =
+    cloudsBefore(clouds.filter(isCloudEnabled), cloud.name).length > 0 ||
+    clouds.some(({ name, min = 0 }) => name !== cloud.name && min > 0)
   if (isExtra && (belongsElsewhere || sumOf(here) >= (cloud.max ?? Number.POSITIVE_INFINITY))) return undefined
   const candidates = workers.flatMap((worker) => {
     const { flavor, count } = here.find(({ service }) => service === worker.name) ?? {}

@@ -8,6 +8,7 @@ import type {
 } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, DrainedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { budgetMismatch } from '../costs/budget.ts'
+import { cloudsBefore } from '../definition/cloud-order.ts'
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
 import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
@@ -126,7 +127,7 @@ interface ServiceAllocations {
 
 /**
  * Plans a deployment in three steps: keeps the running machines, places the fixed services, then places the workers.
- * Fixed services come before workers because workers are useless without them. A singleton goes to the highest-weight
+ * Fixed services come before workers because workers are useless without them. A singleton goes to the first
  * cloud that has capacity.
  *
  * @param catalogs - keyed by cloud name
@@ -211,6 +212,10 @@ export function planDeployment(
     const hasShortfall = sumOf(allocations) < target.total
     const isAutoscaledService = isAutoscaled && target.kind === 'scalable'
     const spec = services.find(({ name }) => name === target.service)
+    const possibleClouds = clouds.filter(
+      (cloud) =>
+        isCloudEnabled(cloud) && allocations.some((one) => one.cloud === cloud.name && one.flavor !== undefined),
+    )
     return allocations.map(
       ({
         matchingCount: _matchingCount,
@@ -223,7 +228,9 @@ export function planDeployment(
         const isFull = allocation.flavor !== undefined && !hasQuotaFor(allocation)
         const isDeferred = isAutoscaledService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
         const isOverflow = target.kind === 'per-cloud' && overflowClouds.includes(allocation.cloud)
-        const noMachinesReason = isOverflow ? OVERFLOW_REASON : isDeferred ? deferralReason(spec) : undefined
+        const usualReason =
+          formatOrder(spec, allocation.cloud, possibleClouds) ?? (isDeferred ? deferralReason(spec) : undefined)
+        const noMachinesReason = isOverflow ? OVERFLOW_REASON : usualReason
         const spot = plannedSpot(spec?.spot, allocation.count, catalogs.get(allocation.cloud))
         return {
           ...allocation,
@@ -301,6 +308,21 @@ const OVERFLOW_REASON = 'starts when the other clouds run out of capacity'
 
 function deferralReason(service: ClusterService | undefined): string {
   return service?.vacuum === true ? 'scales up while machines find work' : 'scales up when jobs are pending'
+}
+
+/** Says when a cloud gets workers. Undefined if no other cloud comes before it. @param clouds - those that can run them */
+function formatOrder(
+  service: ClusterService | undefined,
+  cloud: string,
+  clouds: readonly ClusterCloud[],
+): string | undefined {
+  const before = cloudsBefore(clouds, cloud, service)
+  if (before.length === 0) return undefined
+  const { min = 0 } = clouds.find(({ name }) => name === cloud) ?? {}
+  // Without a queue, no agent knows the state of another cloud.
+  const state = service?.vacuum === true ? 'at "max"' : 'full'
+  const condition = `only when ${before.join(' and ')} ${before.length === 1 ? 'is' : 'are'} ${state}`
+  return min > 0 ? `beyond its "min", ${condition}` : condition
 }
 
 /** Removes a per-cloud service's machines from overflow clouds, which start out closed. */

@@ -22,7 +22,7 @@ const DEFINITION: ClusterDefinition = {
     },
     { name: 'small', kind: 'scalable', max: 50, moveForPrice: true, flavor: { cpus: 4, memoryMiB: 8000 } },
   ],
-  clouds: [{ name: 'a', weight: 100 }, { name: 'b' }, { name: 'c', weight: 0 }],
+  clouds: [{ name: 'a' }, { name: 'b' }, { name: 'c' }],
 }
 
 interface Scene {

@@ -17,7 +17,10 @@ const DEFINITION: ClusterDefinition = {
     { name: 'small', kind: 'scalable', max: 20, slotsPerVm: 2, idleSeconds: 60 },
     { name: 'large', kind: 'scalable', max: 5, slotsPerVm: 16 },
   ],
-  clouds: [{ name: 'a', weight: 3 }, { name: 'b' }],
+  clouds: [
+    { name: 'a', weight: 3 },
+    { name: 'b', weight: 1 },
+  ],
 }
 const START = 1_000_000
 

@@ -19,6 +19,8 @@ export const CLOSED: CloudPhase = { state: 'closed', since: 0, failures: 0, why:
 export interface CloudScene extends Omit<ClusterCloud, 'name'> {
   readonly response?: Partial<ScaleResponse>
   readonly workers?: Partial<ScaleState>
+  /** Slots in use on each of its workers. @default as in the `Situation` */
+  readonly usedSlots?: number
 }
 
 interface Situation {
@@ -54,7 +56,10 @@ export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation:
     },
   ]
   const all = Object.entries(scene)
-  const definition = { services, clouds: all.map(([name, { response, workers, ...cloud }]) => ({ name, ...cloud })) }
+  const definition = {
+    services,
+    clouds: all.map(([name, { response, workers, usedSlots, ...cloud }]) => ({ name, ...cloud })),
+  }
   const workers = all.flatMap(([cloud, one]) =>
     Array.from(
       { length: one.workers?.live ?? 0 },
@@ -63,7 +68,7 @@ export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation:
         cloud,
         slot,
         slots: 1,
-        usedSlots,
+        usedSlots: one.usedSlots ?? usedSlots,
         lastRunAt: situation.runs?.map((ms) => START + ms)[slot],
       }),
     ),

@@ -7,11 +7,14 @@ const decide = (scene: Parameters<typeof decideIn>[0], jobs = 1, usedSlots = 0) 
 
 test('all machines of a job are launched in one cloud, unless it may span clouds', () => {
   expect(decide({ a: {}, b: {} }).counts).toEqual({ a: 4, b: 0 })
-  expect(decideIn({ a: {}, b: {} }, { jobs: 1, job: { machines: 4 } }).counts).toEqual({ a: 2, b: 2 })
+  expect(decideIn({ a: { max: 2 }, b: {} }, { jobs: 1, job: { machines: 4 } }).counts).toEqual({ a: 2, b: 2 })
 })
 
-test('the cloud whose machines are starting or idle gets the rest', () => {
-  expect(decide({ a: {}, b: { workers: { live: 1, provisioning: 2 } } }).counts).toEqual({ a: 0, b: 4 })
+test('a later cloud gets a job only if it has all its machines already, or shares the workers by weight', () => {
+  const workers = { live: 1, provisioning: 2 }
+  expect(decide({ a: {}, b: { workers } }).counts).toEqual({ a: 4, b: 3 })
+  expect(decide({ a: {}, b: { workers: { live: 1, provisioning: 3 } } }, 2).counts).toEqual({ a: 4, b: 4 })
+  expect(decide({ a: { weight: 1 }, b: { weight: 1, workers } }).counts).toEqual({ a: 0, b: 4 })
 })
 
 test('a cloud that is too small or too busy is passed over', () => {

@@ -17,11 +17,12 @@ import {
 const START = 10_000_000
 const MINUTE = 60_000
 const CLOSED: CloudPhase = { state: 'closed', since: 0, failures: 0, why: '' }
+const WORKER = { name: 'worker', min: 0, max: 100, slots: 1, idleMs: MINUTE }
 const FIVE: readonly Shortage[] = [{ service: 'worker', count: 5, isUrgent: false }]
 
 function cloud(name: string, here: Partial<ServiceInCloud> = {}, rest: Partial<CloudView> = {}): CloudView {
   const services = new Map([['worker', { ...NO_MACHINES, ...here }]])
-  return { name, isReady: true, weight: 1, quota: 100, services, ...rest }
+  return { name, isReady: true, quota: 100, services, ...rest }
 }
 
 function overflow(phase: Partial<CloudPhase> = {}, rest: Partial<OverflowCloud> = {}): Partial<CloudView> {
@@ -42,7 +43,7 @@ beforeEach(() => {
 /** Runs one decision at the given minute. */
 function step(minutes: number, clouds: readonly CloudView[], view: Partial<PhaseInput> = {}) {
   const now = START + minutes * MINUTE
-  const decision = decidePhases({ now, clouds, shortages: [], growing: new Set(), ...view }, state)
+  const decision = decidePhases({ now, clouds, services: [WORKER], shortages: [], growing: new Set(), ...view }, state)
   state = decision.state
   return Object.fromEntries(Array.from(decision.phases, ([name, phase]) => [name, phase]))
 }
@@ -82,7 +83,7 @@ test('a brief gap does not reset a shortage, because launches that a full cloud 
   expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
 })
 
-test('clouds open one at a time, by lowest price and then highest weight, skipping those that cannot help', () => {
+test('clouds open one at a time, in the order of the definition, skipping those that cannot help', () => {
   const first = (...clouds: readonly CloudView[]) => {
     state = INITIAL_PHASE_STATE
     const all = [cloud('cern', {}, { quota: 0 }), ...clouds]
@@ -91,8 +92,8 @@ test('clouds open one at a time, by lowest price and then highest weight, skippi
     const phases = step(0, all, { shortages: FIVE })
     return Object.keys(phases).filter((name) => phases[name]?.state === 'opening')
   }
-  expect(first(cloud('dear', { price: 2 }, overflow()), cloud('cheap', { price: 1 }, overflow()))).toEqual(['cheap'])
-  expect(first(cloud('a', {}, overflow()), cloud('b', {}, { ...overflow(), weight: 3 }))).toEqual(['b'])
+  expect(first(cloud('dear', { price: 2 }, overflow()), cloud('cheap', { price: 1 }, overflow()))).toEqual(['dear'])
+  expect(first(cloud('a', {}, { isReady: false, isStarting: true }), cloud('b', {}, overflow()))).toEqual([])
   expect(first(cloud('a', { refusal: 'quota' }, overflow()), cloud('b', {}, { ...overflow(), quota: 1 }))).toEqual([])
   const opening = overflow({ state: 'opening', since: START - MINUTE })
   expect(first(cloud('a', {}, opening), cloud('b', {}, overflow()))).toEqual(['a'])

@@ -17,7 +17,7 @@ const WORKER = { name: 'worker', min: 0, max: 100, slots: 4, idleMs: 300_000 }
 function cloud(name: string, here: Partial<ServiceInCloud> = {}, rest: Partial<CloudView> = {}): CloudView {
   const { live = 0, provisioning = 0, drained = 0 } = here
   const services = new Map([['worker', { ...NO_MACHINES, allowed: live + provisioning + drained, ...here }]])
-  return { name, isReady: true, weight: 1, quota: 1000, services, ...rest }
+  return { name, isReady: true, quota: 1000, services, ...rest }
 }
 
 function view(queue: Partial<QueueView>, clouds: readonly CloudView[], service = WORKER): ScalingView {
@@ -39,14 +39,17 @@ describe('scale-up', () => {
     expect(ordersOf(view({ waiting: 30, free: 5 }, [cloud('cern', { live: 3, provisioning: 7 })]))).toEqual([])
   })
 
-  test('reuses draining machines first, starting with the cheapest', () => {
+  test('reuses draining machines first, starting with the first cloud', () => {
     const clouds = [cloud('dear', { draining: 3, price: 2 }), cloud('cheap', { draining: 1, price: 1 })]
-    expect(ordersOf(view({ waiting: 10 }, clouds))).toEqual(['1 cheap', '2 dear'])
+    expect(ordersOf(view({ waiting: 10 }, clouds))).toEqual(['3 dear'])
   })
 
   test('is spread by weight, and spills over when a cloud has no capacity', () => {
     const waiting = { waiting: 40 }
-    expect(ordersOf(view(waiting, [cloud('a', {}, { weight: 4 }), cloud('b')]))).toEqual(['8 a', '2 b'])
+    expect(ordersOf(view(waiting, [cloud('a', {}, { weight: 4 }), cloud('b', {}, { weight: 1 })]))).toEqual([
+      '8 a',
+      '2 b',
+    ])
     expect(ordersOf(view(waiting, [cloud('a', {}, { quota: 3 }), cloud('b', {}, { weight: 0 })]))).toEqual([
       '3 a',
       '7 b',

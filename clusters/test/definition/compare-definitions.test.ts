@@ -102,3 +102,12 @@ test('detects a change to any key of a service or cloud', () => {
     expect(compareDefinitions(first ?? cluster, second ?? cluster), key).toHaveLength(1)
   }
 })
+
+test('a new order of the clouds is a change, but appending or removing one leaves the order alone', () => {
+  const on = (...names: readonly string[]) => ({ services: [], clouds: names.map((name) => ({ name })) })
+  const detailsOf = (...names: readonly string[]) =>
+    compareDefinitions(on('site', 'aws'), on(...names)).find(({ subject }) => subject === 'cluster')?.details
+  expect(detailsOf('aws', 'site')).toEqual(['Order of clouds: site, aws → aws, site'])
+  expect(detailsOf('new', 'site', 'aws')).toEqual(['Order of clouds: site, aws → new, site, aws'])
+  expect([detailsOf('site', 'aws', 'new'), detailsOf('aws')]).toEqual([undefined, undefined])
+})

@@ -28,7 +28,7 @@ test('similar names that never clash are accepted', () => {
 test("a singleton's machines are never spread, because two clouds would both have slot 0", () => {
   const allocations = ['a', 'b'].map((cloud) => ({ cloud, count: 0 }))
   const target = { service: 'db', kind: 'singleton', total: 3, maxIn: () => 3 } as const
-  spreadMachines(target, allocations, [], ({ count }) => count < 2)
+  spreadMachines(target, allocations, [{ name: 'a' }, { name: 'b' }], ({ count }) => count < 2)
   expect(allocations.map(({ count }) => count)).toEqual([2, 0])
 })
 

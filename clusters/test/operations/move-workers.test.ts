@@ -9,7 +9,7 @@ const DEFINITION: ClusterDefinition = {
     { name: 'head', kind: 'singleton' },
     { name: 'worker', kind: 'scalable' },
   ],
-  clouds: [{ name: 'cern', weight: 3 }, { name: 'torino' }, { name: 'shared', cloud: 'bob/big', weight: 2 }],
+  clouds: [{ name: 'cern' }, { name: 'torino' }, { name: 'shared', cloud: 'bob/big' }],
 }
 const machines = (service: string, cloud: string, count: number): DeployedMachines => {
   return { service, cloud, count, flavor: 'f', image: 'i' }
@@ -30,14 +30,14 @@ test('a cloud without a singleton is removed entirely', () => {
   })
 })
 
-test("the head stays, and its cloud's workers move to the cloud with the highest weight", () => {
+test("the head stays, and its cloud's workers move to the next cloud", () => {
   const cluster = { definition: DEFINITION, machines: [HEAD, ...WORKERS] }
   expect(pinnedServices(cluster, 'cern')).toEqual(['head'])
   expect(planManualMove(cluster, { from: 'cern', to: undefined })).toEqual({
     on: ['cern', 'torino', 'bob/big'],
     counts: [
       { service: 'worker', cloud: 'cern', count: 0 },
-      { service: 'worker', cloud: 'shared', count: 3 },
+      { service: 'worker', cloud: 'torino', count: 4 },
     ],
   })
 })

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { chooseFlavorAndImage } from '../../src/planning/choose-flavor-and-image.ts'
 import { formatSpot } from '../../src/planning/format-catalog.ts'
-import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
+import { type CatalogResult, type PlannedMachines, planDeployment } from '../../src/planning/plan-deployment.ts'
 
 const flavor = (name: string, cpus: number, memoryMiB: number, amount?: number): CatalogFlavor => ({
   id: name,
@@ -59,10 +59,10 @@ describe('a deployment plan', () => {
       { name: 'head', kind: 'singleton', flavor: { cpus: 2 } },
       worker({ min: 4 }),
     ],
-    clouds: [{ name: 'one', weight: 3 }, { name: 'two' }, { name: 'three' }],
+    clouds: [{ name: 'one' }, { name: 'two' }, { name: 'three' }],
   }
 
-  test('spreads workers by weight and quota, puts the head in the highest-weight cloud, and reports unreachable clouds', () => {
+  test('fills the clouds in order, puts the head in the first, and reports unreachable clouds', () => {
     const catalogs = new Map<string, CatalogResult>([
       ['one', { catalog: CATALOG }],
       ['two', { catalog: { ...CATALOG, quota: { instances: 2 } } }],
@@ -115,7 +115,7 @@ describe('a deployment plan', () => {
   test('shows the number and price of spot workers, and which clouds have no spot machines', () => {
     const spotPrice = { amount: 0.004, currency: 'EUR' }
     const catalog = { ...CATALOG, hasSpot: true, flavors: [{ ...flavor('small', 1, 1024, 0.01), spotPrice }] }
-    const clouds = [{ name: 'one' }, { name: 'two' }]
+    const clouds = ['one', 'two'].map((name) => ({ name, weight: 1 }))
     const services = [worker({ min: 6, spot: { share: 0.8 } })]
     const catalogs = new Map<string, CatalogResult>([
       ['one', { catalog }],
@@ -127,6 +127,44 @@ describe('a deployment plan', () => {
       'this cloud has no spot machines: all are on-demand',
     ])
     expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(2 * 0.004 + 4 * 0.01) }])
+  })
+
+  test('uses the clouds as they are listed, says so, and scales down the last one first', () => {
+    const clouds = [{ name: 'site', max: 3 }, { name: 'aws' }]
+    const catalogs = new Map(clouds.map(({ name }) => [name, { catalog: CATALOG }]))
+    const services = [{ name: 'head', kind: 'singleton' } as const, worker({ min: 0 })]
+    const scale = (count: number, before: readonly PlannedMachines[] = []) => {
+      const machines = before.map((one) => ({ ...one, flavor: one.flavor?.id ?? '', image: one.image?.id ?? '' }))
+      const running = {
+        definition: { services, clouds },
+        machines: machines.map(({ service, cloud, count, flavor, image }) => ({
+          service,
+          cloud,
+          count,
+          flavor,
+          image,
+        })),
+      }
+      return planDeployment({ services, clouds }, catalogs, { running, counts: [{ service: 'worker', count }] })
+        .machines
+    }
+    const countsOf = (machines: readonly PlannedMachines[]) => machines.map(({ count }) => count)
+    expect(countsOf(scale(2))).toEqual([1, 0, 2, 0])
+    expect(scale(2).at(-1)?.reason).toBe('only when site is full')
+    expect(countsOf(scale(4, scale(2)))).toEqual([1, 0, 2, 2])
+    expect(countsOf(scale(2, scale(4)))).toEqual([1, 0, 2, 0])
+  })
+
+  test('puts the head in the first cloud, whatever the weights', () => {
+    const clouds = [
+      { name: 'one', weight: 1 },
+      { name: 'two', weight: 3 },
+    ]
+    const catalogs = new Map(clouds.map(({ name }) => [name, { catalog: CATALOG }]))
+    const services = [{ name: 'head', kind: 'singleton' } as const, worker({ min: 4 })]
+    expect(planDeployment({ services, clouds }, catalogs).machines).toMatchObject(
+      [1, 0, 1, 3].map((count) => ({ count, reason: undefined })),
+    )
   })
 
   test('never exceeds the quota', () => {
@@ -158,7 +196,7 @@ test("a cluster with a queue starts in its head's cloud, and other clouds' servi
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
     worker({ dependsOn: ['proxy'] }),
   ]
-  const clouds = [{ name: 'one' }, { name: 'two', weight: 3 }]
+  const clouds = [{ name: 'two' }, { name: 'one' }]
   const full = { catalog: { ...CATALOG, quota: { instances: 1 } } }
   const plan = (one: CatalogResult, two: CatalogResult) => {
     const catalogs = new Map([
@@ -166,8 +204,8 @@ test("a cluster with a queue starts in its head's cloud, and other clouds' servi
       ['two', two],
     ])
     const { machines, missing, quotas } = planDeployment({ services: [...services], clouds }, catalogs)
-    const proxies = machines.filter(({ service }) => service === 'proxy')
-    return { proxies: proxies.map(({ count }) => count), why: proxies[0]?.reason, missing, quotas }
+    const proxies = machines.filter(({ service }) => service === 'proxy').toReversed()
+    return { proxies: proxies.map(({ count }) => count), why: proxies[0]?.reason, missing, quotas: quotas.toReversed() }
   }
   expect(plan({ catalog: CATALOG }, { catalog: CATALOG })).toEqual({
     proxies: [0, 2],

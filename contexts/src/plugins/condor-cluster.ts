@@ -43,6 +43,8 @@ MAX_RUNNING_SCHEDULER_JOBS_PER_OWNER = 20
 # Such jobs would run on the head, and HTCondor has no limit on them for each user.
 START_LOCAL_UNIVERSE = False
 `
+/** The attribute of a slot for `MachineSetup.cloudsBefore`. */
+const CLOUDS_BEFORE = 'MusterCloudsBefore'
 const PREPARE_SCRIPT = '/etc/condor/muster-prepare.sh'
 const DROP_IN = '/etc/systemd/system/condor.service.d/muster.conf'
 const DROP_IN_TEXT = `[Unit]
@@ -78,12 +80,22 @@ export function clusterLines(role: Role, cluster: MachineSetup | undefined): rea
     '# A new head has the same address, and learns of a worker only from its next update.',
     'UPDATE_INTERVAL = 30',
   ]
+  const head = [
+    '# Jobs prefer the workers in earlier clouds, so that those in later ones become idle.',
+    `NEGOTIATOR_PRE_JOB_RANK = $(NEGOTIATOR_PRE_JOB_RANK) - 100000000 * (My.${CLOUDS_BEFORE} ?: 0)`,
+  ]
   const hasUsers = cluster.users !== undefined
   // The account of a slot could not use anybody's home.
   return [
     ...(hasUsers && cluster.home !== undefined ? home : []),
-    ...(role === 'worker' ? [...(hasUsers ? users : []), ...worker] : []),
+    ...(role === 'worker' ? [...(hasUsers ? users : []), ...worker] : head),
   ]
+}
+
+/** The settings for the position of a worker's cloud. A change must not restart HTCondor, which would end its jobs. */
+export function cloudOrderLines(cluster: MachineSetup | undefined): readonly string[] {
+  if (cluster?.cloudsBefore === undefined) return []
+  return [`${CLOUDS_BEFORE} = ${cluster.cloudsBefore}`, `STARTD_ATTRS = $(STARTD_ATTRS) ${CLOUDS_BEFORE}`]
 }
 
 /** Plans HTCondor's service so that it starts only once its address, its spool and the home are there, also after a reboot. */

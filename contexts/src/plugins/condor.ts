@@ -13,6 +13,7 @@ import {
   CONDOR_CONFIG,
   CONDOR_PORT,
   type CondorMachine,
+  cloudOrderLines,
   clusterLines,
   planCondorService,
   spoolOf,
@@ -297,7 +298,7 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
     { kind: 'file', path: PASSWORD_FILE, content: password, mode: 0o600, owner: {}, origin: ORIGIN },
     ...(settings.role === 'worker' ? [slotAccounts(slotCount(settings, facts))] : []),
     configFile(CONDOR_CONFIG, condorConfig(settings, facts)),
-    configFile(HEAD_CONFIG, `CONDOR_HOST = ${head}\n`),
+    configFile(HEAD_CONFIG, [`CONDOR_HOST = ${head}`, ...cloudOrderLines(facts.cluster), ''].join('\n')),
     ...planPorts(facts.cluster, ORIGIN, { port: CONDOR_PORT }),
     ...planCondorService(
       {
@@ -415,6 +416,6 @@ function workerLines(given: readonly Setting[], slots: number): readonly string[
     '# Make experiment software available to jobs in containers, if it is installed.',
     'SINGULARITY_BIND_EXPR = "/cvmfs"',
     ...attributes.map(({ name, value }) => `${name} = ${JSON.stringify(value)}`),
-    `STARTD_ATTRS = ${attributes.map(({ name }) => name).join(', ')}`,
+    `STARTD_ATTRS = $(STARTD_ATTRS) ${attributes.map(({ name }) => name).join(', ')}`,
   ]
 }

@@ -36,7 +36,7 @@ describe('condor', () => {
       DAEMON_LIST: 'MASTER, STARTD',
       Cloud: '"cern"',
       Note: '"a \\"b\\""',
-      STARTD_ATTRS: 'DedicatedScheduler, Cloud, Note',
+      STARTD_ATTRS: '$(STARTD_ATTRS) DedicatedScheduler, Cloud, Note',
     })
   })
 

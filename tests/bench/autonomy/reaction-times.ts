@@ -19,7 +19,7 @@ metadata: { name: open }
 services:
   - { name: head, type: fixed, demand: ${demand} }
   - { name: worker, type: scalable, max: 100, slotsPerVm: 1 }
-clouds: [{ agent: north }, { agent: south }]
+clouds: [{ agent: north, weight: 1 }, { agent: south, weight: 1 }]
 `
 
 /** The first cloud has no capacity for a worker, and the second must start its squid first. */
@@ -30,7 +30,7 @@ services:
   - { name: squid, type: fixed, placement: perCloud }
   - { name: head, type: fixed, dependsOn: [squid], demand: ${demand} }
   - { name: worker, type: scalable, max: 2, slotsPerVm: 1, dependsOn: [head, squid] }
-clouds: [{ agent: north, weight: 2, max: 2 }, { agent: south }]
+clouds: [{ agent: north, weight: 2, max: 2 }, { agent: south, weight: 1 }]
 `
 
 /** Measures the reaction times of real heads and agents with their default timers. */

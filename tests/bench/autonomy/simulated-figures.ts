@@ -43,7 +43,10 @@ const withOverflowCloud = (max: number): ClusterDefinition => ({
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
     { name: 'worker', kind: 'scalable', max, slotsPerVm: 1 },
   ],
-  clouds: [{ name: 'north', weight: 2 }, { name: 'south' }],
+  clouds: [
+    { name: 'north', weight: 2 },
+    { name: 'south', weight: 1 },
+  ],
 })
 const JOBS = 20
 /** Boot times that end at each step between two decisions. */

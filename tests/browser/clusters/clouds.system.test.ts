@@ -39,7 +39,7 @@ metadata: { name: batch }
 services:
   - { name: head, type: fixed, demand: { source: slurm } }
   - { name: worker, type: scalable, max: 3, dependsOn: [head] }
-clouds: [{ agent: north, weight: 2 }, { agent: south }]
+clouds: [{ agent: north, weight: 2 }, { agent: south, weight: 1 }]
 `
 
 /** Returns the final height of each chart line: 0 at the lowest grid line, 1 at the highest. */

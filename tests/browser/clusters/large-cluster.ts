@@ -16,7 +16,7 @@ budget: { amount: 100, currency: EUR, per: month }
 services:
   - { name: head, type: fixed, access: public, demand: { source: command, command: [/bin/true] } }
   - { name: worker, type: scalable, min: 499, max: 799 }
-clouds: [{ agent: north }, { agent: south }]
+clouds: [{ agent: north, weight: 1 }, { agent: south, weight: 1 }]
 `
 
 const DETAILS = {

@@ -36,7 +36,10 @@ export async function deployBatch({ world, bed, key }: TeamRig, campaign: string
   file.set('home', { mounted: true })
   file.set('users', [{ name: 'alice', admin: true, keys: [key] }])
   file.set('budget', { amount: 200, currency: 'EUR', per: 'month' })
-  file.set('clouds', [{ agent: 'cloud-a', weight: 3 }, { agent: 'cloud-b' }])
+  file.set('clouds', [
+    { agent: 'cloud-a', weight: 3 },
+    { agent: 'cloud-b', weight: 1 },
+  ])
   await world.muster('up', world.file('batch.yaml', file.toString()), '--yes', '--no-ssh')
 }
 

@@ -77,7 +77,10 @@ const randomChanges = scenario({
     for (let round = 0; round < 8; round += 1) {
       submit(cluster, random.integer(20), 12)
       const max = 1 + random.integer(HIGHEST_MAX)
-      const clouds = [{ name: 'cern' }, { name: 'torino', max: [0, 3, 100][random.integer(3)] ?? 0 }]
+      const clouds = [
+        { name: 'cern', weight: 1 },
+        { name: 'torino', weight: 1, max: [0, 3, 100][random.integer(3)] ?? 0 },
+      ]
       const definition = { ...clusterWith({ max, min: random.integer(2) }), clouds }
       const [flavor, image] = [random.integer(3) === 0 ? 'other' : 'small', `debian-${random.integer(2)}`] as const
       cluster.workerLimit = Math.max(cluster.workerLimit, workerLimit(max))

@@ -15,16 +15,14 @@ import {
   SLOTS,
   scenario,
   submit,
+  TWO_CLOUDS,
 } from './scenario.ts'
 import type { Site } from './site.ts'
 
 /** The other clouds open in this order when the first is full, and close soon after their last worker is gone. */
 const OVERFLOW_CLOUDS: ClusterDefinition = {
   ...CLUSTER_WITH_PROXIES,
-  clouds: [
-    { name: 'cern', weight: 3 },
-    ...['torino', 'zagreb'].map((name, at) => ({ name, weight: 2 - at, closeAfterSeconds: 60 })),
-  ],
+  clouds: [{ name: 'cern' }, ...['torino', 'zagreb'].map((name) => ({ name, closeAfterSeconds: 60 }))],
 }
 
 const SPOT_WORKERS = 20
@@ -91,6 +89,56 @@ const brokenProxy = scenario({
     ]
   },
 })
+
+/** Ways in which a cloud fails. Each returns a function that repairs it. */
+const OUTAGES: readonly ((site: Site) => () => void)[] = [
+  ({ world: { cloud } }) => {
+    cloud.quota = 1
+    return () => Object.assign(cloud, { quota: Infinity })
+  },
+  ({ world: { cloud } }) => {
+    cloud.isImageBroken = true
+    return () => Object.assign(cloud, { isImageBroken: false })
+  },
+  (site) => {
+    site.workerFault = 'reported'
+    return () => Object.assign(site, { workerFault: undefined })
+  },
+]
+
+const outages = OUTAGES.map((fail) =>
+  scenario({
+    name: 'the first cloud fails for a while: jobs overflow meanwhile, and afterward new workers start there again',
+    definition: { ...TWO_CLOUDS, clouds: [{ name: 'cern' }, { name: 'aws' }] },
+    async play(cluster) {
+      const [cern, aws] = [cluster.site('cern'), cluster.site('aws')]
+      /** @returns how many machines the second cloud has launched for some jobs */
+      const runJobs = async () => {
+        const before = machinesOf(aws).length
+        submit(cluster, 4)
+        await runUntil(cluster, 90 * MINUTE, () => cluster.queue.waiting + cluster.queue.running === 0)
+        const isDone = cluster.queue.waiting === 0
+        await runUntil(cluster, 30 * MINUTE, () => [cern, aws].every((site) => workersOf(site).length === 0))
+        return isDone ? machinesOf(aws).length - before : Number.NaN
+      }
+      const before = await runJobs()
+      const repair = fail(cern)
+      const meanwhile = await runJobs()
+      repair()
+      await cluster.run(30 * MINUTE)
+      return [
+        ...atMost(0, before, 'workers in the second cloud before the outage'),
+        ...(meanwhile > 0 ? [] : ['the jobs do not overflow']),
+        ...atMost(0, await runJobs(), 'workers in the second cloud after the outage'),
+      ]
+    },
+  }),
+)
+
+const firstCloudRecovers: Scenario = {
+  name: outages[0]?.name ?? '',
+  run: async (seed, variant) => (await outages[seed % outages.length]?.run(seed, variant)) ?? [],
+}
 
 const lostProxy = scenario({
   name: "a cloud's proxy is lost: it is replaced before any more workers launch, and existing workers stay",
@@ -199,6 +247,7 @@ const evictions: Scenario = {
 export const CLOUD_SCENARIOS = {
   fullCloud,
   brokenProxy,
+  firstCloudRecovers,
   lostProxy,
   lostResponses,
   duplicates,

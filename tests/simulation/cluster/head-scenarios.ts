@@ -228,9 +228,12 @@ const behindNat = scenario({
     await cluster.run(MINUTE)
     const [reason, first] = [torino.whyBlocked(), torino.world.cloud.machines.size]
     await cluster.run(13 * MINUTE)
-    const [early, elsewhere] = [torino.world.cloud.machines.size, cern.world.joinedCount('worker')]
+    const early = torino.world.cloud.machines.size
+    // The broken workers count against "max" for ten minutes, and then their replacements must boot.
+    await cluster.run(5 * MINUTE)
+    const elsewhere = cern.world.joinedCount('worker')
     cluster.agentDeaths = 0.01
-    await cluster.run(100 * MINUTE)
+    await cluster.run(95 * MINUTE)
     cluster.queue.cancel()
     return [
       ...(reason?.includes('cannot reach head:6817') === true ? [] : [`the reason is ${reason}`]),

@@ -14,13 +14,13 @@ export const FAULTY: CloudFaults = {
 }
 const GOOD_WAY: Travel = { lost: 0, repeated: 0, late: 0 }
 
-/** Two clouds that are always open. */
+/** Two clouds that are always open, and share the workers. */
 export const TWO_CLOUDS: ClusterDefinition = {
   services: [
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
     { name: 'worker', kind: 'scalable', max: 100, slotsPerVm: SLOTS },
   ],
-  clouds: [{ name: 'cern' }, { name: 'torino' }],
+  clouds: ['cern', 'torino'].map((name) => ({ name, weight: 1 })),
 }
 
 /** `TWO_CLOUDS` with changes to the worker service. */

@@ -24,7 +24,7 @@ const DEFINITION: ClusterDefinition = {
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' }, dependsOn: ['squid'] },
     { name: 'worker', kind: 'scalable', max: MAX, slotsPerVm: 4, dependsOn: ['squid', 'head'] },
   ],
-  clouds: [{ name: 'cern', weight: 3 }, { name: 'torino', weight: 2 }, { name: 'zagreb' }],
+  clouds: [{ name: 'cern' }, { name: 'torino' }, { name: 'zagreb' }],
 }
 /** `../cluster/cloud-scenarios.ts` tests the same faults with the real agents, for any number of seeds. */
 const SEEDS = Array.from({ length: 5 }, (_, index) => 3101 + index)

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { HOUR, MINUTE, SLOTS } from '../cluster/scenario.ts'
 import { type BusyCluster, STEP_MS, startBusyCluster, WORKERS } from './busy-cluster.ts'
 
-const CLOUDS = [{ name: 'cern' }, { name: 'torino' }]
+const CLOUDS = ['cern', 'torino'].map((name) => ({ name, weight: 1 }))
 const countsOf = (cluster: BusyCluster) => CLOUDS.map(({ name }) => cluster.workersIn(name).length)
 const madeIn = ({ cluster }: BusyCluster, cloud: string) => cluster.site(cloud).world.cloud.machines.size
 
@@ -113,7 +113,10 @@ describe('evicted spot workers', () => {
     [
       'in the same cloud when the other cloud has no capacity',
       {},
-      [{ name: 'cern' }, { name: 'torino', max: 10 }],
+      [
+        { name: 'cern', weight: 1 },
+        { name: 'torino', weight: 1, max: 10 },
+      ],
       undefined,
       'spot in cern',
     ],

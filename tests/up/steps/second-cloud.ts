@@ -67,6 +67,7 @@ export const STEPS: Steps<ClusterRig> = {
       )
       expect(progress).toMatch(/could not download.*Uploading muster-cloud-agent with Node.js/s)
       expect(progress).toContain('opens ports for other clouds')
+      expect(progress).toMatch(/only when\s+cloud-a\s+is\s+full/)
       // ssh, the coordinator, two mesh nodes on the gateway, and the one on the head.
       expect(listOpenPorts(rig)).toHaveLength(5)
       await expect(laptop.run('muster up --no-open-ports --yes')).rejects.toThrow('needs its ports')

@@ -39,8 +39,10 @@ import type { SlurmSettings } from './settings.ts'
 
 /** Fraction of a worker's memory that is available to jobs. The rest is for the system. */
 const MEMORY_FOR_JOBS = 0.9
-/** What a GPU adds to a node's weight. A CPU or 8 GiB of memory add 1, so jobs without GPUs go elsewhere first. */
-const GPU_WEIGHT = 10_000
+/** What each earlier cloud adds to a node's weight, so that its workers get jobs first. A CPU or 8 GiB of memory add 1. */
+const CLOUD_WEIGHT = 2_000
+/** What a GPU adds, so that jobs without GPUs go elsewhere first. */
+const GPU_WEIGHT = 1_000_000
 
 /** Host name under which workers reach the head. */
 const HEAD_NAME = 'slurm-head.muster'
@@ -220,12 +222,13 @@ function workerOptions(
   features: readonly string[],
   more: readonly string[] = [],
 ): string {
+  const surcharge = (cluster?.cloudsBefore ?? 0) * CLOUD_WEIGHT + (cluster?.gpus?.count ?? 0) * GPU_WEIGHT
   const node = [
     `CPUs=${cpus}`,
     `RealMemory=${Math.floor(memoryMiB * MEMORY_FOR_JOBS)}`,
     ...(features.length === 0 ? [] : [`Feature=${features.join(',')}`]),
     // Slurm prefers a low weight, so jobs fill the smallest workers, and the larger ones can become idle.
-    `Weight=${cpus + Math.round(memoryMiB / 8192) + (cluster?.gpus?.count ?? 0) * GPU_WEIGHT}`,
+    `Weight=${cpus + Math.round(memoryMiB / 8192) + surcharge}`,
     ...more,
   ]
   return `-Z --conf '${node.join(' ')}'`

@@ -146,7 +146,8 @@ export const ClusterService = Type.Object({
   /** Scalable services only. */
   spot: Type.Optional(SpotSpec),
   /**
-   * For workers that scale with a queue: price takes priority over weight, and they migrate to a much cheaper cloud.
+   * For workers that scale with a queue: price takes priority over the order of the clouds, and they migrate to a much
+   * cheaper cloud.
    * @default false
    */
   moveForPrice: Type.Optional(Type.Boolean()),
@@ -206,7 +207,7 @@ export const ClusterCloud = Type.Object({
     }),
   ),
   agents: Type.Optional(Type.Array(ClusterAgent, { maxItems: 8 })),
-  /** Relative share of the workers. */
+  /** Clouds that have a weight share the workers in proportion to it, instead of being used one after another. */
   weight: Type.Optional(Type.Integer({ minimum: 0, maximum: 1000 })),
   /** Minimum number of queue workers in this cloud, from the service with the smallest machines. */
   min: Type.Optional(MachineCount),

@@ -44,6 +44,8 @@ export const MachineSetup = Type.Object({
   ),
   /** The number of workers to set limits for. It changes in large steps, and is absent if the defaults are enough. */
   sizedFor: Type.Optional(Type.Integer({ minimum: 128, maximum: 65_536 })),
+  /** The number of clouds that come before this worker's, so that jobs prefer their workers. Absent if there are none. */
+  cloudsBefore: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000 })),
   /** The GPUs that the machine should have. Absent unless its service requests any. */
   gpus: Type.Optional(Gpus),
   volumes: Type.Optional(Type.Array(AttachedVolume, { maxItems: MAX_MACHINE_VOLUMES })),

@@ -183,10 +183,9 @@ function initialClouds(
   })
 }
 
-/** The cloud that hosts the head: the one with the highest weight. */
+/** The cloud that hosts the head: the first. */
 function headCloudOf({ clouds }: ClusterDefinition): string {
-  const [home] = clouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
-  return home?.name ?? ''
+  return clouds[0]?.name ?? ''
 }
 
 /** Time until a fixed service is ready. A machine that never joins is replaced after the boot timeout. */

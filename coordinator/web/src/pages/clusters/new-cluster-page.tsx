@@ -29,7 +29,9 @@ const DEFAULT_TEMPLATE = 'slurm'
 const creatorQuery = queryOptions({
   queryKey: ['cluster-creator'],
   queryFn: async ({ client }): Promise<Creator> => {
-    const [session, clouds] = await Promise.all([client.ensureQueryData(sessionQuery), client.fetchQuery(cloudsQuery)])
+    const [session, listed] = await Promise.all([client.ensureQueryData(sessionQuery), client.fetchQuery(cloudsQuery)])
+    // A cloud that was added later is usually the one for the overflow.
+    const clouds = listed.toSorted((left, right) => Date.parse(left.createdAt) - Date.parse(right.createdAt))
     const cloud = clouds.find((one) => one.owner === undefined && unavailableReason(one) === undefined) ?? clouds[0]
     const { catalog } = (cloud && (await client.fetchQuery(catalogQuery(cloud.id)))) ?? {}
     const hasOnlyProcesses = clouds.length > 0 && clouds.every(({ report }) => report?.driver === 'process')

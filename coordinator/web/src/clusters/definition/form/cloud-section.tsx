@@ -18,7 +18,10 @@ export function CloudSection({ form, clouds }: { readonly form: EditableForm; re
   }
   const remove = (reference: string) => form.edit(removeCloud(form.values, chosen.indexOf(reference)))
   return (
-    <FormSection title="Clouds" lead="Where the machines run. With several clouds, the workers are spread over them.">
+    <FormSection
+      title="Clouds"
+      lead="Where the machines run. Several clouds are used in the order in which you select them."
+    >
       {clouds.length === 0 ? (
         <Text size="sm">
           You have no cloud yet.{' '}
@@ -40,6 +43,7 @@ export function CloudSection({ form, clouds }: { readonly form: EditableForm; re
           ))}
         </Group>
       )}
+      {chosen.length > 1 && <Text size="sm">Order: {chosen.join(', then ')}</Text>}
       {chosen.length === 0 && <Input.Error>Choose at least one cloud.</Input.Error>}
     </FormSection>
   )
