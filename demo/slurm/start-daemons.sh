@@ -43,7 +43,13 @@ else
   fi
   ln -sf "$own/slurmd.pid" slurmd.pid
   # slurmd exits with 0 when the machine's systemctl stops it for a restart, which its jobs survive.
+  mkdir -p root/var/lib/slurm/slurmd
   while :; do
-    daemon slurmd -D -Z -d "$PACKAGES/usr/sbin/slurmstepd" --conf "$WORKER_SIZE Feature=$4"
+    # The agent creates these files; see DRAINING_FILE and LOST_FILE.
+    state=
+    if rm root/var/lib/slurm/slurmd/muster-lost 2>/dev/null || [ -e root/var/lib/muster-draining ]; then
+      state=' State=DRAIN'
+    fi
+    daemon slurmd -D -Z -d "$PACKAGES/usr/sbin/slurmstepd" --conf "$WORKER_SIZE Feature=$4$state"
   done
 fi

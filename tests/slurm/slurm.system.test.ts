@@ -16,6 +16,7 @@ import { createSlurmJobs } from '@muster/vm-agent/batch/slurm/drain.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/batch/slurm/parse-history.ts'
 import { createPlaceholderReconciler } from '@muster/vm-agent/batch/slurm/placeholders.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { createMemoryDrainingFile } from '../../vm-agent/test/batch/draining-file.ts'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { until } from '../until.ts'
 import { type SlurmMachine, type SlurmMachineParts, startSlurmMachine } from './slurm-machine.ts'
@@ -164,6 +165,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     const shared = { clock: systemClock, log: silentLog }
     const jobs = createSlurmJobs({
       ...shared,
+      drainingFile: createMemoryDrainingFile(),
       nodeName: async () => 'near',
       processes: near.processes,
       run: (argv) => near.output(argv),
@@ -216,6 +218,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     const shared = { clock: systemClock, log: silentLog, changed: createNotifier(), isDraining: () => true }
     const jobs = createSlurmJobs({
       ...shared,
+      drainingFile: createMemoryDrainingFile(),
       processes: after.processes,
       nodeName: async () => 'resized',
       run: (argv) => after.output(argv),

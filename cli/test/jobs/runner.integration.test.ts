@@ -139,3 +139,9 @@ print(max(estimate_runners(samples[:end], ${count}) for end in range(1, 12)))`
     expect(JSON.parse(read(plan)).runner_count).toBeGreaterThanOrEqual(15)
   })
 })
+
+test.each([0, 3])('a job that has recorded the exit code %i does not run again', { tags: ['python3'] }, (code) => {
+  const { shell, read } = createRun(`echo -n x >>starts; exit ${code}`)
+  shell(`for _ in 1 2; do ${START.slurm()}; echo -n $? >>~/codes; done`)
+  expect([read('starts'), read('codes')]).toEqual(['x', `${code}${code}`])
+})

@@ -235,15 +235,15 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       const timeoutMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_MEMBER_TIMEOUT_MS : request.waitMs
       recordStatus(cluster, peer, request)
       const deadline = timeoutSignal(clock, timeoutMs, signal)
-      let reportedRecord: InstanceRecord | undefined
-      while (updatesOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {
-        const next = changeNotifier.next(deadline.signal).catch(() => undefined)
-        const drained = drainedRecord(cluster, peer, request)
-        // The machine may be selected for termination long after its poll began.
-        if (drained !== undefined && drained !== reportedRecord) deps.onDrained(drained)
-        reportedRecord = drained
-        await next
+      const drained = drainedRecord(cluster, peer, request)
+      // The machine may be selected for termination long after its poll began. The next poll repeats its checks.
+      const isStale = () => {
+        const { phase, termination } = drainedRecord(cluster, peer, request) ?? {}
+        return phase === 'draining' && !isSameJson(termination, drained?.termination)
       }
+      if (drained !== undefined) deps.onDrained(drained)
+      while (updatesOf(cluster, peer, request) === undefined && !isStale() && !deadline.signal.aborted)
+        await changeNotifier.next(deadline.signal).catch(() => undefined)
       deadline.cancel()
       signal.throwIfAborted()
       if (assignmentOf(cluster, peer) === undefined)

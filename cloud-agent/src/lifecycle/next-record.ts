@@ -413,9 +413,10 @@ function repair(record: InstanceRecord, step: 'reboot' | 'replace', inputs: Reco
 
 function drain(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
   if (!mayTerminate(record, termination)) return stay(record)
-  const isDown = record.stop !== undefined || record.failure !== undefined
-  const hasNoWork = record.maintenance === 'drained' || isDown
-  if (hasNoWork && !isProtectedByUse(record, termination, inputs)) return terminate(record, termination, inputs)
+  // A running machine that was drained for maintenance may have a login by now, so it must confirm that again.
+  const isOff = record.maintenance === 'drained' && record.stoppedSince !== undefined
+  const isDown = isOff || record.stop !== undefined || record.failure !== undefined
+  if (isDown && !isProtectedByUse(record, termination, inputs)) return terminate(record, termination, inputs)
   if (record.phase === 'joined')
     return enter({ ...record, termination, power: undefined }, 'draining', inputs, ['drain'])
   return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, inputs)

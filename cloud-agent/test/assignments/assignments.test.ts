@@ -174,6 +174,18 @@ test('a machine that was drained for maintenance learns its deadline when its de
   expect(drained).toEqual(['worker', 'worker'])
 })
 
+test('a report from before a machine was selected for deletion does not count, and the machine is made to repeat it', async () => {
+  const joined = recordOf('worker', 'peer-2')
+  setRecords({ ...joined, maintenance: 'drained' })
+  const { digest } = await fetchAssignment('peer-2')
+  const waiting = send('peer-2', { received: digest, isDrained: true, waitMs: 50_000 })
+  drained = []
+  setRecords({ ...joined, phase: 'draining', termination: terminationOf('scale-down') })
+  expect([(await waiting).length, drained]).toEqual([0, []])
+  void send('peer-2', { received: digest, isDrained: true, waitMs: 50_000 })
+  expect(drained).toEqual(['worker'])
+})
+
 test('a machine counts as drained only when it confirms the drain assignment, not an older one', async () => {
   const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })

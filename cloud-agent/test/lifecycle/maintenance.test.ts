@@ -30,8 +30,12 @@ describe('a machine drained by its owner', () => {
     expect([stopped(drained), stopped(worker(0))]).toEqual(['joined', 'deleting'])
   })
 
-  test('is deleted immediately on scale-down, because nothing runs on it', () => {
-    expect(after(drained, { type: 'drain', termination: terminationOf('scale-down') }).phase).toBe('deleting')
+  test('must confirm on scale-down that it is still unused, unless it is powered off', () => {
+    const drain = { type: 'drain', termination: terminationOf('scale-down') } as const
+    expect([after(drained, drain).phase, after(drained, seen('stopped'), drain).phase]).toEqual([
+      'draining',
+      'deleting',
+    ])
   })
 
   test('works again when it is resumed', () => {

@@ -21,6 +21,13 @@ export const JOB_KEYS: readonly KeySchema[] = [
   },
 ]
 
+/**
+ * Exists while the VM agent drains this machine, also across reboots. A worker's daemon that starts meanwhile takes no
+ * jobs. It has one line in HTCondor's syntax, which sets `DRAINING_SETTING`.
+ */
+export const DRAINING_FILE = '/var/lib/muster-draining'
+export const DRAINING_SETTING = 'MUSTER_DRAINING'
+
 /** Stops a worker from taking jobs, and signals and requeues those that run there. The VM agent also runs it. */
 export function requeueScriptOf(unit: string): string {
   return `/usr/local/lib/muster-requeue-${unit}`

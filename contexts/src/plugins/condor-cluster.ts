@@ -10,7 +10,7 @@ import {
 } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
-import { afterSetup, planRequeue, type RequeueCommands } from './batch-worker.ts'
+import { afterSetup, DRAINING_FILE, DRAINING_SETTING, planRequeue, type RequeueCommands } from './batch-worker.ts'
 import { planLoginLimits } from './login-limits.ts'
 import { planSelinuxLabel } from './selinux-label.ts'
 import { planBuildTools } from './slurm/build-tools.ts'
@@ -91,6 +91,13 @@ export function clusterLines(role: Role, cluster: MachineSetup | undefined): rea
     ...(role === 'worker' ? [...(hasUsers ? users : []), ...worker] : head),
   ]
 }
+
+/** A worker's last settings, which must come after the owner's. */
+export const DRAINING_LINES = [
+  '# A startd that starts on a draining machine takes no jobs.',
+  `include ifexist : ${DRAINING_FILE}`,
+  `START = ($(START:True)) && !$(${DRAINING_SETTING}:False)`,
+]
 
 /** The settings for the position of a worker's cloud. A change must not restart HTCondor, which would end its jobs. */
 export function cloudOrderLines(cluster: MachineSetup | undefined): readonly string[] {

@@ -15,6 +15,7 @@ import {
   type CondorMachine,
   cloudOrderLines,
   clusterLines,
+  DRAINING_LINES,
   planCondorService,
   spoolOf,
 } from './condor-cluster.ts'
@@ -355,6 +356,7 @@ function condorConfig(given: CondorSettings, facts: InstanceFacts): string {
     ...clusterLines(role, facts.cluster),
     ...(role === 'worker' && facts.cluster?.gpus !== undefined ? GPU_LINES : []),
     ...lines.map(({ name, value }) => `${name} = ${value}`),
+    ...(role === 'worker' && facts.cluster !== undefined ? DRAINING_LINES : []),
   ]
   return `${settings.join('\n')}\n`
 }

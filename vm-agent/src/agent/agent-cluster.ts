@@ -16,6 +16,7 @@ import { readOccupancy } from '../assignment/occupancy.ts'
 import type { PollTimeouts } from '../assignment/poll-assignment.ts'
 import { workOfApplies } from '../assignment/remaining-work.ts'
 import { createDrainRunner } from '../batch/drain-service.ts'
+import { openDrainingFile } from '../batch/draining-file.ts'
 import { createGpuCheck } from '../batch/gpu-check.ts'
 import { BATCH_SYSTEMS, JOB_PROGRAMS } from '../batch/registry.ts'
 import { createRequeueService } from '../batch/requeue-service.ts'
@@ -109,7 +110,12 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   gate.onChange(() => membership.recheck())
   const replanning = createReplanning({ clock, log, gate, applyDeps, onValues: membership.onValues })
   const evictions = openEvictions(deps, membership)
-  const isBrokenWorker = () => assignments.record()?.hasFailed === true && mesh()?.membership()?.role === 'worker'
+  const drainingFile = openDrainingFile(root, log)
+  const isBrokenWorker = () => {
+    const role = mesh()?.membership()?.role
+    // After a restart of this agent, the role is unknown for a while.
+    return assignments.record()?.hasFailed === true && (role === undefined ? drainingFile.wasSet : role === 'worker')
+  }
   const isDraining = () => assignments.view()?.draining !== undefined || isEvicted(evictions) || isBrokenWorker()
   const drainChanged = createNotifier()
   evictions.onChange(drainChanged.notify)
@@ -120,7 +126,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     return root === '/' ? all : findDescendants(all, process.ppid)
   }
   const batchDeps = { clock, log, root, hasBatchSystem, processes, run: createDrainRunner(clock, batchCommands) }
-  const drainDeps = { ...batchDeps, isAssigned, isDraining, changed: drainChanged }
+  const drainDeps = { ...batchDeps, isAssigned, isDraining, drainingFile, changed: drainChanged }
   const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
   const work = [workOfApplies(gate), ...jobs]
   const requeue = createRequeueService({

@@ -33,7 +33,7 @@ import type { HealthService } from './health-service.ts'
 import type { MachineWatch } from './machine-watch.ts'
 import type { AssignmentEvent } from './next-assignment.ts'
 import { agentsFor, createAssignmentPoller, DEFAULT_TIMEOUTS, type PollTimeouts } from './poll-assignment.ts'
-import type { RemainingWork } from './remaining-work.ts'
+import { type RemainingWork, recheckWork } from './remaining-work.ts'
 
 /** Maximum number of problems logged when a context was not fully applied. */
 const MAX_REASONS = 20
@@ -106,6 +106,8 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   let running: TaskGroup | undefined
   let progress: number | undefined
   let publicEndpoint: PublicEndpoint | undefined
+  // The check for logins comes last, because the others can take a while.
+  const work = deps.watch === undefined ? deps.work : [...deps.work, deps.watch]
   const assignment = () => store.state().record?.assignment
 
   async function take(event: AssignmentEvent, tasks: TaskGroup): Promise<void> {
@@ -156,7 +158,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   }
 
   function hasDrained(): boolean {
-    const isBusy = store.state().isApplying || [...deps.work, deps.watch].some((one) => one?.isPending())
+    const isBusy = store.state().isApplying || work.some((one) => one.isPending())
     return assignment()?.isDraining === true && !isBusy
   }
 
@@ -192,6 +194,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     if (session === undefined || agents.length === 0) return notifier.next(signal)
     const isLeaving = assignment()?.isDraining === true || isEvicted(deps.evictions)
     session.node.setState(isLeaving ? 'draining' : 'ready')
+    if (hasDrained()) await recheckWork(work, signal)
     const requested = request()
     const isChanged = () => membership.session() !== session || JSON.stringify(request()) !== JSON.stringify(requested)
     const send = async (combined: AbortSignal) => {
@@ -227,7 +230,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     })
     const stops = [
       stopFollowing,
-      ...[membership, deps.evictions, deps.health, deps.release, deps.watch, ...deps.work].flatMap(
+      ...[membership, deps.evictions, deps.health, deps.release, ...work].flatMap(
         (one) => one?.onChange(notifier.notify) ?? [],
       ),
     ]

@@ -3,6 +3,7 @@ import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { Occupancy } from '@muster/protocol/wire/clusters/repair.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -64,7 +65,11 @@ export function createMachineWatch(deps: MachineWatchDeps): MachineWatch {
     for (const listener of listeners) listener()
   }
 
+  const mutex = createMutex()
+  const recheck = (signal: AbortSignal) => mutex(() => check(signal))
+
   return {
+    recheck,
     report: () => last.report,
     isPending: () => deps.record()?.assignment.isDraining === true && !last.isDraining,
     onChange(listener) {
@@ -75,7 +80,7 @@ export function createMachineWatch(deps: MachineWatchDeps): MachineWatch {
       name: 'machine watch',
       async run({ signal, ready }) {
         ready()
-        await runOnNotify(() => check(signal), { notifier: deps.changed, intervalMs: INTERVAL_MS, clock, signal })
+        await runOnNotify(() => recheck(signal), { notifier: deps.changed, intervalMs: INTERVAL_MS, clock, signal })
       },
     },
   }

@@ -8,6 +8,7 @@ import type { CheckWorker } from '../assignment/worker-check.ts'
 import type { RunningProcess } from '../machine/running-programs.ts'
 import type { ConnectTcp } from '../probes/connect-tcp.ts'
 import type { BatchJobs } from './drain-service.ts'
+import type { DrainingFile } from './draining-file.ts'
 import type { DescribeJobs } from './job-details.ts'
 import type { RunQueueProgram } from './queue-program.ts'
 
@@ -95,6 +96,7 @@ export interface DrainDeps {
   isDraining(): boolean
   /** Notifies when `isDraining` may have changed. */
   readonly changed: Notifier
+  readonly drainingFile: DrainingFile
   /** Lists the machine's processes; none without `hasBatchSystem`. */
   processes(): Promise<readonly RunningProcess[]>
   /** Runs a program. @returns its output; undefined if it failed */

@@ -6,7 +6,7 @@ import type { BatchSystem, DrainDeps } from './batch-system.ts'
 import { type BatchJobs, createBatchJobs } from './drain-service.ts'
 
 /** Dependencies of `createShutdown`. */
-export interface ShutdownDeps extends Omit<DrainDeps, 'isAssigned' | 'isDraining' | 'log'> {
+export interface ShutdownDeps extends Omit<DrainDeps, 'isAssigned' | 'isDraining' | 'drainingFile' | 'log'> {
   readonly systems: readonly Pick<BatchSystem, 'cancelJobs' | 'statefulUnits'>[]
   assignment(): Pick<Assignment, 'requeueAt' | 'ending'> | undefined
   mountPoints(): readonly string[]

@@ -14,6 +14,9 @@ interface Machine {
   /** The output of the query for its own node; undefined if that fails. */
   node: string | undefined
   isInstalled?: boolean
+  /** The output of `squeue`, and the titles of the slurmstepd processes. */
+  jobs?: string
+  steps?: string
 }
 
 function depsOf(machine: Machine, isReportedByHead = true) {
@@ -21,11 +24,13 @@ function depsOf(machine: Machine, isReportedByHead = true) {
   return {
     ...{ clock: createVirtualClock(), log: silentLog, commands, isReportedByHead: () => isReportedByHead },
     settings: async () => ({ name: 'w1', head: '10.0.0.5' }),
+    markLost: async () => void commands.push('mark lost'),
     connect: async () => machine.failure,
     processes: async () => machine.programs.map((name, index) => ({ pid: 10 + index, parent: 1, name })),
     async run(argv: readonly string[]) {
       commands.push(argv.join(' '))
       if (machine.isInstalled === false) return undefined
+      if (argv[0] === 'squeue' || argv[0] === 'cat') return (argv[0] === 'cat' ? machine.steps : machine.jobs) ?? ''
       return argv[0] === 'sinfo' || argv[0] === 'condor_status' ? machine.node : ''
     },
   }
@@ -77,7 +82,7 @@ test.each<[Partial<Machine>, readonly string[]]>([
   const settings = async () => ({ name: 'w1', head: '10.0.0.5', mayBeInherited: true })
   const check = createSlurmCheck({ ...deps, settings })
   await check(signal)
-  expect(deps.commands.splice(0).slice(1)).toEqual(expected)
+  expect(deps.commands.splice(0).filter((command) => /^(rm|systemctl) /.test(command))).toEqual(expected)
   await check(signal)
   expect(deps.commands.join()).not.toContain('restart')
 })
@@ -115,27 +120,72 @@ test('slurmd is restarted if the head has lost its node, but not while it is fir
   expect([await restartsAfter(0), await restartsAfter(15_000), await restartsAfter(3_000)]).toEqual([0, 1, 1])
 })
 
-test('a busy slurmd registers again, once, some time after the head is back', async () => {
-  const machine: Machine = { programs: [...SLURM.programs, 'slurmstepd'], node: 'allocated 2/0/0/2 none' }
+test.each([
+  [false, 1],
+  [true, 0],
+])(
+  'a lost node registers drained, and is resumed after its old jobs are aborted, unless it drains: %s',
+  async (isDraining, count) => {
+    const machine = { ...SLURM, node: '' }
+    const deps = depsOf(machine)
+    const check = createSlurmCheck({ ...deps, settings: async () => ({ name: 'w1', head: '10.0.0.5', isDraining }) })
+    const resumesAfter = async (ms: number) => {
+      await deps.clock.advance(ms)
+      expect((await check(signal))?.state).toBe('pending')
+      return deps.commands.filter((command) => command.endsWith('State=RESUME')).length
+    }
+    await resumesAfter(0)
+    await resumesAfter(15_000)
+    expect(deps.commands.slice(-2)).toEqual(['mark lost', 'systemctl --no-block try-restart slurmd'])
+    machine.node = 'drained 0/0/2/2 none'
+    expect([await resumesAfter(100), await resumesAfter(1000), await resumesAfter(2000)]).toEqual([0, 0, count])
+  },
+)
+
+/** @returns a function that runs checks 20 s apart, and returns the commands that change something */
+function watchJobs(machine: Machine) {
   const deps = depsOf(machine)
   const check = createSlurmCheck(deps)
-  const reloadsIn = async (checks: number) => {
-    deps.commands.length = 0
+  return async (checks: number) => {
     for (let left = checks; left > 0; left -= 1) {
       await check(signal)
       await deps.clock.advance(20_000)
     }
-    return deps.commands.filter((command) => command.endsWith('kill -HUP 10')).length
+    return deps.commands.splice(0).filter((command) => !/^(sinfo|squeue|cat) /.test(command))
   }
-  await reloadsIn(3)
-  expect(await reloadsIn(100)).toBe(0)
+}
+
+const BUSY: Machine = { programs: [...SLURM.programs, 'slurmstepd'], node: 'allocated 2/0/0/2 none' }
+const RELOAD = 'sh -c kill -HUP 10'
+
+test('after a new head, slurmd registers again until a job that has ended is gone, also beside a running one', async () => {
+  const machine: Machine = { ...BUSY, jobs: '7|1|1|N/A|w1|None|', steps: 'slurmstepd: [7.batch]' }
+  const changesIn = watchJobs(machine)
+  expect(await changesIn(20)).toEqual([])
   machine.failure = 'connection refused'
-  await reloadsIn(1)
-  machine.failure = undefined
-  expect([await reloadsIn(1), await reloadsIn(100)]).toEqual([0, 1])
+  await changesIn(1)
+  Object.assign(machine, { failure: undefined, jobs: '6|1|1|N/A|w1|None|\n7|1|1|N/A|w1|None|' })
+  expect([await changesIn(2), await changesIn(4)]).toEqual([[], [RELOAD, RELOAD]])
+  machine.jobs = '7|1|1|N/A|w1|None|'
+  expect(await changesIn(20)).toEqual([])
   // The head was replaced between two checks.
   machine.programs = SLURM.programs
-  expect(await reloadsIn(10)).toBe(1)
+  expect(await changesIn(4)).toEqual([RELOAD])
+})
+
+test.each([
+  ['7|1|1|N/A|w1|None|', '[7.extern]', ['scontrol requeue 7']],
+  ['7|2|0|0|w1|None|', '[7.extern]', ['scancel 7']],
+  ['7|1|1|N/A|w1|None|', '[7.extern] [7.batch]', []],
+  ['7|1|1|N/A|w1|None|', '[7.extern] [7.0]', [RELOAD]],
+  ['7|1|1|N/A|w1|Prolog|', '[7.extern]', []],
+  ['7|1|1|N/A|w2|None|', '[7.extern]', []],
+  ['7|1|1|1|w1|None|', '[7.extern]', []],
+  ['7|0|1|N/A|w1|None|', '[7.extern]', []],
+])('the job %s with the steps %s gets %j, but is never ended within two minutes', async (jobs, steps, expected) => {
+  const changesIn = watchJobs({ ...BUSY, jobs, steps })
+  expect((await changesIn(6)).filter((command) => command !== RELOAD)).toEqual([])
+  expect(await changesIn(2)).toEqual(expected)
 })
 
 test.each([
@@ -150,18 +200,6 @@ test.each([
     await deps.clock.advance(20_000)
   }
   expect(deps.commands.join().match(/(?<=kill -)\w+/g)).toEqual(signals)
-})
-
-test('a slurmd that is a new process after each reload, as on Debian 13, is reloaded only once', async () => {
-  const deps = depsOf({ programs: [...SLURM.programs, 'slurmstepd'], node: 'allocated 2/0/0/2 none' })
-  const countReloads = () => deps.commands.filter((command) => command.includes('kill -HUP')).length
-  const processes = async () => (await deps.processes()).map((one) => ({ ...one, pid: one.pid + countReloads() }))
-  const check = createSlurmCheck({ ...deps, processes })
-  for (let left = 100; left > 0; left -= 1) {
-    await check(signal)
-    await deps.clock.advance(20_000)
-  }
-  expect(countReloads()).toBe(1)
 })
 
 test.each<[Partial<Machine>, string, string?]>([

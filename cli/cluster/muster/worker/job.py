@@ -19,9 +19,9 @@ ATTACH_TIMEOUT_SECONDS = 120
 
 
 def run_job(run: Run) -> int:
-    # The worker was lost after the command had completed.
-    if run.read("exit") == "0":
-        return 0
+    # The worker or the head was lost after the command had ended, so the batch system has started the job again.
+    if run.read("exit").isdigit():
+        return int(run.read("exit"))
     remove(*(run.folder / name for name in ("exit", "usage", "setup-failed")))
     run.write("started", batch_of(run).allocation().node)
     settings = run.settings
@@ -34,9 +34,7 @@ def run_job(run: Run) -> int:
         save_log(run, command.folder, settings.error_file, ["stderr"])
     if not outcome.was_terminated:
         run.write("exit", outcome.code)
-        # A job that has failed may be requeued, so the login node deletes its secrets.
-        if outcome.code == 0:
-            shutil.rmtree(run.secrets, ignore_errors=True)
+        shutil.rmtree(run.secrets, ignore_errors=True)
     return outcome.code
 
 

@@ -8,6 +8,8 @@ export const SPOOL_FOLDER = '/var/lib/slurm/slurmd'
 export const STARTED_FILE = `${SPOOL_FOLDER}/muster-started`
 /** Exists if that deletion has failed, so the worker may have the node of an earlier machine. */
 export const INHERITED_FILE = `${SPOOL_FOLDER}/muster-inherited`
+/** Exists if the head has lost this worker's node. The next start of slurmd removes it, and registers the node drained. */
+export const LOST_FILE = `${SPOOL_FOLDER}/muster-lost`
 /** Slurm's main configuration file. */
 export const SLURM_CONFIG = '/etc/slurm/slurm.conf'
 /** Folder of the scripts that Slurm and its units run, and of the files that these generate. */

@@ -3,7 +3,7 @@ import { afterHome } from '../../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../../resources/facts.ts'
 import type { Resource, ServiceResource } from '../../resources/resource.ts'
 import { shellAssignment } from '../../resources/shell-assignment.ts'
-import { afterSetup, planRequeue, type RequeueCommands } from '../batch-worker.ts'
+import { afterSetup, DRAINING_FILE, planRequeue, type RequeueCommands } from '../batch-worker.ts'
 import { accountingLines } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
 import { planGpus } from './gpus.ts'
@@ -23,6 +23,7 @@ import {
   INHERITED_FILE,
   KEEP_RUNNING,
   MANY_CONNECTIONS,
+  LOST_FILE,
   ORIGIN,
   PREPARE_SCRIPT,
   SCRIPT_FOLDER,
@@ -48,6 +49,8 @@ const GPU_WEIGHT = 1_000_000
 const HEAD_NAME = 'slurm-head.muster'
 /** Holds the private /tmp of each job. */
 const JOB_TMP_FOLDER = '/var/lib/slurm/tmp'
+/** Overrides slurmd's options for one start. systemd reads it again after `ExecStartPre`. */
+const START_OPTIONS = '/run/muster-slurmd.env'
 
 /** Plans slurmd. */
 export function planWorker(
@@ -89,13 +92,16 @@ export function planWorker(
       PREPARE_SCRIPT,
       prepareScript(otherLines),
       REMOVE_PREDECESSOR,
+      START_DRAINED,
       ...(liftsRestriction ? [ALLOW_USER_NAMESPACES] : []),
     ),
     textFile(dropInOf('slurmd'), [
       '[Unit]',
       'StartLimitIntervalSec=0',
       '[Service]',
+      `EnvironmentFile=-${START_OPTIONS}`,
       `ExecStartPre=/bin/sh ${PREPARE_SCRIPT}`,
+      `ExecStopPost=/bin/rm -f ${START_OPTIONS}`,
       ...KEEP_RUNNING,
     ]),
   ]
@@ -201,6 +207,24 @@ if [ ! -e ${STARTED_FILE} ]; then
   mkdir -p ${SPOOL_FOLDER}
   if remove_node "$(uname -n | cut -d. -f1)"; then rm -f ${INHERITED_FILE}; else touch ${INHERITED_FILE}; fi
   touch ${STARTED_FILE}
+fi`
+
+/**
+ * Keeps jobs away from a slurmd that starts on a draining machine. The option has an effect only if it creates the node,
+ * so an existing one is drained first. Without the head, the start fails, and systemd repeats it.
+ */
+const START_DRAINED = `
+if [ -e ${DRAINING_FILE} ]; then
+  node=$(uname -n | cut -d. -f1)
+  state=$(timeout 20 sinfo --noheader --Node --nodes="$node" --format=%T)
+  case $state in
+    '' | drain* | fail*) ;;
+    *) timeout 20 scontrol update "NodeName=$node" State=DRAIN 'Reason=${DRAIN_REASON}' ;;
+  esac
+fi
+if [ -e ${DRAINING_FILE} ] || [ -e ${LOST_FILE} ]; then
+  echo "SLURMD_OPTIONS=\\"\${SLURMD_OPTIONS%\\'} State=DRAIN'\\"" >${START_OPTIONS}
+  rm -f ${LOST_FILE}
 fi`
 
 /**

@@ -3,14 +3,18 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../probes/connect-tcp.ts'
 import type { CheckDeps } from '../batch-system.ts'
+import { createStopwatch } from '../drain-service.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
-import { formatNodeState, readNode, type SlurmNode } from './node.ts'
+import { createGhostJobCheck } from './ghost-jobs.ts'
+import { formatNodeState, isRegisteredDrained, readNode, type SlurmNode } from './node.ts'
 import { isCordoned, parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmCheck`. */
 export interface SlurmCheckDeps extends Omit<CheckDeps, 'root' | 'hasBatchSystem'> {
   /** Returns this worker's node name and its head's address; undefined if the machine is not a Slurm worker. */
   settings(): Promise<WorkerSettings | undefined>
+  /** Creates `LOST_FILE`. */
+  markLost(): Promise<void>
 }
 
 interface WorkerSettings {
@@ -20,17 +24,14 @@ interface WorkerSettings {
   readonly noLimits?: string | undefined
   /** Whether the node may be that of an earlier machine with this name. */
   readonly mayBeInherited?: boolean
+  readonly isDraining?: boolean
 }
 
 const SLURMCTLD_PORT = 6817
 /** Time that the head needs to probe a new node and drain it if it is unreachable. */
 const HEAD_PROBE_MS = 15_000
-/** A restarted head ignores missing jobs for `BatchStartTimeout` plus `MessageTimeout`, 20 seconds by default. */
-const REGISTER_AFTER_MS = 30_000
-/** Minimum interval between registrations because of allocated CPUs without a job process, which can be legitimate. */
-const REGISTER_INTERVAL_MS = 600_000
-/** How long after a reload a new slurmd process is taken for its result. */
-const RELOAD_TIMEOUT_MS = 120_000
+/** How long a node that has registered again stays drained. Slurm revokes a job's credentials in whole seconds. */
+const ABORT_MS = 2_000
 /** How long the head may not know this node before slurmd is restarted. */
 const UNREGISTERED_TIMEOUT_MS = 15_000
 /** Slurm drains a node for this reason when a head that was restored from a backup starts a job there again. */
@@ -44,34 +45,22 @@ const RELOAD_INTERVAL_MS = 120_000
 /** Minimum interval between attempts to replace an earlier machine's node. */
 const REPLACE_INTERVAL_MS = 30_000
 
-/**
- * Checks that Slurm can run a job on this worker.
- *
- * It also repairs the head's record of this worker's jobs. A head that was restored from a backup lists jobs as running
- * that have ended since. Slurm compares a node's jobs only when the node registers, and not right after the head has
- * started, which is when nodes do register. So slurmd is made to register again a little later.
- */
+/** Checks that Slurm can run a job on this worker, and repairs the head's record of the worker and its jobs. */
 export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
   const { clock, log, run, connect } = deps
-  /** The slurmd process that has been in touch with the head without interruption, and since when. */
-  let contact: { readonly pid: number; readonly since: number; registeredAt: number | undefined } | undefined
-  /** When the head began to list jobs here although none had a process. */
-  let emptySince: number | undefined
-
-  /** On Debian 13, a reload replaces the slurmd process. If that counted as a restart, it would be reloaded forever. */
-  const continueContact = (previous: typeof contact, pid: number): NonNullable<typeof contact> => {
-    const now = clock.monotonic()
-    const wasReloaded = now - (previous?.registeredAt ?? Number.NEGATIVE_INFINITY) < stretched(clock, RELOAD_TIMEOUT_MS)
-    if (previous !== undefined && (previous.pid === pid || wasReloaded)) return { ...previous, pid }
-    return { pid, since: now, registeredAt: undefined }
-  }
+  const ghostJobs = createGhostJobCheck(deps)
+  /** Since when slurmd has been in touch with the head without interruption. */
+  let contactSince: number | undefined
 
   /** Since when the head has not known this node, or when slurmd was last restarted because of that. */
   let unknownSince: number | undefined
 
   /**
    * A dynamic node is created only when slurmd starts. A new head has the old one's address, so nothing else tells
-   * slurmd that the head has lost it. Running jobs survive the restart.
+   * slurmd that the head has lost it.
+   *
+   * The head then aborts the jobs that still run here. If it has requeued one, and starts that here in the same second,
+   * slurmd rejects it as revoked, and the job fails for good. So the node registers drained.
    */
   const reconcileRegistration = async (isKnown: boolean, signal: AbortSignal) => {
     const now = clock.monotonic()
@@ -79,6 +68,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     if (now - (unknownSince ?? now) < stretched(clock, UNREGISTERED_TIMEOUT_MS)) return
     unknownSince = now
     log.info({}, 'restarting slurmd, because the head does not know this node')
+    await deps.markLost()
     await run(['systemctl', '--no-block', 'try-restart', 'slurmd'], signal)
   }
 
@@ -100,26 +90,6 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     await run(['rm', '-f', STARTED_FILE], signal)
     await run(['systemctl', 'try-restart', 'slurmd'], signal)
     return true
-  }
-
-  const reconcileJobs = async (
-    known: NonNullable<typeof contact>,
-    node: SlurmNode,
-    hasSteps: boolean,
-    signal: AbortSignal,
-  ) => {
-    const now = clock.monotonic()
-    emptySince = node.isBusy && !hasSteps ? (emptySince ?? now) : undefined
-    const isDue =
-      known.registeredAt === undefined
-        ? now - known.since >= REGISTER_AFTER_MS
-        : now - (emptySince ?? now) >= REGISTER_AFTER_MS && now - known.registeredAt >= REGISTER_INTERVAL_MS
-    if (!isDue) return
-    // An idle node has nothing to compare, and must not delay a later comparison.
-    known.registeredAt = node.isBusy ? now : Number.NEGATIVE_INFINITY
-    if (!node.isBusy) return
-    log.info({}, 'reloading slurmd, so that the head compares its jobs with those that run here')
-    await run(['sh', '-c', `kill -HUP ${known.pid}`], signal)
   }
 
   let reloadedAt = Number.NEGATIVE_INFINITY
@@ -159,6 +129,33 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     return true
   }
 
+  const registeredDrainedMs = createStopwatch(clock)
+
+  /** Resumes a node that has registered drained, once its old jobs are aborted. @returns whether it is such a node */
+  const resumeAfterRegistration = async (name: string, node: SlurmNode, signal: AbortSignal) => {
+    if (registeredDrainedMs(isRegisteredDrained(node)) >= ABORT_MS)
+      await run(['scontrol', 'update', `NodeName=${name}`, 'State=RESUME'], signal)
+    return isRegisteredDrained(node)
+  }
+
+  const checkRegistered = async (
+    settings: WorkerSettings,
+    { node, slurmd, isProbed }: { readonly node: SlurmNode; readonly slurmd: number; readonly isProbed: boolean },
+    signal: AbortSignal,
+  ): Promise<WorkerCheck> => {
+    const { name, isDraining = false } = settings
+    await ghostJobs.reconcile(name, node, signal)
+    // A reload would make the node register, which returns it to service.
+    if (isCordoned(node)) return { state: 'cordoned', message: formatNodeState(node) }
+    await reconcileResponse(slurmd, node, signal)
+    const isResuming =
+      !isDraining &&
+      ((await resumeAfterRegistration(name, node, signal)) || (await resumeAfterLaunch(name, node, signal)))
+    return isResuming
+      ? { state: 'pending', message: 'the Slurm node is being resumed' }
+      : checkNode(node, settings, isProbed)
+  }
+
   const checkMissing = async (daemon: string, signal: AbortSignal): Promise<WorkerCheck> => {
     const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
     return {
@@ -170,8 +167,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
   return async (signal): Promise<WorkerCheck | undefined> => {
     const settings = await deps.settings()
     if (settings === undefined) return undefined
-    const previous = contact
-    contact = undefined
+    const previous = contactSince
+    contactSince = undefined
     const head = { address: settings.head, port: SLURMCTLD_PORT }
     const failure = await connect(head, signal)
     if (failure !== undefined) return { state: 'cut-off', message: formatUnreachable('head', head, failure) }
@@ -190,21 +187,18 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     const hasSteps = find('slurmstepd') !== undefined
     if (settings.mayBeInherited === true && (await replaceInherited(node, hasSteps, signal)))
       return { state: 'pending', message: "an earlier machine's Slurm node is being replaced" }
-    // A reload would make the node register, which returns it to service.
-    if (isCordoned(node)) return { state: 'cordoned', message: formatNodeState(node) }
-    contact = continueContact(previous, slurmd.pid)
-    await reconcileResponse(slurmd.pid, node, signal)
-    await reconcileJobs(contact, node, hasSteps, signal)
-    if (await resumeAfterLaunch(settings.name, node, signal))
-      return { state: 'pending', message: 'the Slurm node is being resumed' }
-    return checkNode(node, settings, deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS)
+    if (previous === undefined) ghostJobs.suspect()
+    contactSince = previous ?? clock.monotonic()
+    const isProbed = deps.isReportedByHead() || clock.monotonic() - contactSince >= HEAD_PROBE_MS
+    return await checkRegistered(settings, { node, slurmd: slurmd.pid, isProbed }, signal)
   }
 }
 
 /** @param isProbed - whether the head would have drained the node by now if it could not reach it */
 function checkNode(node: SlurmNode, { noLimits }: WorkerSettings, isProbed: boolean): WorkerCheck {
   if (node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return { state: 'cut-off', message: node.reason }
-  if (node.reason === DRAIN_REASON) return { state: 'pending', message: 'the Slurm node has not been resumed' }
+  if (node.reason === DRAIN_REASON || isRegisteredDrained(node))
+    return { state: 'pending', message: 'the Slurm node has not been resumed' }
   if (parseNodeState(node.state).availability !== 'accepting')
     return { state: 'unusable', message: formatNodeState(node) }
   if (!isProbed) return { state: 'pending', message: 'the head is checking its connection to slurmd' }

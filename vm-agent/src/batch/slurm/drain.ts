@@ -3,12 +3,13 @@ import type { RunningProcess } from '../../machine/running-programs.ts'
 import type { DrainDeps } from '../batch-system.ts'
 import { type BatchJobs, createBatchJobs, createStopwatch } from '../drain-service.ts'
 import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
-import { readNode, type SlurmNode } from './node.ts'
+import { createGhostJobCheck } from './ghost-jobs.ts'
+import { isRegisteredDrained, readNode, type SlurmNode } from './node.ts'
 import { isCordoned, parseNodeState } from './node-state.ts'
 
 /** Dependencies of `createSlurmJobs`. */
 export interface SlurmJobsDeps
-  extends Pick<DrainDeps, 'clock' | 'log' | 'run' | 'processes' | 'isDraining' | 'changed'> {
+  extends Pick<DrainDeps, 'clock' | 'log' | 'run' | 'processes' | 'isDraining' | 'drainingFile' | 'changed'> {
   /** Returns this machine's Slurm node name; undefined if Slurm is not installed. */
   nodeName(): Promise<string | undefined>
 }
@@ -30,7 +31,7 @@ export function nextSlurmStep(
 ): 'DRAIN' | 'RESUME' | 'wait' | undefined {
   if (node === undefined) return undefined
   const { name } = parseNodeState(node.state)
-  const isOurs = node.reason === DRAIN_REASON
+  const isOurs = node.reason === DRAIN_REASON || isRegisteredDrained(node)
   // Slurm reports a node with fewer resources than it registered as invalid, whether or not it is drained.
   const isInvalid = name === 'inval'
   const isDrained = name === 'draining' || name === 'drained' || (isInvalid && isOurs)
@@ -44,8 +45,11 @@ export function nextSlurmStep(
 }
 
 /** Drains or resumes this machine in Slurm. A drain waits for running jobs, but not for a broken Slurm. */
-export function createSlurmJobs({ log, run, nodeName, processes, ...deps }: SlurmJobsDeps): BatchJobs {
+export function createSlurmJobs({ log, run, nodeName, processes, drainingFile, ...deps }: SlurmJobsDeps): BatchJobs {
+  const ghostJobs = createGhostJobCheck({ clock: deps.clock, log, run, processes })
   let failures = 0
+  /** Whether the last step has found the drain complete. */
+  let wasDrained = false
   /** Whether slurmd was stopped because the head could not drain the node. */
   let isStopped = false
   const [completingMs, unreportedMs] = [createStopwatch(deps.clock), createStopwatch(deps.clock)]
@@ -97,13 +101,19 @@ export function createSlurmJobs({ log, run, nodeName, processes, ...deps }: Slur
     return (await readNode(run, name, signal)) ?? node
   }
 
+  const isRunning = async (program: string) => (await processes()).some(({ name }) => name === program)
+
   const drain = async (name: string, signal: AbortSignal) => {
+    if (wasDrained && !(await isRunning('slurmd')) && !(await isRunning('slurmstepd'))) return true
     const node = await updateNode(name, true, signal)
-    const next = node === null ? 'DRAIN' : nextSlurmStep(true, node)
-    failures = next === 'DRAIN' ? failures + 1 : 0
-    if (node === null || next === 'DRAIN') return failures >= MAX_FAILURES && node?.isBusy !== true && stopIdle(signal)
+    if (node === null) ghostJobs.suspect()
     // A head that has lost its state does not know the jobs that still run here.
-    if (node === undefined) return !(await hasLocalJobs(signal))
+    if (node === undefined && !(await isRunning('slurmd'))) return !(await hasLocalJobs(signal))
+    // A slurmd that the head does not know may be about to register.
+    const next = node ? nextSlurmStep(true, node) : 'DRAIN'
+    failures = next === 'DRAIN' ? failures + 1 : 0
+    if (!node || next === 'DRAIN') return failures >= MAX_FAILURES && node?.isBusy !== true && stopIdle(signal)
+    await ghostJobs.reconcile(name, node, signal)
     return next === undefined || completingMs(await isOnlyCompleting(name, node, signal)) >= COMPLETING_TIMEOUT_MS
   }
 
@@ -118,9 +128,15 @@ export function createSlurmJobs({ log, run, nodeName, processes, ...deps }: Slur
   return createBatchJobs({
     ...deps,
     name: 'slurm jobs',
+    isReversible: true,
     async step(isDraining, signal) {
+      // An apply may be about to install Slurm.
+      await drainingFile.set(isDraining)
       const name = await nodeName()
-      return name === undefined || (isDraining ? drain : resume)(name, signal)
+      if (name === undefined) return true
+      const isComplete = await (isDraining ? drain : resume)(name, signal)
+      wasDrained = isDraining && isComplete
+      return isComplete
     },
   })
 }

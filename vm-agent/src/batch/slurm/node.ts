@@ -24,6 +24,11 @@ export async function readNode(
   return state === undefined ? undefined : { state, isBusy: allocated !== '0', reason }
 }
 
+/** Whether a node is drained because its slurmd has registered it that way. Slurm requires a reason of everybody else. */
+export function isRegisteredDrained({ state, reason }: SlurmNode): boolean {
+  return parseNodeState(state).name === 'drained' && (reason === 'none' || reason === '')
+}
+
 function describeState(state: string): string {
   const { name, availability, isResponding } = parseNodeState(state)
   if (availability === 'unrecognized') return `in the unrecognized state "${state}"`

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
+import { DRAINING_FILE, requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
 import { DATABASE_UNIT } from '@muster/contexts/plugins/slurm/accounting.ts'
-import { INHERITED_FILE, SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
+import { INHERITED_FILE, LOST_FILE, SLURM_CONFIG } from '@muster/contexts/plugins/slurm/layout.ts'
 import type { BatchSystem } from '../batch-system.ts'
 import { createSlurmCheck } from './check.ts'
 import { createSlurmJobs } from './drain.ts'
@@ -30,8 +30,13 @@ export const slurm: BatchSystem = {
           head,
           noLimits: await whyNoLimits(deps.root),
           mayBeInherited: existsSync(join(deps.root, INHERITED_FILE)),
+          isDraining: existsSync(join(deps.root, DRAINING_FILE)),
         }
       },
+      markLost: () =>
+        writeFile(join(deps.root, LOST_FILE), '').catch((error: unknown) =>
+          deps.log.warn({ error }, 'cannot make slurmd register drained'),
+        ),
     }),
   async isHead(root) {
     const config = await readConfig(root)

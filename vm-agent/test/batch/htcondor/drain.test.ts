@@ -4,15 +4,17 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCondorJobs } from '../../../src/batch/htcondor/drain.ts'
+import { createMemoryDrainingFile } from '../draining-file.ts'
 
-/** A draining machine that runs these daemons. */
-function start(running: Set<string>) {
+/** A machine that runs these daemons. It is draining, unless it was before the agent's start. */
+function start(running: Set<string>, wasDraining = false) {
   const clock = createVirtualClock()
   const shared = { clock, log: silentLog, changed: createNotifier() }
   const reported: string[] = []
-  const state = { isDraining: true, isResponsive: true }
+  const state = { isDraining: !wasDraining, isResponsive: true }
   const jobs = createCondorJobs({
     ...shared,
+    drainingFile: createMemoryDrainingFile({ isDraining: wasDraining }),
     isRunning: async (program) => running.has(program),
     run: async (argv) => {
       reported.push(argv.join(' '))
@@ -48,7 +50,7 @@ test('HTCondor is turned off once, its last job is awaited, and it is turned on 
   state.isDraining = false
   changed.notify()
   await clock.advance(1)
-  expect(reported.slice(1)).toEqual(['condor_on -daemon startd'])
+  expect(reported.slice(1)).toEqual(['condor_reconfig', 'condor_on -daemon startd'])
 })
 
 test('a machine is not drained while HTCondor ignores the command, even between daemon restarts', async () => {
@@ -81,4 +83,19 @@ test('a job that outlives its master is waited for', async () => {
   const { jobs, clock } = start(new Set(['condor_starter']))
   await clock.advance(600_000)
   expect(jobs.isPending()).toBe(true)
+})
+
+test('a drain is undone even if it was canceled while the agent was down', async () => {
+  const { clock, reported } = start(new Set(['condor_master']), true)
+  await clock.advance(1)
+  expect(reported).toEqual(['condor_reconfig', 'condor_on -daemon startd'])
+})
+
+test('a startd that returns after the drain is turned off again', async () => {
+  const running = new Set(['condor_master'])
+  const { jobs, clock, reported } = start(running)
+  await clock.advance(600_000)
+  running.add('condor_startd')
+  await clock.advance(10_000)
+  expect([jobs.isPending(), reported]).toEqual([true, Array(2).fill('condor_off -peaceful -daemon startd')])
 })

@@ -6,6 +6,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSlurmJobs, nextSlurmStep } from '../../../src/batch/slurm/drain.ts'
 import type { RunningProcess } from '../../../src/machine/running-programs.ts'
+import { createMemoryDrainingFile } from '../draining-file.ts'
 
 test.each([
   [true, 'idle', 'none', 'DRAIN'],
@@ -15,6 +16,7 @@ test.each([
   [false, 'drained', DRAIN_REASON, 'RESUME'],
   [false, 'draining', DRAIN_REASON, 'RESUME'],
   [false, 'drained', 'broken disk', undefined],
+  [false, 'drained', 'none', 'RESUME'],
   [false, 'mixed', 'none', undefined],
   [true, 'drained', 'the head cannot reach slurmd:6818', 'DRAIN'],
   [true, 'inval', 'Low CPUs', 'DRAIN'],
@@ -39,6 +41,7 @@ function start(name: string | undefined, run: (program: string, argv: readonly s
   const machine = { processes: [] as readonly RunningProcess[] }
   const jobs = createSlurmJobs({
     ...shared,
+    drainingFile: createMemoryDrainingFile(),
     nodeName: async () => name,
     run: async (argv) => run(argv[0], argv),
     processes: async () => machine.processes,
@@ -139,4 +142,41 @@ test('a job that the head has forgotten is waited for', async () => {
   machine.processes = [STEP, JOB]
   await clock.advance(HOUR / 2)
   expect(jobs.isPending()).toBe(true)
+})
+
+test('a slurmd that has not registered yet is waited for, and then drained', async () => {
+  let state = ''
+  const { jobs, clock, machine } = start('node', (program) => {
+    if (program === 'scontrol') state = `draining 1/0/1/2 ${DRAIN_REASON}`
+    return state
+  })
+  machine.processes = [SLURMD]
+  await clock.advance(1)
+  expect(jobs.isPending()).toBe(true)
+  state = 'mixed 1/1/0/2 none'
+  await clock.advance(HOUR)
+  expect([jobs.isPending(), state]).toEqual([true, expect.stringContaining('draining')])
+})
+
+test('a drained machine without slurmd needs no head to stay drained, but is not drained with a job', async () => {
+  let state: string | undefined = ''
+  const { jobs, clock, machine } = start('head', () => state)
+  await clock.advance(1)
+  state = undefined
+  await jobs.recheck?.(new AbortController().signal)
+  expect(jobs.isPending()).toBe(false)
+  machine.processes = [STEP, JOB]
+  await jobs.recheck?.(new AbortController().signal)
+  expect(jobs.isPending()).toBe(true)
+})
+
+test('a draining worker has the head drop a job that has ended', async () => {
+  const printed: string[] = []
+  const { clock, machine } = start('node', (program, argv) => {
+    printed.push(argv.join(' '))
+    return program === 'squeue' ? '7|1|1|N/A|node|None|\n' : `draining 1/0/1/2 ${DRAIN_REASON}`
+  })
+  machine.processes = [SLURMD]
+  await clock.advance(40_000)
+  expect(printed).toContain('sh -c kill -HUP 10')
 })
