@@ -233,6 +233,32 @@ test("in another project's folder, up and down leave the only running cluster al
   expect((await api.clusters.list()).items).toMatchObject([{ name: 'lab' }])
 })
 
+test('down and up bring back the same cluster from any folder, even after its file has moved or gone', async () => {
+  define('packages: [jq]')
+  const text = read('lab.yaml')
+  await succeed(tryUp())
+  using other = createCommandLine()
+  const there = (...args: readonly string[]) =>
+    succeed(cli.run([...args, '--yes'], { env: { MUSTER_TOKEN: token, HOME: other.folder } }))
+  const removal = await there('down')
+  expect(removal).toMatch(/will not bring back:.*by hand/s)
+  expect(removal).toContain(`The definition of lab stays in ${join(cli.folder, 'lab.yaml')}.`)
+  expect(removal).not.toContain('co-administrators')
+  expect(await there('up', '--no-ssh')).toContain('Packages on head: jq')
+  expect(existsSync(join(other.folder, 'lab.yaml'))).toBe(false)
+
+  rmSync(join(cli.folder, 'lab.yaml'))
+  const moved = other.file('moved.yaml', text)
+  expect(await there('down')).toContain(`stays in ${moved}.`)
+  rmSync(moved)
+  expect(await succeed(tryUp('lab'))).toMatch(/Packages on head: jq.*the copy that/s)
+  expect(read('lab.yaml')).toBe(text)
+
+  await there('down')
+  other.file('lab.yaml', text.replace('jq', 'bc'))
+  expect(await there('up', '--no-ssh')).toContain('lab last ran from')
+})
+
 test('a misspelled cloud gets the names of the connected ones', async () => {
   expect((await tryUp('--cloud', 'nort')).stderr).toContain('Choose one with --cloud: north.')
 })
@@ -287,10 +313,10 @@ test('host keys survive down and up, unless a device has been removed or new sec
   expect(await survives(down, [...up, '--rotate-secrets'])).toBe(false)
 })
 
-test('adding a user names the monthly maximum, and how to set a budget', async () => {
+test('adding a user names the default time limit, the monthly maximum, and how to set a budget', async () => {
   define('', 'users: []')
   await succeed(tryUp())
   expect(
     await succeed(muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait')),
-  ).toMatch(/7\.30 EUR a month.*currency: EUR, per: month/s)
+  ).toMatch(/without --time after one day.*7\.30 EUR a month.*currency: EUR, per: month/s)
 })

@@ -29,6 +29,19 @@ const SavedCluster = Type.Object({
 
 const ClustersFile = Type.Object({ version: Type.Literal(1), clusters: Type.Record(Type.String(), SavedCluster) })
 
+const FormerCluster = Type.Object({
+  /** Absolute path of its definition. */
+  file: Type.String(),
+  /** That file's text when the cluster was taken down. Absent if it had none. */
+  text: Type.Optional(Type.String()),
+})
+const FormerClustersFile = Type.Object({
+  version: Type.Literal(1),
+  clusters: Type.Record(Type.String(), FormerCluster),
+})
+
+/** A cluster that `muster down` has removed. It counts only while no running cluster has its name. */
+export type FormerCluster = Static<typeof FormerCluster>
 /** A cluster that `muster up` has started from this computer. */
 export type SavedCluster = Static<typeof SavedCluster>
 /** What `muster up` remembers on this computer. Resources are not in it: the tags in the clouds identify those. */
@@ -60,6 +73,20 @@ export async function updateSavedClusters(
   })
 }
 
+/** Loads the clusters that were taken down from this computer, by name. @throws {OperationError} bad-credentials-file */
+export async function loadFormerClusters(deps: CliDeps): Promise<Readonly<Record<string, FormerCluster>>> {
+  const remedy = 'Delete the file, and pass the definition file to "muster up".'
+  return (await readPrivateFile(formerPathOf(deps), FormerClustersFile, remedy))?.clusters ?? {}
+}
+
+/** Remembers a cluster's definition for its next `muster up`. */
+export async function saveFormerCluster(deps: CliDeps, name: string, former: FormerCluster): Promise<void> {
+  await withFileLock(formerPathOf(deps), async () => {
+    const clusters = { ...(await loadFormerClusters(deps)), [name]: former }
+    await writePrivateFile(formerPathOf(deps), { version: 1, clusters })
+  })
+}
+
 /** Replaces what is remembered about one cluster. */
 export function updateSavedCluster(
   deps: CliDeps,
@@ -84,4 +111,8 @@ export function entryOf<T>(record: Readonly<Record<string, T>>, name: string): T
 
 function pathOf({ environment }: CliDeps): string {
   return join(environment.configFolder, 'clusters.json')
+}
+
+function formerPathOf({ environment }: CliDeps): string {
+  return join(environment.configFolder, 'former-clusters.json')
 }

@@ -10,7 +10,7 @@ import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '../cli-error.ts'
 import { type ClusterControl, openCluster } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState, updateSavedCluster } from '../files/up-state.ts'
+import { entryOf, loadFormerClusters, loadUpState, updateSavedCluster } from '../files/up-state.ts'
 import { parseDefinition, saveDefinition } from './definition.ts'
 /** The users of a cluster: those that it runs with, or those of its file while it is down. */
 export interface ClusterUsers {
@@ -26,9 +26,11 @@ const NOBODY: Roster = { users: [], former: [] }
 /** Opens the users of a cluster. @throws {CliError} not-found, no-server, invalid-context; {DeployError} not-deployed */
 export async function openClusterUsers(deps: CliDeps, reference: string): Promise<ClusterUsers> {
   const { terminal, environment } = deps
-  const here = join(environment.workingFolder, `${reference}.yaml`)
-  const isHere = decodeClusterFile(await readIfPresent(here)).cluster?.name === reference
   const saved = entryOf((await loadUpState(deps)).clusters, reference)
+  const former = saved === undefined ? entryOf(await loadFormerClusters(deps), reference)?.file : undefined
+  const inFolder = join(environment.workingFolder, `${reference}.yaml`)
+  const here = existsSync(inFolder) ? inFolder : (former ?? inFolder)
+  const isHere = decodeClusterFile(await readIfPresent(here)).cluster?.name === reference
   const control = await openCluster(deps, reference).catch((error: unknown) => {
     // Being signed out does not mean that a cluster is down.
     const isDown =

@@ -17,6 +17,7 @@ import { clusterTagOf, findUnknownMachines } from './down-scope.ts'
 import { findUnsaved, type UnsavedFile } from './find-unsaved.ts'
 import type { DownFlags, DownPlan } from './plan-down.ts'
 import { describeRemainingJobs } from './remaining-jobs.ts'
+import { findUnrestored } from './unrestored.ts'
 
 /** What the user has agreed to. */
 export interface ConfirmedDown {
@@ -35,6 +36,9 @@ export async function confirmDown(deps: CliDeps, plan: DownPlan, flags: DownFlag
   const { terminal, signal } = deps
   const { coordinator, stored, removed } = plan
   terminal.note((await describePlan(deps, plan, flags)).map((line) => printable(line)).join('\n'))
+  const unrestored = await findUnrestored(deps, plan, flags)
+  if (unrestored.length > 0)
+    terminal.note(['"muster up" will not bring back:', ...unrestored.map((line) => printable(`  ${line}`))].join('\n'))
   if (coordinator.state === 'failed')
     terminal.warn(
       printable(

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
-import { basename, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
@@ -8,6 +8,7 @@ import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_DEFINITION_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
@@ -20,7 +21,7 @@ import { requireClusterFile } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
-import { entryOf, type UpState } from '../files/up-state.ts'
+import { entryOf, type FormerCluster, loadFormerClusters, type UpState } from '../files/up-state.ts'
 
 /** A cluster's definition, as the text of its file. */
 export interface DefinitionText {
@@ -56,8 +57,19 @@ export async function findDefinition(
   argument: string | undefined,
 ): Promise<DefinitionText> {
   const folder = deps.environment.workingFolder
-  const target = argument ?? (await findDefinitionHere(state, folder))?.file ?? defaultCluster(state) ?? DEFAULT_NAME
-  if (/\.(ya?ml|json)$/i.test(target)) return await readDefinition(deps, resolve(folder, target))
+  const formers = await loadFormerClusters(deps)
+  const target =
+    argument ??
+    (await findDefinitionHere(state, folder))?.file ??
+    defaultCluster(state) ??
+    defaultCluster({ clusters: formers }) ??
+    DEFAULT_NAME
+  const read = async (path: string) => {
+    const found = await readDefinition(deps, path)
+    if (entryOf(state.clusters, found.name) === undefined) warnIfOther(deps, found, entryOf(formers, found.name))
+    return found
+  }
+  if (/\.(ya?ml|json)$/i.test(target)) return await read(resolve(folder, target))
   const [, owner, entry] = /^([^/]+)\/([^/]+)$/.exec(target) ?? []
   const name = entry ?? target
   if (!NAME.test(name)) {
@@ -67,12 +79,17 @@ export async function findDefinition(
   }
   const file = resolve(folder, `${name}.yaml`)
   requireOneFile(state, name, file)
-  const existing = [entryOf(state.clusters, name)?.file, file].find((path) => path !== undefined && existsSync(path))
-  if (existing !== undefined) return requireName(await readDefinition(deps, existing), name)
+  const saved = entryOf(state.clusters, name)
+  const former = saved === undefined ? entryOf(formers, name) : undefined
+  // The file may have been moved here and renamed.
+  const moved = former && (await findDefinitionFiles(folder)).find((one) => one.name === name)?.file
+  const existing = [saved?.file, file, moved, former?.file].find((path) => path !== undefined && existsSync(path))
+  if (existing !== undefined) return requireName(await read(existing), name)
   const api = coordinator.state === 'ready' ? coordinator.api : undefined
   const stored = api && (await findStored(api, { owner: undefined, name }, { signal: deps.signal }))
   if (api !== undefined && stored !== undefined && stored.owner === undefined)
     return { name, file, isNew: false, ...(await readStored(deps, api, { ...stored, name })) }
+  if (former !== undefined && owner === undefined) return { name, file, isNew: false, ...requireCopy(name, former) }
   if (owner === undefined || owner === BUILT_IN_OWNER) {
     const { text } = findTemplate(await readTemplates('cluster'), entry ?? DEFAULT_TEMPLATE, 'cluster')
     return { name, file, text, isNew: true, source: `the built-in template ${entry ?? DEFAULT_TEMPLATE}` }
@@ -84,6 +101,22 @@ export async function findDefinition(
   }
   const listed = await findCluster(deps, api, target)
   return { name, file, text: writeClusterFile(name, copyDefinition(listed)), isNew: true, source: target }
+}
+
+/** A template would start another cluster on the old volumes. @throws {CliError} not-found */
+function requireCopy(name: string, { file, text }: FormerCluster): Pick<DefinitionText, 'text' | 'source'> {
+  if (text !== undefined) return { text, source: `the copy that "muster down" kept of ${file}, which is gone` }
+  throw new CliError('not-found', `${name} was defined in ${file}, which is gone`, {
+    hint: `Pass its file to "muster up". To start anew, write one with "muster cluster new".`,
+  })
+}
+
+/** Every project's cluster is called `lab` by default, and a second one would get the volumes of the first. */
+function warnIfOther({ terminal }: CliDeps, { name, file, text }: DefinitionText, former: FormerCluster | undefined) {
+  if (former === undefined || former.file === file || former.text === text) return
+  terminal.warn(
+    printable(`${name} last ran from ${former.file}. This plan uses ${file}, which differs, with the same volumes.`),
+  )
 }
 
 /** Prefers what was signed to what was only saved. */
@@ -141,6 +174,18 @@ async function findDefinitionFiles(folder: string) {
   return found
 }
 
+/** The file of a cluster that is taken down. If it has left its remembered path, it is in this folder, or will be saved. */
+export async function locateDefinition(
+  { environment }: CliDeps,
+  name: string,
+  known: string | undefined,
+): Promise<string> {
+  if (known !== undefined && existsSync(known)) return known
+  const { workingFolder } = environment
+  const moved = (await findDefinitionFiles(workingFolder)).find((one) => one.name === name)?.file
+  return moved ?? (known !== undefined && existsSync(dirname(known)) ? known : join(workingFolder, `${name}.yaml`))
+}
+
 /** Writes a definition file, unless it has this text already. @throws {CliError} bad-file */
 export async function saveDefinition({ file, text }: Pick<DefinitionText, 'file' | 'text'>): Promise<void> {
   if ((await readIfPresent(file)) === text) return
@@ -153,7 +198,7 @@ export async function saveDefinition({ file, text }: Pick<DefinitionText, 'file'
 }
 
 /** The only cluster that `up` has deployed from this computer. @throws {CliError} usage - there are several */
-export function defaultCluster({ clusters }: UpState): string | undefined {
+export function defaultCluster({ clusters }: { readonly clusters: object }): string | undefined {
   const names = Object.keys(clusters)
   if (names.length <= 1) return names[0]
   throw new CliError('usage', `You have several clusters: ${names.join(', ')}`, { hint: 'Name one of them.' })

@@ -23,7 +23,7 @@ import type { Coordinator } from '../auth/probe-coordinator.ts'
 import type { ClusterControl } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import type { SavedCluster } from '../files/up-state.ts'
-import { parseDefinition } from './definition.ts'
+import { locateDefinition, parseDefinition } from './definition.ts'
 import type { DownFlags, DownPlan } from './plan-down.ts'
 /*
  * The folder and the volumes are the whole cluster. Whatever was changed on the pages, or stored at a coordinator that is
@@ -68,10 +68,7 @@ export async function findUnsaved(
   for (const { control, saved } of stored) {
     if (!isLast && (saved === undefined || keepDefinition === true)) continue
     const { name } = control.cluster
-    const file =
-      saved !== undefined && existsSync(dirname(saved.file))
-        ? saved.file
-        : join(deps.environment.workingFolder, `${name}.yaml`)
+    const file = await locateDefinition(deps, name, saved?.file)
     folder = join(dirname(file), `${name}.saved`)
     await addCluster(saving, control, { file, folder, deployed: saved?.deployed })
   }

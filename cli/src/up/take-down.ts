@@ -3,6 +3,7 @@ import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import type { CostSum } from '@muster/clusters/costs/cost-sums.ts'
 import { formatMoney } from '@muster/clusters/costs/format-costs.ts'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
+import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import {
   listGatewayRecords,
   readGatewayRecord,
@@ -18,6 +19,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { removeSshFiles, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
@@ -25,11 +27,12 @@ import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { loadUpState, updateSavedClusters, withUpLock } from '../files/up-state.ts'
+import { loadUpState, saveFormerCluster, updateSavedClusters, withUpLock } from '../files/up-state.ts'
 import { isInvited } from '../ssh/invitation.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
 import { type ConfirmedDown, confirmDown } from './confirm-down.ts'
+import { locateDefinition } from './definition.ts'
 import { terminateMachines } from './delete-cluster.ts'
 import { clusterTagOf, findStayingGateways, type KnownCluster } from './down-scope.ts'
 import { keepCosts } from './kept-costs.ts'
@@ -56,6 +59,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   const { coordinator, deleted, stored, gateways, removed, staying } = plan
   const hasWork = stored.length > 0 || removed.some(({ inventory }) => hasRemovable(inventory))
   const confirmed = hasWork ? await confirmDown(deps, plan, flags) : undefined
+  const files = await rememberDefinitions(deps, deleted)
   const step = startSteps(deps)
   if (hasWork) await keepHostKeys(deps, plan)
   for (const { inventory } of removed) await recordLastClusters(deps, inventory.gateway, deleted)
@@ -67,7 +71,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
     kept.push(...(await describeVolumes(deps, account, inventory.gateway, detached)))
   }
   await forgetClusters(deps, deleted)
-  printResult(deps, plan, { kept, costs, saved: confirmed?.saved ?? [] }, flags)
+  printResult(deps, plan, { kept, costs, files, saved: confirmed?.saved ?? [] }, flags)
   if (plan.isForeign && hasWork)
     await noteUnsearchedClouds(
       deps,
@@ -121,6 +125,8 @@ interface DownResult {
   readonly kept: readonly Kept[]
   /** This month's costs, by cluster. */
   readonly costs: ReadonlyMap<string, CostSum>
+  /** The definition file of each cluster, by name. */
+  readonly files: ReadonlyMap<string, string>
   /** The paths of the files that were written. */
   readonly saved: readonly string[]
 }
@@ -128,7 +134,7 @@ interface DownResult {
 function printResult(
   { terminal }: CliDeps,
   plan: DownPlan,
-  { kept, costs, saved }: DownResult,
+  { kept, costs, files, saved }: DownResult,
   flags: DownFlags,
 ): void {
   const { deleted, stored, gateways, removed, staying } = plan
@@ -147,6 +153,7 @@ function printResult(
     ...Array.from(staying, ([cloud, reason]) => `The gateway in ${cloud} stays, because ${reason}.`),
     ...(stored.length + gateways.length === 0 ? ['There is nothing to remove.'] : []),
     ...Array.from(costs, ([name, cost]) => `${name} has cost about ${formatMoney(cost)} this month.`),
+    ...Array.from(files, ([name, file]) => `The definition of ${name} stays in ${file}.`),
     ...formatKept(kept, plan.isForeign ? ` --gateway ${flags.gateway}` : '', names.length === 1 ? names[0] : undefined),
   ]
   terminal.print(lines.map((line) => printable(line)).join('\n'))
@@ -265,6 +272,20 @@ async function removeCloud(deps: CliDeps, coordinator: Coordinator, name: string
     if (!(error instanceof CodedError)) throw error
     note()
   }
+}
+
+/** Lets the next `up` find the same definitions from any folder. @returns the files that exist, by cluster name */
+async function rememberDefinitions(deps: CliDeps, clusters: readonly KnownCluster[]) {
+  const files = new Map<string, string>()
+  for (const { name, saved } of clusters.filter(({ isFromUp }) => isFromUp)) {
+    const file = await locateDefinition(deps, name, saved?.file)
+    const text = await readIfPresent(file)
+    if (decodeClusterFile(text).cluster?.name === name) {
+      await saveFormerCluster(deps, name, { file, text })
+      files.set(name, file)
+    } else if (saved?.deployed !== undefined) await saveFormerCluster(deps, name, { file: saved.file })
+  }
+  return files
 }
 
 async function forgetClusters(deps: CliDeps, clusters: readonly KnownCluster[]): Promise<void> {

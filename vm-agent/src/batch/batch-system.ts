@@ -35,7 +35,10 @@ export interface BatchSystem {
   readonly jobProcess?: string
   /** On a worker: the script that signals and requeues its jobs, if the context has installed it. */
   readonly requeueScript?: string
-  /** Cancels everybody's jobs. It is called on every machine, and must do nothing except on the head. */
+  /**
+   * Cancels everybody's jobs, but keeps the schedules of recurring ones. It is called on every machine, and must do nothing
+   * except on the head.
+   */
   cancelJobs?(deps: Pick<DrainDeps, 'root' | 'run' | 'processes'>, signal: AbortSignal): Promise<void>
   /** On the head: the units that save their state only now and then, and that can stop without ending a job. */
   readonly statefulUnits?: readonly string[]

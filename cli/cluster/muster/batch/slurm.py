@@ -140,12 +140,17 @@ class Slurm(BatchSystem):
 
     def _sbatch(self, run: Run, mode: str, options: List[str], on_warning: Callable[[str], None]) -> str:
         script = run.command_for(mode, with_profile=True)[1:]
-        output = _run_sbatch(["--parsable", *options, f"--chdir={run.folder}", *script], run.folder, on_warning)
+        warnings: List[str] = []
+        output = _run_sbatch(["--parsable", *options, f"--chdir={run.folder}", *script], run.folder, warnings.append)
+        on_warning("".join(warnings))
         job, cluster = parse_submission(output)
         if not job:
             raise ProgramFailure(output or "sbatch printed no job ID")
         if cluster:
             run.write("slurm-cluster", cluster)
+        # Muster's own clusters name a partition's default, but not that of a QOS or an account.
+        if not any(re.match("--time(=|$)|-t", option) for option in options) and "time limit" not in "".join(warnings):
+            on_warning(_format_default_limit(job, cluster))
         return job
 
     def job_state(self, run: Run) -> JobState:
@@ -433,6 +438,16 @@ def _count_after_rejection(count: int, message: str) -> int:
         return count // 4
     # What is left of these limits depends on the jobs of other users too.
     return count * 3 // 4 if re.search("(Max|Grp)Submit", message) else 0
+
+
+def _format_default_limit(job: str, cluster: str) -> str:
+    """Names the time limit of a job that has requested none. Empty if it has no limit."""
+    clusters = ["--clusters=" + cluster] if cluster else []
+    limits = query(["squeue", "--noheader", *clusters, "--jobs=" + job, "--format=%l"], timeout=5).split()
+    minutes = max(map(_parse_time_limit, limits), default=0) // 60
+    limit = f"{minutes} min" if minutes % 60 else f"{minutes // 60} h"
+    message = f"This job gets the default time limit of {limit}, and is ended then. To change that, use --time."
+    return message if minutes else ""
 
 
 def _list_time_limits() -> List[int]:

@@ -4,6 +4,7 @@ import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { freeUid } from '@muster/clusters/definition/validate-users.ts'
 import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
+import { isGroup } from '@muster/contexts/plugins/slurm/default-time.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -56,6 +57,8 @@ Examples:
   muster cluster user add lab emmy --key new.pub --replace-keys    # She has lost her laptop
 
 It prints an invitation for each person, which has no secret. She passes it to "muster cluster ssh-config".
+
+Once there is a user who is no admin, Slurm ends a job without --time after one day.
 
 Nothing restarts. The command succeeds once every running machine has reported the change. The user is also written to the
 definition file, and returns after "muster down" and "muster up". While the cluster is down, only that file changes.`
@@ -226,6 +229,13 @@ async function addUsers(
   })
   await report(deps, source, { revision, outcome, isWaiting: flags.wait, json: { users, invitations } })
   if (invitations !== undefined) printInvitations(deps, source, invitations)
+  const hasOtherQueue = source.control?.cluster.definition.services.some(
+    ({ demand }) => demand && demand.source !== 'slurm',
+  )
+  if (hasOtherQueue !== true && isGroup(roster.users) && !isGroup(source.roster.users))
+    terminal.note(`
+From now on, Slurm ends a job without --time after one day. That includes yours, so that no forgotten job keeps the others waiting.
+To change it, set "PartitionName=DEFAULT DefaultTime=…" in the head's parameter "settings".`)
   const hasNewUser = names.some((added) => !source.roster.users.some((one) => one.name === added))
   if (hasNewUser && source.control !== undefined) await noteSpendingLimit(deps, source.control)
   return EXIT.done

@@ -48,7 +48,7 @@ close your laptop, the job keeps running: continue with "muster logs".`
 
 /** `muster run` */
 export function addRun(parent: Command, host: CommandHost): void {
-  const command = addSubmitOptions(parent.command('run'), 'none')
+  const command = addSubmitOptions(parent.command('run'), "the cluster's, which is printed if there is one")
     .usage('[options] -- <command...>')
     .argument('[command...]', 'The command and its arguments')
     .option('--detach', 'Print the job ID, and exit without waiting')

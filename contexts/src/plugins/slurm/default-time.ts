@@ -12,7 +12,25 @@ const UPDATE_PARTITIONS = `scontrol --all --oneliner show partitions | grep ' De
   scontrol update "$partition" ${DEFAULT_TIME} || true
 done`
 
-function isGroup(users: readonly UserAccount[]): boolean {
+/**
+ * The part of `job_submit.lua` that names the limit of a job without `--time`: its partition's `DefaultTime`, or else its
+ * `MaxTime`. Of several partitions, it names the shortest.
+ */
+export const REPORT_DEFAULT_TIME = `local function report_default_time(job, partitions)
+  if job.time_limit ~= slurm.NO_VAL then return end
+  local named, minutes = set_of(job.partition or ""), slurm.NO_VAL
+  for name, partition in pairs(partitions) do
+    if named[name] or (job.partition == nil and partition.flag_default ~= 0) then
+      minutes = math.min(minutes, partition.default_time, partition.max_time)
+    end
+  end
+  if minutes >= slurm.NO_VAL then return end
+  local limit = minutes % 60 == 0 and string.format("%d h", math.floor(minutes / 60)) or string.format("%d min", minutes)
+  slurm.log_user("This job gets the default time limit of %s, and is ended then. To change that, use --time.", limit)
+end`
+
+/** Whether jobs get the default time limit of one day. */
+export function isGroup(users: readonly UserAccount[]): boolean {
   return users.some(({ admin }) => !admin)
 }
 

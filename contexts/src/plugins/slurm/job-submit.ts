@@ -1,3 +1,5 @@
+import { REPORT_DEFAULT_TIME } from './default-time.ts'
+
 /** Where Slurm's `job_submit/lua` plugin reads its script. */
 export const JOB_SUBMIT_SCRIPT = '/etc/slurm/job_submit.lua'
 
@@ -40,6 +42,8 @@ ${AWAIT_FIRST_WORKER}
 
 ${KEEP_IN_ONE_CLOUD}
 
+${REPORT_DEFAULT_TIME}
+
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
@@ -53,6 +57,7 @@ function slurm_job_submit(job, partitions, uid)
   await_first_worker(job)
   keep_in_one_cloud(job)
   set_memory(job)
+  report_default_time(job, partitions)
   return slurm.SUCCESS
 end
 

@@ -7,6 +7,10 @@ import { createCondorJobs } from './drain.ts'
 
 /** The files that the `[condor]` plugin writes. */
 const CONFIG_FILES = ['/etc/condor/config.d/49-muster-head', '/etc/condor/config.d/50-muster']
+/** A ClassAd expression: whether a job has one of the `cron_` commands. */
+const IS_SCHEDULED = ['Minute', 'Hour', 'DayOfMonth', 'Month', 'DayOfWeek']
+  .map((field) => `Cron${field} =!= undefined`)
+  .join(' || ')
 
 /** HTCondor, controlled through its `condor_*` tools. */
 export const htcondor: BatchSystem = {
@@ -30,6 +34,8 @@ export const htcondor: BatchSystem = {
   jobProcess: 'condor_starter',
   requeueScript: requeueScriptOf('condor'),
   async cancelJobs({ processes, run }, signal) {
-    if ((await processes()).some(({ name }) => name === 'condor_schedd')) await run(['condor_rm', '-all'], signal)
+    if (!(await processes()).some(({ name }) => name === 'condor_schedd')) return
+    await run(['condor_rm', '-constraint', `!(${IS_SCHEDULED})`], signal)
+    await run(['condor_vacate_job', '-constraint', `(${IS_SCHEDULED}) && JobStatus == 2`], signal)
   },
 }

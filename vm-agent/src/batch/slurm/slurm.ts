@@ -10,6 +10,18 @@ import { createSlurmCheck } from './check.ts'
 import { createSlurmJobs } from './drain.ts'
 import { whyNoLimits } from './limits.ts'
 
+/**
+ * Cancels all jobs but those of `scrontab`, whose entries Slurm would disable. Requeuing ends only their current run. The
+ * states are all that scancel accepts. Pending jobs go first, or they would start in the freed slots.
+ */
+export const CANCEL_JOBS = `set -eo pipefail
+scheduled=$(scontrol --all --oneliner show jobs | sed -n 's/^JobId=\\([0-9]*\\) .* CronJob=Yes .*/\\1/p')
+list() { squeue --noheader --all --states="$1" --format=%F | sort -u; }
+for state in PENDING RUNNING SUSPENDED; do
+  list $state | grep -vxF "$scheduled" | xargs -r scancel --state=$state || true
+done
+list RUNNING,SUSPENDED | grep -xF "$scheduled" | xargs -r -n 1 scontrol requeue`
+
 /** Slurm, controlled through `squeue`, `sinfo` and `scontrol`. */
 export const slurm: BatchSystem = {
   openQueue: async (deps) => (await import('./queue.ts')).createSlurmQueue(deps),
@@ -46,8 +58,7 @@ export const slurm: BatchSystem = {
   requeueScript: requeueScriptOf('slurmd'),
   async cancelJobs({ root, run }, signal) {
     if ((await slurm.isHead?.(root)) !== true) return
-    // These are all the states that scancel accepts. Pending jobs go first, or they would start in the freed slots.
-    for (const state of ['PENDING', 'RUNNING', 'SUSPENDED']) await run(['scancel', `--state=${state}`], signal)
+    await run(['bash', '-c', CANCEL_JOBS], signal)
   },
   statefulUnits: ['slurmctld', 'slurmdbd', DATABASE_UNIT],
 }
