@@ -1,15 +1,18 @@
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import { until } from '../../until.ts'
 import { editDefinition } from '../edit-definition.ts'
-import { allowForUpgrade, findInstance, inCloud, listInstances } from '../instances.ts'
+import { allowForUpgrade, findInstance, inCloud, listInstances, runOn } from '../instances.ts'
 import {
   endangerJobs,
   eventually,
   finishJobs,
   invite,
   type Lab,
+  PATIENCE,
   readStatus,
   rememberAccount,
   ssh,
@@ -19,6 +22,10 @@ import {
 
 /** Small packages that the image lacks and the mirror has. */
 export const PACKAGES = ['bc', 'ed', 'tree', 'time']
+
+const JOB_STATE = '/srv/home/state/slurm/slurmctld/job_state'
+/** About how long a new worker applies its context. */
+const APPLY_MS = 10_000
 
 /** Does something to the cluster, and checks its direct effect. The cluster may be asleep if `WHILE_ASLEEP` lists it. */
 type Operation = (lab: Lab, isAsleep: boolean) => Promise<unknown>
@@ -45,7 +52,7 @@ function underJob(operation: Operation): Operation {
     if (isAsleep) return operation(lab, true)
     const { id, name, worker, release } = await occupyWorker(lab)
     // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
-    const isSaved = `grep -qa saved-${name} /srv/home/state/slurm/slurmctld/job_state`
+    const isSaved = `grep -qa saved-${name} ${JOB_STATE}`
     await ssh(lab.ada, `scontrol update JobId=${id} Comment=saved-${name}; sudo ${waitFor(isSaved)}`)
     await operation(lab, false)
     await eventually(release)
@@ -149,12 +156,20 @@ async function upgradeToBroken(lab: Lab): Promise<void> {
   await upgrade(lab)
 }
 
+const SCHEDULE = '0 3 1 1 * true'
+
 async function downAndUp(lab: Lab, isAsleep: boolean): Promise<void> {
   if (!isAsleep) await finishJobs(lab)
-  await lab.ada.run('muster down --yes')
+  if (!isAsleep) await ssh(lab.ada, `echo '${SCHEDULE}' >schedule; scrontab schedule`)
+  await lab.ada.run('mkdir -p elsewhere; cd elsewhere; muster down --yes')
   expect(await listInstances(lab)).toEqual([])
-  await up(lab)
+  await lab.ada.run('cd elsewhere; muster up lab --yes 2>&1; [ ! -e lab.yaml ]')
   await invite(lab)
+  if (isAsleep) return
+  expect((await ssh(lab.ada, 'scrontab -l; squeue -h -o %r; scrontab -r')).split(/\n+/)).toEqual([
+    SCHEDULE,
+    'BeginTime',
+  ])
 }
 
 /** The next operation finds the cluster asleep. */
@@ -227,7 +242,68 @@ async function stallJob(lab: Lab): Promise<void> {
   await ssh(lab.ada, 'sudo scontrol delete PartitionName=wide')
 }
 
+/** Runs an operation on a new worker, at a random moment of its first apply. A job that must not be killed waits for it. */
+function duringApply(operation: (lab: Lab, worker: string) => Promise<unknown>): Operation {
+  return async (lab) => {
+    await emptyCluster(lab)
+    const { name } = await submitBatchJob(lab, 'sleep 20', '--exclusive --no-requeue')
+    const findApplying = async () => {
+      const [worker] = await listWorkers(lab)
+      const hasAssignment = () => runOn(lab, worker ?? '', 'test -e /var/lib/muster/assignment.json').then(() => worker)
+      return worker === undefined ? undefined : await hasAssignment().catch(() => undefined)
+    }
+    const worker = await until('a worker with an assignment', findApplying, { ...PATIENCE, everyMs: 200 })
+    await setTimeout(lab.random.integer(APPLY_MS))
+    await operation(lab, worker)
+    await ssh(lab.ada, waitFor(`[ -e results/${name} ]`))
+  }
+}
+
+function replaceWorker({ ada }: Lab, worker: string): Promise<string> {
+  return ada.run(`muster machine replace lab/${worker} --yes`)
+}
+
+/** A drain outlasts restarts of the agent and of slurmd, and the loss of the node. */
+async function cordonWorker(lab: Lab, worker: string): Promise<void> {
+  await lab.ada.run(`muster machine drain lab/${worker} --wait`)
+  const isDrained = `sinfo -hN -n ${worker} -o %t | grep -qx drain`
+  await runOn(
+    lab,
+    worker,
+    `systemctl stop slurmd; systemctl restart muster-agent; scontrol delete NodeName=${worker}; systemctl start slurmd`,
+  )
+  // The agent would drain it again, but with a reason.
+  await ssh(lab.ada, waitFor(`${isDrained} && sinfo -hN -n ${worker} -o %E | grep -qx none`, 60))
+  await lab.ada.run(`muster machine resume lab/${worker}`)
+  await ssh(lab.ada, waitFor(`! ${isDrained}`))
+}
+
+/** The new head's queue is from before the end of a run, which must neither keep its worker nor run again. */
+async function loseHeadAfterJob(lab: Lab): Promise<void> {
+  await finishJobs(lab)
+  const script = 'echo started >>/home/shared/starts; until [ -e /home/shared/go ]; do sleep 1; done; exit 3'
+  await ssh(lab.ada, 'sudo rm -f /home/shared/starts /home/shared/go')
+  const id = await lab.emmy.run(`mkdir -p project; cd project; muster run --detach -- sh -c '${script}'`)
+  // Slurm saves its state up to 5 s after a change. Restoring a copy makes sure that the job's end is not in it.
+  await ssh(
+    lab.ada,
+    `${waitFor('[ -s /home/shared/starts ]')}
+     sudo scontrol update JobId=${id} Comment=before-${id}-end
+     sudo ${waitFor(`grep -qa before-${id}-end ${JOB_STATE}`)}
+     sudo cp ${JOB_STATE} ${JOB_STATE}.before
+     touch /home/shared/go; ${waitFor('jobs=$(squeue -h) && [ -z "$jobs" ]')}
+     sudo pkill -STOP -x slurmctld; sudo mv ${JOB_STATE}.before ${JOB_STATE}; sync`,
+  )
+  await inCloud(lab, 'delete', '--force', (await findInstance(lab, 'head-0')).name)
+  await eventually(() => ssh(lab.ada, `scontrol show job ${id}`))
+  await emptyCluster(lab)
+  expect(await ssh(lab.ada, 'cat /home/shared/starts')).toBe('started')
+}
+
 export const OPERATIONS = {
+  'drain-new-worker': duringApply(cordonWorker),
+  'replace-new-worker': duringApply(replaceWorker),
+  'lose-head-after-job': loseHeadAfterJob,
   'drain-worker': drainWorker,
   'limit-user': limitUser,
   'stall-job': stallJob,

@@ -13,7 +13,7 @@ import { chooseOperations, OPERATIONS, type OperationName, PACKAGES } from './op
  * submitting jobs. MUSTER_SEED chooses the order. MUSTER_STEPS is the length, or a comma-separated list of operations.
  */
 
-const { MUSTER_SEED: seed = '1', MUSTER_STEPS: length = '27', MUSTER_KEEP_CLUSTER: keep } = process.env
+const { MUSTER_SEED: seed = '1', MUSTER_STEPS: length = '30', MUSTER_KEEP_CLUSTER: keep } = process.env
 const steps = /^\d+$/.test(length)
   ? chooseOperations(createSeededRandom(Number(seed)), Number(length))
   : (length.split(',') as OperationName[])
