@@ -37,7 +37,7 @@ describe('Slurm workers that cannot work', { tags: ['slurm'] }, () => {
     const check = createSlurmCheck({
       ...{ ...shared, ...worker, run: (argv) => worker.output(argv), isReportedByHead: () => true },
       settings: async () => ({ name, head: address }),
-      markLost: async () => undefined,
+      recordLost: async () => undefined,
     })
     const untilCheck = (text: string) =>
       expect

@@ -24,7 +24,7 @@ function depsOf(machine: Machine, isReportedByHead = true) {
   return {
     ...{ clock: createVirtualClock(), log: silentLog, commands, isReportedByHead: () => isReportedByHead },
     settings: async () => ({ name: 'w1', head: '10.0.0.5' }),
-    markLost: async () => void commands.push('mark lost'),
+    recordLost: async () => void commands.push('record lost'),
     connect: async () => machine.failure,
     processes: async () => machine.programs.map((name, index) => ({ pid: 10 + index, parent: 1, name })),
     async run(argv: readonly string[]) {
@@ -136,7 +136,7 @@ test.each([
     }
     await resumesAfter(0)
     await resumesAfter(15_000)
-    expect(deps.commands.slice(-2)).toEqual(['mark lost', 'systemctl --no-block try-restart slurmd'])
+    expect(deps.commands.slice(-2)).toEqual(['record lost', 'systemctl --no-block try-restart slurmd'])
     machine.node = 'drained 0/0/2/2 none'
     expect([await resumesAfter(100), await resumesAfter(1000), await resumesAfter(2000)]).toEqual([0, 0, count])
   },

@@ -14,7 +14,7 @@ export interface SlurmCheckDeps extends Omit<CheckDeps, 'root' | 'hasBatchSystem
   /** Returns this worker's node name and its head's address; undefined if the machine is not a Slurm worker. */
   settings(): Promise<WorkerSettings | undefined>
   /** Creates `LOST_FILE`. */
-  markLost(): Promise<void>
+  recordLost(): Promise<void>
 }
 
 interface WorkerSettings {
@@ -68,7 +68,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     if (now - (unknownSince ?? now) < stretched(clock, UNREGISTERED_TIMEOUT_MS)) return
     unknownSince = now
     log.info({}, 'restarting slurmd, because the head does not know this node')
-    await deps.markLost()
+    await deps.recordLost()
     await run(['systemctl', '--no-block', 'try-restart', 'slurmd'], signal)
   }
 

@@ -45,7 +45,7 @@ export const slurm: BatchSystem = {
           isDraining: existsSync(join(deps.root, DRAINING_FILE)),
         }
       },
-      markLost: () =>
+      recordLost: () =>
         writeFile(join(deps.root, LOST_FILE), '').catch((error: unknown) =>
           deps.log.warn({ error }, 'cannot make slurmd register drained'),
         ),
