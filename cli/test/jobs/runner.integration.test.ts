@@ -145,3 +145,24 @@ test.each([0, 3])('a job that has recorded the exit code %i does not run again',
   shell(`for _ in 1 2; do ${START.slurm()}; echo -n $? >>~/codes; done`)
   expect([read('starts'), read('codes')]).toEqual(['x', `${code}${code}`])
 })
+
+test.each([
+  [[], '', 1],
+  [[], 'sbatch: This job gets the default time limit of 24 h', 1],
+  [['--time', '5m'], '', 0],
+])(
+  'a run with %j, of which sbatch says %j, names the default limit %i times',
+  { tags: ['python3', 'rsync'] },
+  async (options, notice, count) => {
+    const { write, read, muster } = createCluster()
+    const prefix = (name: string, line: string) => ({
+      [`cluster/bin/${name}`]: read(`cluster/bin/${name}`).replace('\n', `\n${line}\n`),
+    })
+    write(
+      { ...prefix('sbatch', `echo '${notice}' >&2`), ...prefix('squeue', '[[ $* != *=%l ]] || exec echo 1-00:00:00') },
+      0o755,
+    )
+    const { stderr } = await muster(['run', ...options, '--', 'true'])
+    expect(stderr.split('default time limit of 24 h')).toHaveLength(count + 1)
+  },
+)

@@ -570,7 +570,8 @@ function runningCluster(
   const definition = runningDefinition(current)
   // Only `force` gets here without a verified deployment. The stored machine counts are then the best guess.
   if (definition === undefined && current?.problem === undefined) return undefined
-  return { definition, machines: deployment.machines, drained: deployment.drained }
+  const { machines, drained, leaving, destination } = deployment
+  return { definition, machines, drained, leaving, destination }
 }
 
 function requireFutureEnd(definition: ClusterDefinition, now: number): void {

@@ -86,6 +86,9 @@ export interface RunningCluster {
   readonly machines: readonly DeployedMachines[]
   /** Drained machines. They are the first to be removed on a scale-down. */
   readonly drained?: Readonly<DrainedMachines> | undefined
+  /** The clouds that the owner has moved the workers out of, and into. */
+  readonly leaving?: readonly string[] | undefined
+  readonly destination?: string | undefined
 }
 
 /** Optional inputs of `planDeployment`. */
@@ -212,9 +215,8 @@ export function planDeployment(
     const hasShortfall = sumOf(allocations) < target.total
     const isAutoscaledService = isAutoscaled && target.kind === 'scalable'
     const spec = services.find(({ name }) => name === target.service)
-    const possibleClouds = clouds.filter(
-      (cloud) =>
-        isCloudEnabled(cloud) && allocations.some((one) => one.cloud === cloud.name && one.flavor !== undefined),
+    const possibleClouds = cloudsAfterMove(clouds, running).filter((cloud) =>
+      allocations.some((one) => one.cloud === cloud.name && one.flavor !== undefined),
     )
     return allocations.map(
       ({
@@ -308,6 +310,17 @@ const OVERFLOW_REASON = 'starts when the other clouds run out of capacity'
 
 function deferralReason(service: ClusterService | undefined): string {
   return service?.vacuum === true ? 'scales up while machines find work' : 'scales up when jobs are pending'
+}
+
+/** The clouds that get new workers, with the destination of a move ahead of all others. */
+function cloudsAfterMove(
+  clouds: readonly ClusterCloud[],
+  running: RunningCluster | undefined,
+): readonly ClusterCloud[] {
+  const { leaving = [], destination } = running ?? {}
+  const usable = clouds.filter((cloud) => isCloudEnabled(cloud) && !leaving.includes(cloud.name))
+  const first = usable.filter(({ name }) => name === destination).map(({ weight: _weight, ...cloud }) => cloud)
+  return [...first, ...usable.filter(({ name }) => name !== destination)]
 }
 
 /** Says when a cloud gets workers. Undefined if no other cloud comes before it. @param clouds - those that can run them */

@@ -155,6 +155,14 @@ describe('a deployment plan', () => {
     expect(countsOf(scale(2, scale(4)))).toEqual([1, 0, 2, 0])
   })
 
+  test('names the order that a move has left', () => {
+    const clouds = ['site', 'other', 'aws'].map((name) => ({ name }))
+    const catalogs = new Map(clouds.map(({ name }) => [name, { catalog: CATALOG }]))
+    const running = { definition: undefined, machines: [], leaving: ['site'], destination: 'aws' }
+    const { machines } = planDeployment({ services: [worker({ min: 0 })], clouds }, catalogs, { running })
+    expect(machines.map(({ reason }) => reason)).toEqual([undefined, 'only when aws is full', undefined])
+  })
+
   test('puts the head in the first cloud, whatever the weights', () => {
     const clouds = [
       { name: 'one', weight: 1 },

@@ -29,6 +29,13 @@ describe('condor', () => {
     })
   })
 
+  it("keeps a draining worker from starting jobs, whatever the owner's START is, and ranks its cloud without a restart", () => {
+    const cluster = { cluster: 'lab', name: 'worker-b-0', service: 'worker', cloud: 'b', cloudsBefore: 1 }
+    const planned = planText(`${SELECT}${SECRET}head=10.0.0.9\nextra_vars=START=True\n`, { cluster })
+    expect(planned.file(CONFIG)).toMatch(/START = True\n.*muster-draining\nSTART = .*MUSTER_DRAINING:False\)\n$/s)
+    expect([HEAD, CONFIG].map((path) => planned.file(path)?.includes('MusterCloudsBefore = 1'))).toEqual([true, false])
+  })
+
   it('configures workers to advertise what jobs can request', () => {
     const settings = settingsOf(`${SECRET}head=10.0.0.9\nattributes=Cloud=cern,Note=a "b"\n`)
     expect(settings).toMatchObject({

@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { type AssignmentsDeps, createAssignments } from '../../src/assignment/assignment-service.ts'
+import { openDrainingFile } from '../../src/batch/draining-file.ts'
+
+function createFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'drain-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return folder
+}
+
+test.each([true, false])('a machine reports that it has drained only if one more check agrees: %s', async (isIdle) => {
+  const onChange = () => () => undefined
+  let isPending = false
+  const recheck = async () => {
+    isPending = !isIdle
+  }
+  const report = Promise.withResolvers<AssignmentRequest | undefined>()
+  const stop = new AbortController()
+  const send = async (_agent: string, _protocol: string, bytes: Uint8Array) => {
+    const request = decodeJson(AssignmentRequest, bytes)
+    if (request?.received === undefined) return encodeJson({ digest: 'a'.repeat(64), secrets: {}, isDraining: true })
+    report.resolve(request)
+    stop.abort()
+    return new Uint8Array()
+  }
+  const mesh = {
+    cluster: 'lab',
+    phase: () => ({ phase: 'member' }),
+    membership: () => ({ slot: { cloud: 'a' }, issuer: 'agent' }),
+    definition: () => ({ clouds: [{ name: 'a', agents: [{ peer: 'agent' }] }] }),
+  }
+  const session = { mesh, node: { setState: () => undefined, programs: { send } } }
+  const { service } = createAssignments({
+    ...{ clock: createVirtualClock(), random: createSeededRandom(1), log: silentLog },
+    applyDeps: { stateDirectory: createFolder() },
+    membership: { session: () => session, onChange },
+    replanning: { onApplied: onChange },
+    evictions: { notice: () => undefined, onChange },
+    health: { health: () => undefined, onChange },
+    work: [{ isPending: () => isPending, recheck, onChange }],
+  } as unknown as AssignmentsDeps)
+  await service.run({ signal: stop.signal, ready: () => undefined })
+  expect((await report.promise)?.isDrained).toBe(isIdle)
+})
+
+test('a drain is on disk for the next agent, until it is canceled', async () => {
+  const root = createFolder()
+  const seen: boolean[] = []
+  for (const isDraining of [true, true, false]) {
+    await openDrainingFile(root, silentLog).set(isDraining)
+    seen.push(openDrainingFile(root, silentLog).wasSet)
+  }
+  expect(seen).toEqual([true, true, false])
+})
