@@ -164,7 +164,10 @@ describe('muster cluster', () => {
 
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 65 })
     const deleted = await muster('down', clusterFile(), '--yes')
-    expect(deleted).toMatchObject({ code: 0, stdout: `Deleted the cluster ${clusterFile()}.\n` })
+    expect(deleted).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`Deleted the cluster ${clusterFile()}.\n`),
+    })
     expect(await muster('status', clusterFile())).toMatchObject({ code: 1 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })

@@ -22,7 +22,6 @@ import { readCondorUsage } from '@muster/vm-agent/batch/htcondor/usage.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { decodeProcess } from '@muster/vm-agent/machine/running-programs.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { createMemoryDrainingFile } from '../../vm-agent/test/batch/draining-file.ts'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { WITH_HTCONDOR } from '../trees/recipe.ts'
@@ -190,7 +189,7 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     const shared = { clock: systemClock, log: silentLog }
     const jobs = createCondorJobs({
       ...shared,
-      drainingFile: createMemoryDrainingFile(),
+      drainingFile: { wasSet: false, set: async () => undefined },
       isRunning: async (program) => (await near.output(['pgrep', '-x', program])) !== undefined,
       run: (argv) => near.output(argv),
       isDraining: () => isDraining,

@@ -16,7 +16,6 @@ import { createSlurmJobs } from '@muster/vm-agent/batch/slurm/drain.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/batch/slurm/parse-history.ts'
 import { createPlaceholderReconciler } from '@muster/vm-agent/batch/slurm/placeholders.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createMemoryDrainingFile } from '../../vm-agent/test/batch/draining-file.ts'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { until } from '../until.ts'
 import { type SlurmMachine, type SlurmMachineParts, startSlurmMachine } from './slurm-machine.ts'
@@ -165,7 +164,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     const shared = { clock: systemClock, log: silentLog }
     const jobs = createSlurmJobs({
       ...shared,
-      drainingFile: createMemoryDrainingFile(),
+      drainingFile: { wasSet: false, set: async () => undefined },
       nodeName: async () => 'near',
       processes: near.processes,
       run: (argv) => near.output(argv),
@@ -218,7 +217,7 @@ describe('a Slurm cluster built from the ready contexts, in two clouds', { tags:
     const shared = { clock: systemClock, log: silentLog, changed: createNotifier(), isDraining: () => true }
     const jobs = createSlurmJobs({
       ...shared,
-      drainingFile: createMemoryDrainingFile(),
+      drainingFile: { wasSet: false, set: async () => undefined },
       processes: after.processes,
       nodeName: async () => 'resized',
       run: (argv) => after.output(argv),

@@ -48,16 +48,19 @@ const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /**
  * Finds the definition that the argument of `muster up` stands for, or starts one.
  *
- * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default this folder's cluster, or else this computer's only one
+ * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default this folder's cluster, or else this computer's only one,
+ * even if that was taken down
  * @throws {CliError} usage, bad-file, invalid-context, not-found
  */
 export async function findDefinition(
   deps: CliDeps,
   { state, coordinator }: { readonly state: UpState; readonly coordinator: Coordinator },
   argument: string | undefined,
+  { init }: { readonly init?: boolean },
 ): Promise<DefinitionText> {
   const folder = deps.environment.workingFolder
-  const formers = await loadFormerClusters(deps)
+  // --init asks for a new definition.
+  const formers = init === true ? {} : await loadFormerClusters(deps)
   const target =
     argument ??
     (await findDefinitionHere(state, folder))?.file ??
@@ -107,7 +110,7 @@ export async function findDefinition(
 function requireCopy(name: string, { file, text }: FormerCluster): Pick<DefinitionText, 'text' | 'source'> {
   if (text !== undefined) return { text, source: `the copy that "muster down" kept of ${file}, which is gone` }
   throw new CliError('not-found', `${name} was defined in ${file}, which is gone`, {
-    hint: `Pass its file to "muster up". To start anew, write one with "muster cluster new".`,
+    hint: 'Pass its file to "muster up". To start anew, add --init.',
   })
 }
 

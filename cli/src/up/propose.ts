@@ -67,7 +67,7 @@ const PLACEHOLDER_CLOUD = 'my-cloud'
 export async function propose(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<Proposal> {
   const known = { state: await loadUpState(deps), coordinator: await probeCoordinator(deps) }
   const { state, coordinator } = known
-  const found = await findDefinition(deps, known, argument)
+  const found = await findDefinition(deps, known, argument, flags)
   const { name } = found
   if (
     coordinator.state === 'failed' &&

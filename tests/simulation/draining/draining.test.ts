@@ -8,7 +8,6 @@ import { recheckWork } from '@muster/vm-agent/assignment/remaining-work.ts'
 import { createCondorJobs } from '@muster/vm-agent/batch/htcondor/drain.ts'
 import { createSlurmJobs } from '@muster/vm-agent/batch/slurm/drain.ts'
 import { describe, expect, test } from 'vitest'
-import { createMemoryDrainingFile } from '../../../vm-agent/test/batch/draining-file.ts'
 import { createCondorWorker, createSlurmWorker } from './worker.ts'
 
 /*
@@ -39,7 +38,11 @@ async function simulate(system: 'slurm' | 'htcondor', seed: number, without?: Sa
   const startAgent = () => {
     const stop = new AbortController()
     const deps = {
-      ...{ clock, log: silentLog, changed, isDraining, drainingFile: createMemoryDrainingFile(disk) },
+      ...{ clock, log: silentLog, changed, isDraining },
+      drainingFile: {
+        wasSet: disk.isDraining,
+        set: async (isSet: boolean) => void Object.assign(disk, { isDraining: isSet }),
+      },
       run: async (argv: readonly string[]) => worker.run(argv),
       processes: async () => worker.processes(),
       nodeName: async () => 'worker',

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
 import { until } from '../../until.ts'
@@ -253,7 +253,7 @@ function duringApply(operation: (lab: Lab, worker: string) => Promise<unknown>):
       return worker === undefined ? undefined : await hasAssignment().catch(() => undefined)
     }
     const worker = await until('a worker with an assignment', findApplying, { ...PATIENCE, everyMs: 200 })
-    await setTimeout(lab.random.integer(APPLY_MS))
+    await systemClock.sleep(lab.random.integer(APPLY_MS), new AbortController().signal)
     await operation(lab, worker)
     await ssh(lab.ada, waitFor(`[ -e results/${name} ]`))
   }

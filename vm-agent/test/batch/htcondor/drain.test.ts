@@ -4,7 +4,6 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCondorJobs } from '../../../src/batch/htcondor/drain.ts'
-import { createMemoryDrainingFile } from '../draining-file.ts'
 
 /** A machine that runs these daemons. It is draining, unless it was before the agent's start. */
 function start(running: Set<string>, wasDraining = false) {
@@ -14,7 +13,7 @@ function start(running: Set<string>, wasDraining = false) {
   const state = { isDraining: !wasDraining, isResponsive: true }
   const jobs = createCondorJobs({
     ...shared,
-    drainingFile: createMemoryDrainingFile({ isDraining: wasDraining }),
+    drainingFile: { wasSet: wasDraining, set: async () => undefined },
     isRunning: async (program) => running.has(program),
     run: async (argv) => {
       reported.push(argv.join(' '))

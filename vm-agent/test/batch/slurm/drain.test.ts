@@ -6,7 +6,6 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSlurmJobs, nextSlurmStep } from '../../../src/batch/slurm/drain.ts'
 import type { RunningProcess } from '../../../src/machine/running-programs.ts'
-import { createMemoryDrainingFile } from '../draining-file.ts'
 
 test.each([
   [true, 'idle', 'none', 'DRAIN'],
@@ -41,7 +40,7 @@ function start(name: string | undefined, run: (program: string, argv: readonly s
   const machine = { processes: [] as readonly RunningProcess[] }
   const jobs = createSlurmJobs({
     ...shared,
-    drainingFile: createMemoryDrainingFile(),
+    drainingFile: { wasSet: false, set: async () => undefined },
     nodeName: async () => name,
     run: async (argv) => run(argv[0], argv),
     processes: async () => machine.processes,
