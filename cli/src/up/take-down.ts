@@ -277,7 +277,8 @@ async function removeCloud(deps: CliDeps, coordinator: Coordinator, name: string
 /** Lets the next `up` find the same definitions from any folder. @returns the files that exist, by cluster name */
 async function rememberDefinitions(deps: CliDeps, clusters: readonly KnownCluster[]) {
   const files = new Map<string, string>()
-  for (const { name, saved } of clusters.filter(({ isFromUp }) => isFromUp)) {
+  const deployed = clusters.filter(({ id, isFromUp, saved }) => isFromUp && (id ?? saved?.deployed) !== undefined)
+  for (const { name, saved } of deployed) {
     const file = await locateDefinition(deps, name, saved?.file)
     const text = await readIfPresent(file)
     if (decodeClusterFile(text).cluster?.name === name) {

@@ -24,9 +24,12 @@ export async function readNode(
   return state === undefined ? undefined : { state, isBusy: allocated !== '0', reason }
 }
 
-/** Whether a node is drained because its slurmd has registered it that way. Slurm requires a reason of everybody else. */
+/**
+ * Whether a node is drained because its slurmd has registered it that way. Any other drain has a reason, or a suffix as for
+ * `POWER_DOWN_ASAP`.
+ */
 export function isRegisteredDrained({ state, reason }: SlurmNode): boolean {
-  return parseNodeState(state).name === 'drained' && (reason === 'none' || reason === '')
+  return state === 'drained' && (reason === 'none' || reason === '')
 }
 
 function describeState(state: string): string {

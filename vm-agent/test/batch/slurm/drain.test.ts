@@ -16,6 +16,7 @@ test.each([
   [false, 'draining', DRAIN_REASON, 'RESUME'],
   [false, 'drained', 'broken disk', undefined],
   [false, 'drained', 'none', 'RESUME'],
+  [false, 'drained~', 'none', undefined],
   [false, 'mixed', 'none', undefined],
   [true, 'drained', 'the head cannot reach slurmd:6818', 'DRAIN'],
   [true, 'inval', 'Low CPUs', 'DRAIN'],
