@@ -132,6 +132,20 @@ async function addUser(lab: Lab): Promise<void> {
   await rememberAccount(lab, name)
 }
 
+/** Ada disowns one of her ssh keys when she removes a device. No machine accepts it afterward, even one that was asleep. */
+async function removeDevice(lab: Lab): Promise<void> {
+  const { ada, accounts } = lab
+  const others = [...accounts.keys()].filter((name) => name !== 'ada')
+  await ada.run(`rm -f old old.pub old.key; ssh-keygen -q -t ed25519 -N '' -f old
+    muster cluster user add lab ada --key old.pub --yes; muster device export --new-key old old.key
+    muster device remove old --keep ${others.join()} --yes`)
+  await invite(lab)
+  const login =
+    'ssh -F /dev/null -oBatchMode=yes -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null -i old localhost'
+  await ada.run('rsync old lab:')
+  await expect(ssh(ada, `${login} true`)).rejects.toThrow('Permission denied')
+}
+
 /** Counts from 9.0.0, like the `maintenance` scenario, so that both use the same cached builds. */
 function nextVersion({ version }: Lab): string {
   if (!version.startsWith('9.')) return '9.0.0'
@@ -316,6 +330,7 @@ export const OPERATIONS = {
   'add-package': addPackage,
   'misspell-package': misspellPackage,
   'add-user': addUser,
+  'remove-device': underJob(removeDevice),
   upgrade: underJob(upgrade),
   'upgrade-to-broken': underJob(upgradeToBroken),
   'shut-down-worker': loseWorker('stop'),
@@ -349,6 +364,7 @@ const WHILE_ASLEEP: readonly OperationName[] = [
   'grow-home',
   'add-package',
   'add-user',
+  'remove-device',
   'upgrade',
   'power-off-gateway',
   'destroy-gateway',
