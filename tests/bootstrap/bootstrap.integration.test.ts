@@ -246,7 +246,7 @@ describe('the bootstrap', { tags: ['curl', 'wget', 'python3'] }, () => {
     expect([none.code, none.stdout]).toEqual([75, expect.stringContaining('curl, wget and python3 are all missing')])
   })
 
-  test('passes shellcheck, both as a script and inside the cloud-config', async () => {
+  test('passes shellcheck, both as a script and inside the cloud-config', { tags: ['shellcheck'] }, async () => {
     for (const format of USER_DATA_FORMATS) {
       const input = world.program('https://muster.example.org', format, ['https://mirror.example.org'])
       const { stdout, status } = spawnSync('shellcheck', ['--severity=style', '-'], { input, encoding: 'utf8' })
