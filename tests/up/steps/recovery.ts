@@ -9,7 +9,8 @@ import type { Laptop } from '../laptop.ts'
 import type { ClusterRig } from './cluster-rig.ts'
 import { expectUndisturbed, HOME, list, loseInstance, loseInstanceAndVolume, readWorkload } from './losses.ts'
 
-async function clientsOf(computer: Laptop): Promise<readonly string[]> {
+/** The names of the account's devices. */
+export async function clientsOf(computer: Laptop): Promise<readonly string[]> {
   const { clients } = JSON.parse(await computer.run('muster device list --json'))
   return clients.map(({ name }: { name: string }) => name)
 }
@@ -107,28 +108,6 @@ export const STEPS: Steps<ClusterRig> = {
       expect(await desktop.run('muster cluster user remove lab bob --yes')).toContain('confirmed by 2 of 2')
       await expectUndisturbed(rig, workload)
       expect(await laptop.run('muster cluster events lab')).not.toContain('draining')
-    },
-  },
-
-  'take-over': {
-    title: 'a computer without any state takes over with the cloud credentials alone',
-    after: ['long-job'],
-    async run(rig) {
-      const { laptop } = rig
-      await laptop.run('ssh-keygen -q -t ed25519 -N "" -f carol; muster cluster user add lab carol --key carol.pub')
-      const workload = await readWorkload(rig)
-      const replacement = await rig.computer('replacement')
-      const { gateway } = await list(rig, HOME, 'instances')
-      const named = `--cloud ${HOME} --gateway ${gateway?.id} --yes`
-      await expect(replacement.run(`muster up ${named}`)).rejects.toThrow('muster device recover')
-      await replacement.run(`muster device recover ${named} --keep carol`)
-      rig.laptop = replacement
-      await expectUndisturbed(rig, workload)
-      expect(await clientsOf(replacement)).toEqual(['muster on replacement'])
-      expect(await replacement.run('muster cluster user remove lab carol --yes')).toContain('confirmed by 2 of 2')
-      await replacement.run('muster up --yes')
-      await expect(laptop.run('ssh -oBatchMode=yes -oStrictHostKeyChecking=no lab true')).rejects.toThrow()
-      await expect(laptop.run('muster token create thief --scope account:read')).rejects.toThrow('Permission denied')
     },
   },
 }

@@ -15,6 +15,7 @@ import type { Laptop } from '../laptop.ts'
 import { type ClusterRig, ssh } from './cluster-rig.ts'
 import { interruptAtEachStep } from './interrupt.ts'
 import { expectUndisturbed, HOME, list, readWorkload } from './losses.ts'
+import { clientsOf } from './recovery.ts'
 
 const STOLEN = 'muster on stolen'
 const ANY_HOST = '-F /dev/null -oBatchMode=yes -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null'
@@ -69,7 +70,7 @@ function requestWith(computer: Laptop, server: string, route: string, token: str
   return computer.run('NODE_TLS_REJECT_UNAUTHORIZED=0 node request.mjs')
 }
 
-/** A laptop is stolen, and its thief prepares every way back in that he can think of. */
+/** A laptop is stolen, and its thief prepares every way back in that he can think of. Then she loses the others too. */
 export const STEPS: Steps<ClusterRig> = {
   'stolen-laptop': {
     title: 'a removed laptop has no way in, also with its backup of the gateway, and everybody else keeps theirs',
@@ -165,6 +166,27 @@ export const STEPS: Steps<ClusterRig> = {
         laptop.run(`muster cluster user add lab ada --key ${thief.home}/.ssh/shared.pub --yes`),
       ).rejects.toThrow('was revoked')
       await laptop.run('muster cluster user remove lab emmy --yes')
+    },
+  },
+  'take-over': {
+    title: 'a computer without any state takes over with the cloud credentials alone',
+    after: ['long-job'],
+    async run(rig) {
+      const { laptop } = rig
+      await laptop.run('ssh-keygen -q -t ed25519 -N "" -f carol; muster cluster user add lab carol --key carol.pub')
+      const workload = await readWorkload(rig)
+      const replacement = await rig.computer('replacement')
+      const { gateway } = await list(rig, HOME, 'instances')
+      const named = `--cloud ${HOME} --gateway ${gateway?.id} --yes`
+      await expect(replacement.run(`muster up ${named}`)).rejects.toThrow('muster device recover')
+      await replacement.run(`muster device recover ${named} --keep carol`)
+      rig.laptop = replacement
+      await expectUndisturbed(rig, workload)
+      expect(await clientsOf(replacement)).toEqual(['muster on replacement'])
+      expect(await replacement.run('muster cluster user remove lab carol --yes')).toContain('confirmed by 2 of 2')
+      await replacement.run('muster up --yes')
+      await expect(laptop.run('ssh -oBatchMode=yes -oStrictHostKeyChecking=no lab true')).rejects.toThrow()
+      await expect(laptop.run('muster token create thief --scope account:read')).rejects.toThrow('Permission denied')
     },
   },
 }
