@@ -125,18 +125,27 @@ test('an ssh key that both laptops have is replaced', async () => {
 test('the command finishes a removal that was left after its first step, and replaces the secrets once', async () => {
   const { api, laptop, agent } = await start()
   const [browser, phone] = [await openClientOf(api, 'browser'), await openClientOf(api, 'phone')]
-  for (const client of [browser, phone]) await laptop.json('device', 'link', `#client=${client.link()}`, '--yes')
+  const namesake = await openClientOf(api, 'phone')
+  await signUp(api.baseUrl, 'bob')
+  await laptop.json('share', 'context', 'head', 'bob')
+  for (const client of [browser, phone, namesake])
+    await laptop.json('device', 'link', `#client=${client.link()}`, '--yes')
   await browser.synchronize()
   const plan = await planRemoval(
     browser,
-    browser.keyring().clients.filter(({ name }) => name === 'phone'),
+    browser.keyring().clients.filter(({ signing }) => signing === phone.party.keys.signing),
     {},
   )
   await revokeAccess(browser, plan, { kept: new Set() }, { now: Date.now() })
   const { token } = await api.accounts.createToken({ name: 'new', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const run = (...args: string[]) => laptop.cli.run(['device', ...args], { env: { MUSTER_TOKEN: token } })
-  expect((await run('list')).stderr).toContain('not finished. To finish it, run: muster device remove "phone"')
-  for (const _ of ['finishes', 'only checks']) expect(await run('remove', 'phone')).toMatchObject({ code: 0 })
+  expect((await run('list')).stderr).toContain('not finished. To finish it, run: muster device remove\n')
+  // Her other phone has the same name, and stays.
+  const resumed = await run('remove', 'phone', '--yes', '--keep', 'all')
+  expect(resumed).toMatchObject({ code: 0, stdout: expect.stringContaining('Check whom head is shared with') })
+  for (const reference of [[], ['--', phone.party.keys.signing.slice(0, 8)]])
+    expect(await run('remove', ...reference)).toMatchObject({ code: 0 })
+  expect((await run('list')).stdout).toContain(namesake.party.keys.signing.slice(0, 8))
   expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
   await expect(api.accounts.session()).rejects.toMatchObject({ status: 401 })
 })

@@ -84,13 +84,13 @@ export function addDeviceCommands(parent: Command, host: CommandHost): void {
   const remove = parent
     .command('remove')
     .description('Lock out a browser, CLI or key, and replace the secrets that it could read')
-    .argument('<name>', 'Device name or key prefix')
+    .argument('[name]', 'Device name or key prefix; leave it out to finish or check the latest removal')
     .option(...KEEP_OPTION)
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', REMOVE_HELP)
   addConfirmation(remove)
   // The drivers are imported lazily, to keep them out of startup.
-  remove.action((name: string, flags: RemoveFlags) =>
+  remove.action((name: string | undefined, flags: RemoveFlags) =>
     host.run(remove, async (deps) => (await import('../devices/remove-device.ts')).removeDevice(deps, name, flags)),
   )
 
@@ -148,7 +148,7 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   const self = client?.party.keys.signing
   if (isKnown === false) {
     terminal.note(
-      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} If you have lost all devices, run "muster device recover".`,
+      `This CLI is not linked to your account yet, so this list may be incomplete or outdated. ${APPROVE_CLIENT_HINT} If you have lost all devices, run "muster device recover".`,
     )
   }
   const former = (await listFormerDevices(deps)).filter(({ name }) => !clients.some((one) => one.name === name))
@@ -168,7 +168,9 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   const pin = isKnown === true && client !== undefined ? formatKeyringPin(client.keyring()) : undefined
   if (pin !== undefined) terminal.note(`For "muster-cloud-agent trust":\n${pin}`)
   if (removal?.isFinished === false)
-    terminal.warn(printable(`a removal is not finished. To finish it, run: muster device remove "${removal.names[0]}"`))
+    terminal.warn(
+      printable(`the removal of ${removal.names.join(', ')} is not finished. To finish it, run: muster device remove`),
+    )
   const listed = clients.map((one) => ({ ...one, isThis: one.signing === self }))
   terminal.printJson({ fingerprint, pin, clients: listed, former, removal })
   return EXIT.done

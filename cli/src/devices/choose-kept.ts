@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { Suspect } from '@muster/clusters/devices/suspects.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
@@ -5,6 +6,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 const MAX_ATTEMPTS = 3
+const SHORT_ID_CHARS = 12
 
 /**
  * Lists who a stolen device could have let in, and finds out whom the user recognizes. `--yes` does not answer that.
@@ -25,7 +27,7 @@ export async function chooseKept(
         ` ${name}: ${description}${since === undefined ? '' : `, since ${formatTime(since)}`}`,
     ),
   )
-  const listed = suspects.map(({ id: _id, ...suspect }) => suspect)
+  const listed = suspects.map((suspect) => ({ ...suspect, id: shortIdOf(suspect) }))
   terminal.report(['\nIf it was stolen, it could have added any of these:', ...lines, ''].join('\n'), {
     review: listed,
   })
@@ -50,7 +52,8 @@ export async function chooseKept(
 }
 
 /**
- * Parses `all`, `none`, or a list separated by commas. A name stands for all of its entries.
+ * Parses `all`, `none`, or a list separated by commas. An entry is named by its name or its short ID. One that fits several entries
+ * is refused, because a thief can give his own the name of somebody whom she knows.
  *
  * @param hasNumbers - whether entries may be named by number. A script must not: the list may change between two runs
  * @throws {CliError} usage
@@ -63,9 +66,24 @@ export function parseKept(suspects: readonly Suspect[], text: string, hasNumbers
     const isRange = Number(first) >= 1 && Number(last) <= suspects.length
     const found = isRange
       ? suspects.slice(Number(first) - 1, Number(last))
-      : suspects.filter(({ name }) => name === part.trim())
+      : suspects.filter((one) => [one.name, shortIdOf(one)].includes(part.trim()))
+    if (found.length > 1 && !isRange) {
+      const choices = found.map((one) => `${shortIdOf(one)} (number ${suspects.indexOf(one) + 1})`).join(', ')
+      throw new CliError(
+        'usage',
+        `Several entries are named "${printable(part.trim())}". Name each by its ID: ${choices}.`,
+        {
+          hint: 'Nothing was changed.',
+        },
+      )
+    }
     if (found.length > 0) return found
     throw new CliError('usage', `"${printable(part.trim())}" is not on the list.`, { hint: 'Nothing was changed.' })
   })
   return new Set(chosen.map(({ id }) => id))
+}
+
+/** Stays the same between runs, and differs for another key or other rights. */
+function shortIdOf({ id }: Suspect): string {
+  return createHash('sha256').update(id).digest('hex').slice(0, SHORT_ID_CHARS)
 }

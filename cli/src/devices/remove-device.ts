@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
+import { fetchHistory } from '@muster/clusters/devices/keyring-history.ts'
 import { findOpenSteps, formatFailures, formatRemovalEffects } from '@muster/clusters/devices/open-steps.ts'
 import {
   decideRemoval,
@@ -75,24 +76,50 @@ interface Run {
 
 const MAX_LISTED_MACHINES = 5
 
-/** `muster device remove`. Running it again finishes it. @throws {CliError} usage, not-found, declined */
-export async function removeDevice(deps: CliDeps, reference: string, flags: RemoveFlags): Promise<ExitCode> {
+/**
+ * `muster device remove`. Running it again finishes it.
+ *
+ * @param reference - undefined to finish or check the latest removal
+ * @throws {CliError} usage, not-found, declined
+ */
+export async function removeDevice(
+  deps: CliDeps,
+  reference: string | undefined,
+  flags: RemoveFlags,
+): Promise<ExitCode> {
   const former = await listFormerDevices(deps)
   const api = await openServer(deps).catch((error: unknown) => {
     if (error instanceof CliError && error.code === 'no-server' && former.length > 0) return undefined
     throw error
   })
-  if (api === undefined) return await removeWhileDown(deps, findDevices(former, [], reference), former, flags)
+  if (api === undefined)
+    return await removeWhileDown(deps, findDevices(former, [], requireName(reference)), former, flags)
   const home = (await listGatewaysOf(deps, api.baseUrl)).find(({ hasCoordinator }) => hasCoordinator)
   if (home !== undefined) await waitUntilIdle(gatewayDeps(deps), home)
   const client = await openOwnerClient(deps, api)
   const { clients, removal } = client.requireAdmitted()
-  const isKnown = [...clients, ...former].some((one) => isNamed(one, reference))
-  if (!isKnown && removal?.names.includes(reference) === true) return await removeDevices(deps, client, [], flags)
-  const devices = findDevices(former, clients, reference)
+  if (removal !== undefined && (reference === undefined || (await isRepeated(deps, client, former, reference))))
+    return await removeDevices(deps, client, [], flags)
+  const devices = findDevices(former, clients, requireName(reference))
   if (devices.some(({ signing }) => signing === client.party.keys.signing))
     throw new CliError('usage', 'This CLI cannot remove itself', { hint: 'Remove it from another linked device.' })
   return await removeDevices(deps, client, devices, flags)
+}
+
+/** Whether a reference stands for the latest removal. Until that is finished, it never means another device of the same name. */
+async function isRepeated({ signal }: CliDeps, client: OwnerClient, former: readonly Client[], reference: string) {
+  const { clients, removal } = client.keyring()
+  const gone = (await fetchHistory(client.api, { signal }))
+    .flatMap(({ value }) => value.clients)
+    .filter(({ signing }) => !clients.some((one) => one.signing === signing))
+  const wasRemoved = (one: Client) => removal?.names.includes(one.name) === true && isNamed(one, reference)
+  if (!gone.some(wasRemoved) && removal?.names.includes(reference) !== true) return false
+  return removal?.isFinished === false || ![...clients, ...former].some((one) => isNamed(one, reference))
+}
+
+function requireName(reference: string | undefined): string {
+  if (reference !== undefined) return reference
+  throw new CliError('usage', 'Name the device to remove', { hint: 'Run "muster device list" to see your devices.' })
 }
 
 function isNamed({ name, signing }: Client, reference: string): boolean {
@@ -160,29 +187,31 @@ export async function removeDevices(
       [...gateways].map(({ id }) => id),
     )
   })
-  run.open.push(...(await findOpenSteps(client, plan?.lastChanged ?? [], call)))
-  return report(run, client.keyring().removal?.names ?? [], plan?.lastChanged ?? [])
+  run.open.push(...(await findOpenSteps(client, call)))
+  return report(run)
 }
 
 /** @returns the IDs of the suspects that the user recognizes */
 async function review(deps: CliDeps, client: OwnerClient, plan: RemovalPlan, flags: RemoveFlags) {
   const { terminal, signal } = deps
   const gateways = (await listGatewayClouds(client, { signal })).map(({ name }) => name)
-  const staying = ['this one', ...plan.staying.map(({ name }) => `"${name}"`)].join(', ')
-  const effects = [...formatRemovalEffects(plan, gateways), `These devices stay: ${staying}.`]
-  showPlan(deps, plan.devices, effects)
+  showPlan(deps, plan.devices, formatRemovalEffects(plan, gateways))
   const kept = await chooseKept(deps, plan.suspects, flags)
-  const dropped = new Set(plan.suspects.filter(({ id }) => !kept.has(id)).map(({ name }) => name))
-  if (dropped.size > 0)
+  const dropped = plan.suspects.flatMap(({ id, name }, index) => (kept.has(id) ? [] : `${index + 1} (${name})`))
+  if (dropped.length > 0)
     terminal.note(
-      printable(`Also removed: ${[...dropped].join(', ')}. A removed user's jobs are canceled; the files stay.`),
+      printable(
+        `These entries will go too: ${dropped.join(', ')}. A removed user's jobs are canceled; the files stay.`,
+      ),
     )
   await requireYes(deps, flags, `Remove ${quoteNames(plan.devices.map(({ name }) => name))}?`)
   return kept
 }
 
 function showPlan({ terminal }: CliDeps, devices: readonly Client[], effects: readonly string[]): void {
-  const subjects = devices.map(({ name, addedAt }) => `"${name}" (linked on ${formatTime(addedAt)})`)
+  const subjects = devices.map(
+    ({ name, signing, addedAt }) => `"${name}" (${signing.slice(0, 8)}, linked on ${formatTime(addedAt)})`,
+  )
   const lines = [`Removing ${subjects.join(', ')}, as if it was stolen:`, ...effects.map((effect) => `- ${effect}`)]
   terminal.note(lines.map((line) => printable(line)).join('\n'))
 }
@@ -248,7 +277,7 @@ async function replaceAllSecrets(run: Run): Promise<void> {
   for (const { name, gateway } of await listGatewayClouds(client, { signal: deps.signal })) {
     if (managed.some(({ id }) => id === gateway?.id)) continue
     run.failures.push(
-      `It may still be root on the gateway of ${name}, which this computer does not manage. Run this command on a computer that does. If there is none, run "muster device recover --cloud ${name} --gateway ${gateway?.id}".`,
+      `It may still be root on the gateway of ${name}, which this computer does not manage. Run "muster device remove" on a computer that does. If there is none, run "muster device recover --cloud ${name} --gateway ${gateway?.id}".`,
     )
   }
   const base = gatewayDeps(deps)
@@ -342,15 +371,16 @@ async function checkCluster(run: Run, name: string): Promise<Roster | undefined>
   return roster
 }
 
-function report(run: Run, names: readonly string[], lastChanged: readonly string[]): ExitCode {
+function report(run: Run): ExitCode {
+  const { names = [], lastChanged = [] } = run.client.keyring().removal ?? {}
   const { deps, open, isBehind } = run
   const failures = [...new Set(run.failures)]
   const isFinished = failures.length === 0
-  const again = `muster device remove ${JSON.stringify(names[0] ?? 'NAME')}`
+  const again = run.flags.isRecovery === true ? 'muster device recover' : 'muster device remove'
   const headline = !isFinished
     ? `${quoteNames(names)} can sign nothing any more, but the removal is not finished. To finish it, run: ${again}`
     : isBehind
-      ? `Removed ${quoteNames(names)}, but not every machine has confirmed it. To check again, run: ${again}`
+      ? `Removed ${quoteNames(names)}, but not every machine has confirmed it. To check again, run: muster device remove`
       : `Removed ${quoteNames(names)}, and replaced the secrets that Muster generated.`
   printOutcome(deps, headline, [...failures, ...open])
   deps.terminal.printJson({ removed: names, isFinished, lastChanged, failures, open })

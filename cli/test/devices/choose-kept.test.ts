@@ -11,16 +11,21 @@ const SUSPECTS = ['bob', 'emmy', 'emmy', 'muster on desk'].map((name, index) => 
 test.each([
   ['all', ['1', '2', '3', '4']],
   ['none', []],
-  ['emmy, muster on desk', ['2', '3', '4']],
+  ['bob, muster on desk', ['1', '4']],
+  ['d4735e3a265e', ['2']],
   ['1, 3-4', ['1', '3', '4']],
 ])('"%s" keeps exactly those', (text, ids) => {
   expect([...parseKept(SUSPECTS, text, true)]).toEqual(ids)
 })
 
-test.each(['', 'y', '0', '5', '3-2', 'emmy,'])('"%s" is refused, so that a slip removes nobody', (text) => {
+test.each(['', 'y', '0', '5', '3-2', 'bob,'])('"%s" is refused, so that a slip removes nobody', (text) => {
   expect(() => parseKept(SUSPECTS, text, true)).toThrow('is not on the list')
 })
 
 test('a script cannot use numbers, which may stand for somebody else by the time it runs', () => {
   expect(() => parseKept(SUSPECTS, '1', false)).toThrow('is not on the list')
+})
+
+test("a name that several entries have keeps none of them, because one may be a thief's", () => {
+  expect(() => parseKept(SUSPECTS, 'emmy', false)).toThrow('d4735e3a265e (number 2), 4e07408562be (number 3)')
 })

@@ -9,14 +9,18 @@ import { findOwner, sshKeysOfAll } from './suspects.ts'
 import { forEachCluster, readLive, type SyncResult } from './sync-clusters.ts'
 
 /** Says what a removal will do, as sentences. @param gateways - names of the clouds that have one */
-export function formatRemovalEffects({ running, lastChanged }: RemovalPlan, gateways: readonly string[]): string[] {
+export function formatRemovalEffects(
+  { running, lastChanged, staying }: RemovalPlan,
+  gateways: readonly string[],
+): string[] {
   return [
-    'Its signing key and its ssh keys are revoked. All your other sessions and tokens end, including those of CI jobs.',
+    'Its signing key and its ssh keys are revoked, and so are unused linking files. All your other sessions and tokens end, including those of CI jobs.',
     running.length > 0 &&
       `${running.join(', ')}: new secrets and host keys, so other users need new invitations. Services restart: Slurm's batch jobs keep running, but other work may be interrupted.`,
     gateways.length > 0 &&
       `The gateway of ${gateways.join(', ')}: new keys. Root's ssh keys there that belong to none of your devices are deleted.`,
     lastChanged.length > 0 && `It made the latest change to ${lastChanged.join(', ')}, which stays in effect.`,
+    `These devices stay: ${['this one', ...staying.map(({ name, signing }) => `"${name}" (${signing.slice(0, 8)})`)].join(', ')}.`,
   ].filter((sentence) => sentence !== false)
 }
 
@@ -30,20 +34,16 @@ export function formatFailures(results: readonly SyncResult[]): string[] {
 
 /**
  * Lists what only the owner can do after a removal, as sentences. They contain untrusted names.
- *
- * @param lastChanged - from the plan
  */
-export async function findOpenSteps(
-  client: OwnerClient,
-  lastChanged: readonly string[],
-  options: CallOptions,
-): Promise<readonly string[]> {
+export async function findOpenSteps(client: OwnerClient, options: CallOptions): Promise<readonly string[]> {
+  const lastChanged = client.keyring().removal?.lastChanged ?? []
   return [
     ...(await findClusterSteps(client, options)),
     ...lastChanged.map(
       (name) =>
         `If the latest change to ${name} was not yours, deploy your own file with "muster up --rotate-secrets", and replace its machines.`,
     ),
+    ...(await findShareSteps(client, options)),
     ...(await findMachineSteps(client, options)),
     ...(await findAccountSteps(client, options)),
   ]
@@ -71,6 +71,24 @@ async function findClusterSteps(client: OwnerClient, options: CallOptions): Prom
       )
     return false
   })
+  return steps
+}
+
+/** A share signs nothing, so it stays. It does show contexts, and lets others propose changes. */
+async function findShareSteps({ api }: OwnerClient, options: CallOptions): Promise<readonly string[]> {
+  const steps: string[] = []
+  for (const [kind, resources] of [
+    ['context', api.contexts],
+    ['cluster', api.clusters],
+  ] as const) {
+    const shared: string[] = []
+    for (const { id, name } of await allItems<{ id: string; name: string }>((page) => resources.list(page), options))
+      if ((await resources.shares.list(id, options)).length > 0) shared.push(name)
+    if (shared.length > 0)
+      steps.push(
+        `Check whom ${shared.join(', ')} ${shared.length === 1 ? 'is' : 'are'} shared with: muster share ${kind} NAME`,
+      )
+  }
   return steps
 }
 

@@ -5,7 +5,7 @@ import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { withRevokedSshKeys } from '@muster/protocol/orders/ssh-keys.ts'
-import { type Client, type Keyring, MAX_CLIENTS } from '@muster/protocol/wire/accounts/keyring.ts'
+import { type Client, type Keyring, MAX_CHANGED_CLUSTERS, MAX_CLIENTS } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -158,14 +158,15 @@ export async function revokeAccess(
   await client.amend((keyring) => {
     // Decided again, because the thief may have linked another device in the meantime.
     const latest = decideRemoval(client, plan, choice)
-    const pending = keyring.removal?.isFinished === false ? keyring.removal.names : []
+    const pending = keyring.removal?.isFinished === false ? keyring.removal : { names: [], lastChanged: [] }
     const gone = [...latest.leaving.filter(({ kind }) => kind !== 'file'), ...plan.devices]
-    const names = [...new Set([...gone.map(({ name }) => name), ...pending])].slice(0, MAX_CLIENTS)
+    const names = [...new Set([...gone.map(({ name }) => name), ...pending.names])].slice(0, MAX_CLIENTS)
+    const lastChanged = [...new Set([...plan.lastChanged, ...pending.lastChanged])].slice(0, MAX_CHANGED_CLUSTERS)
     return {
       ...withRevokedSshKeys(keyring, [...latest.revoked]),
       clients: latest.staying,
       lastRemoval: keyring.version + 1,
-      removal: { id, names, isFinished: false },
+      removal: { id, names, lastChanged, isFinished: false },
     }
   }, options.signal)
   return [...clusters, ...lists]

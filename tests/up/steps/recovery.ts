@@ -7,7 +7,7 @@ import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
 import type { Laptop } from '../laptop.ts'
 import type { ClusterRig } from './cluster-rig.ts'
-import { expectUndisturbed, HOME, list, loseInstance, loseInstanceAndVolume, readWorkload } from './losses.ts'
+import { expectUndisturbed, HOME, loseInstance, loseInstanceAndVolume, readWorkload } from './losses.ts'
 
 /** The names of the account's devices. */
 export async function clientsOf(computer: Laptop): Promise<readonly string[]> {

@@ -223,7 +223,7 @@ async function addUsers(
   const invitations = await createInvitations(deps, source, users).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error
     terminal.note(
-      `No invitation yet: ${printable(error.message)}. Later, run: muster cluster user list ${cluster} --invitations`,
+      `No invitation yet: ${printable(error.message).replace(/\.$/, '')}. Later, run: muster cluster user list ${cluster} --invitations`,
     )
     return undefined
   })

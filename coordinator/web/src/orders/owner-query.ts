@@ -118,7 +118,7 @@ export function useRemoveClient({ client }: Owner) {
     // The CLI replaces the host keys again, so invitations would be sent too early.
     const open = needsCli
       ? ['The steps on your gateways, which need the CLI. It then lists what else is left.']
-      : await findOpenSteps(client, removal?.plan.lastChanged ?? [], {})
+      : await findOpenSteps(client, {})
     return { needsCli, open: [...failures, ...open] }
   })
 }

@@ -78,6 +78,11 @@ function ClientList({ owner }: { readonly owner: Owner }) {
                       this browser
                     </Badge>
                   )}
+                  {client.kind === 'file' && (
+                    <Badge size="sm" variant="light" color="gray" tt="none">
+                      unused linking file
+                    </Badge>
+                  )}
                 </Group>
                 <Text size="xs" c="dimmed" component="div">
                   Added <AgeText at={client.addedAt} />, key {client.signing.slice(0, 8)}

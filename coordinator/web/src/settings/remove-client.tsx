@@ -1,4 +1,4 @@
-import { Alert, Button, Checkbox, Code, Group, List, ScrollArea, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Code, Group, List, Stack, Text } from '@mantine/core'
 import { formatRemovalEffects } from '@muster/clusters/devices/open-steps.ts'
 import type { Suspect } from '@muster/clusters/devices/suspects.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
@@ -27,7 +27,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
     <Stack>
       {error !== null && <ProblemAlert error={error} title="Could not check what it has signed" />}
       {remove.error !== null && <ProblemAlert error={remove.error} />}
-      <Text size="sm">Muster assumes that it was stolen.</Text>
+      <Text size="sm">Its key is {client.signing.slice(0, 8)}. Muster assumes that it was stolen.</Text>
       {data !== undefined && (
         <List size="sm" spacing={4} pr="md">
           {formatRemovalEffects(data.plan, data.gateways).map((effect) => (
@@ -37,8 +37,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
       )}
       {data !== undefined && data.gateways.length > 0 && (
         <Alert color="orange" variant="light">
-          Only the CLI can lock it out of a gateway. Afterward, run <FinishCommand name={client.name} /> on your
-          computer.
+          Only the CLI can lock it out of a gateway. Afterward, run <Code>muster device remove</Code> on your computer.
         </Alert>
       )}
       {suspects.length > 0 && <Suspects suspects={suspects} kept={kept} onChange={setKept} />}
@@ -71,19 +70,17 @@ function Suspects({ suspects, kept, onChange }: SuspectsProps) {
         value={kept}
         onChange={onChange}
       >
-        <ScrollArea.Autosize mah={280} mt="xs" type="auto">
-          <Stack gap="xs">
-            {suspects.map(({ id, name, description, since }) => (
-              <Checkbox
-                key={id}
-                value={id}
-                label={name}
-                description={since === undefined ? description : `${description}, since ${formatTime(since)}`}
-                className="breakable"
-              />
-            ))}
-          </Stack>
-        </ScrollArea.Autosize>
+        <Stack gap="xs" mt="xs">
+          {suspects.map(({ id, name, description, since }) => (
+            <Checkbox
+              key={id}
+              value={id}
+              label={name}
+              description={since === undefined ? description : `${description}, since ${formatTime(since)}`}
+              className="breakable"
+            />
+          ))}
+        </Stack>
       </Checkbox.Group>
       <Group>
         <Button size="xs" variant="default" onClick={() => onChange(suspects.map(({ id }) => id))}>
@@ -92,10 +89,6 @@ function Suspects({ suspects, kept, onChange }: SuspectsProps) {
       </Group>
     </Stack>
   )
-}
-
-function FinishCommand({ name }: { readonly name: string | undefined }) {
-  return <Code className="breakable">muster device remove "{name}"</Code>
 }
 
 /** Shows a removal that is not finished, and what the last one has left open. */
@@ -108,7 +101,7 @@ export function RemovalOutcome({ owner, remove }: { readonly owner: Owner; reado
         <Alert color="red" variant="light" title={`The removal of ${removal.names.join(', ')} is not finished`}>
           <Text size="sm">
             It can sign nothing, but it may still get into your gateways or know secrets. To finish, run{' '}
-            <FinishCommand name={removal.names[0]} /> on your computer.
+            <Code>muster device remove</Code> on your computer.
           </Text>
           {remove.data?.needsCli !== true && (
             <Button size="xs" variant="default" mt="xs" onClick={() => remove.mutate(undefined)}>

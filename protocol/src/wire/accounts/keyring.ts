@@ -45,6 +45,9 @@ export type Client = Static<typeof Client>
 
 export const MAX_CLIENTS = 50
 
+/** Maximum number of clusters that a removal names. */
+export const MAX_CHANGED_CLUSTERS = 64
+
 /**
  * The list of an account's clients. Machines and clients accept a newer version only if a client they already trust has
  * signed it. The coordinator distributes it and can withhold a version, but cannot forge one.
@@ -61,6 +64,8 @@ export const Keyring = Type.Object({
     Type.Object({
       id: RemovalId,
       names: Type.Array(DisplayName, { maxItems: MAX_CLIENTS }),
+      /** The clusters whose latest change the removed devices had signed. */
+      lastChanged: Type.Array(DisplayName, { maxItems: MAX_CHANGED_CLUSTERS }),
       isFinished: Type.Boolean(),
     }),
   ),
