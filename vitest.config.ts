@@ -42,7 +42,7 @@ export default defineConfig({
     isolate: false,
     // Node loads the sources directly, as it does in production. Through Vite, every use of an import calls a getter.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    setupFiles: ['tests/run/keep-compiled.ts', 'tests/run/seed-properties.ts'],
+    setupFiles: ['tests/run/keep-compiled.ts', 'tests/run/seed-properties.ts', 'tests/run/check-foreign-resources.ts'],
     // Tests start the same programs hundreds of times, so Node's compile cache pays off.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, '.cache/node') },
     coverage: {

@@ -1,5 +1,6 @@
 import type { Instance, InstanceState, InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { foreignInstances, rejectIfForeign } from './foreign-resources.ts'
 
 /** Faults that a simulated cloud injects. Probabilities range from 0 to 1. */
 export interface CloudFaults {
@@ -37,7 +38,7 @@ export interface SimulatedMachine {
 
 /**
  * An in-process, eventually consistent cloud: machines are created, boot and are deleted, and responses are often
- * stale.
+ * stale. Its lists also show the machines of another owner.
  */
 export class SimulatedCloud {
   /** Every machine ever created, by ID. */
@@ -112,14 +113,16 @@ export class SimulatedCloud {
   }
 
   list(now: number): readonly Instance[] {
-    return this.existingMachines(now)
+    const own = this.existingMachines(now)
       .filter(({ listedFrom }) => listedFrom <= now && !this.#happens(this.#faults.omissions))
       .map((machine) => this.#toInstance(machine))
+    return [...own, ...this.#foreignInstances()]
   }
 
   get(id: string, now: number): Instance | undefined {
     const machine = this.machines.get(id)
-    return machine === undefined || machine.goneAt <= now ? undefined : this.#toInstance(machine)
+    if (machine === undefined) return this.#foreignInstances().find((instance) => instance.id === id)
+    return machine.goneAt <= now ? undefined : this.#toInstance(machine)
   }
 
   /** Powers on a stopped machine. */
@@ -143,6 +146,7 @@ export class SimulatedCloud {
   }
 
   #setPower(id: string, state: 'running' | 'stopped' | 'failed'): void {
+    rejectIfForeign(`set to ${state}`, id)
     const machine = this.machines.get(id)
     if (machine === undefined || machine.state === 'ending') return
     this.changes += 1
@@ -152,6 +156,7 @@ export class SimulatedCloud {
   }
 
   delete(id: string, now: number): void {
+    rejectIfForeign('delete', id)
     const machine = this.machines.get(id)
     if (machine === undefined || machine.state === 'ending') return
     this.changes += 1
@@ -201,6 +206,10 @@ export class SimulatedCloud {
       (next, { bootsAt, goneAt, silentUntil }) => Math.min(next, ahead(bootsAt), ahead(goneAt), ahead(silentUntil)),
       Infinity,
     )
+  }
+
+  #foreignInstances(): readonly Instance[] {
+    return foreignInstances(this.machines.values().next().value?.tags)
   }
 
   #happens(probability: number): boolean {

@@ -9,6 +9,7 @@ import {
   volumeOperations,
 } from '@muster/clouds/cloud/volumes.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { foreignVolumes, rejectIfForeign } from './foreign-resources.ts'
 
 /** Faults that simulated volumes inject. Probabilities range from 0 to 1, and everything defaults to 0. */
 export interface VolumeFaults {
@@ -59,7 +60,10 @@ export interface SimulatedVolume {
   readonly attachments: Map<string, VolumeAttachment['state']>
 }
 
-/** The volumes of an in-process cloud. Changes take time, responses get lost and lists are stale. */
+/**
+ * The volumes of an in-process cloud. Changes take time, responses get lost and lists are stale. The driver also sees
+ * the volumes of another owner.
+ */
 export class SimulatedVolumes {
   /** Every volume ever created, by ID, as of the last call. */
   readonly all = new Map<string, SimulatedVolume>()
@@ -78,6 +82,7 @@ export class SimulatedVolumes {
 
   constructor(world: VolumeWorld) {
     this.#world = world
+    const foreign = () => foreignVolumes(this.all.values().next().value?.tags)
     this.driver = volumeOperations({
       isCreateRepeatable: world.isCreateRepeatable ?? true,
       catalog: async () => ({
@@ -85,11 +90,13 @@ export class SimulatedVolumes {
         quota: { volumes: undefined, sizeGiB: Number.isFinite(this.quotaGiB) ? this.#freeGiB() : undefined },
       }),
       create: async (request) => this.#request(() => this.#create(request)),
-      get: async (id) => this.existing().find((volume) => volume.id === id),
-      list: async () =>
-        this.existing().filter(
+      get: async (id) => [...this.existing(), ...foreign()].find((volume) => volume.id === id),
+      list: async () => [
+        ...this.existing().filter(
           ({ id }) => this.#volume(id).listedFrom <= world.now() && !this.#happens(world.faults?.omissions),
         ),
+        ...foreign(),
+      ],
       attach: async ({ id }, instance) => this.#request(() => this.#attach(this.#volume(id), instance)),
       detach: async ({ id }, instance) => this.#request(() => this.#detach(this.#volume(id), instance)),
       grow: async ({ id }, sizeGiB) => this.#request(() => this.#grow(this.#volume(id), sizeGiB)),
@@ -153,6 +160,7 @@ export class SimulatedVolumes {
   }
 
   #attach({ zone, attachments }: SimulatedVolume, id: string): void {
+    rejectIfForeign('attach a volume to', id)
     const instance = this.#world.instance(id)
     if (instance === undefined || instance.state === 'ending')
       throw new CloudError('invalid', `There is no machine ${id}`)
@@ -196,6 +204,7 @@ export class SimulatedVolumes {
   }
 
   #volume(id: string): SimulatedVolume {
+    rejectIfForeign('change', id)
     const volume = this.all.get(id)
     if (volume === undefined) throw new Error(`there is no volume ${id}`)
     return volume

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { FOREIGN_AGENT } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import type { AccountSearch } from '@muster/clouds/cloud/accounts.ts'
 import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
 import { type DriverSettings, GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
@@ -71,7 +72,7 @@ async function openAccount(kind: keyof typeof MACHINES, laptop: AccountSearch, o
       return await driver.open(decodeSettings(driver.fields, all), { ...context, environment: {} })
     },
     async removeAll() {
-      const resources = await infrastructure.list(signal)
+      const resources = (await infrastructure.list(signal)).filter(({ gateway }) => gateway !== FOREIGN_AGENT)
       for (const resource of [...resources, ...resources]) await infrastructure.delete(resource, signal)
     },
   }

@@ -5,8 +5,8 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { DEBIAN_DISK, startDebianImages } from '../clouds/fakes/debian-images.ts'
-import { openstackUserVariables, PROJECT_ID, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
-import { uuid } from '../clouds/fakes/openstack-world.ts'
+import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
+import { PROJECT_ID, uuid } from '../clouds/fakes/openstack-world.ts'
 
 /* `up` at an OpenStack site that has only Ubuntu. It ends after the import, because the gateway's programs are missing. */
 

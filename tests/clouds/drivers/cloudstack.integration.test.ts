@@ -1,3 +1,4 @@
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { createCloudstackClient } from '@muster/clouds/drivers/cloudstack/cloudstack-client.ts'
 import { createCloudstackCloud } from '@muster/clouds/drivers/cloudstack/cloudstack-cloud.ts'
 import { CLOUDSTACK_FIELDS } from '@muster/clouds/drivers/cloudstack/cloudstack-settings.ts'
@@ -132,7 +133,7 @@ describe('the CloudStack driver', () => {
     server.failDeploys('Unable to create a deployment for VM[User|i-2-3-VM]')
     const id = await cloud.create(order, signal)
     const failed = { id, state: 'failed', failure: { code: 'capacity' } }
-    expect([await cloud.get(id, signal), ...(await cloud.list(signal))]).toMatchObject([failed, failed])
+    expect([await cloud.get(id, signal), ...withoutForeign(await cloud.list(signal))]).toMatchObject([failed, failed])
   })
 
   test('reports a power action whose job fails', async () => {

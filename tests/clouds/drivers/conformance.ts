@@ -1,3 +1,4 @@
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { afterAll, beforeAll, describe, expect, test as vitestTest } from 'vitest'
 import { until } from '../../until.ts'
@@ -141,7 +142,7 @@ export function describeCloud(
         await cloud.stop(id, signal)
         await reaches('stopped', cloud, id, signal)
         await cloud.stop(id, signal)
-        expect(await cloud.list(signal)).toMatchObject([{ id, state: 'stopped', tags: order.tags }])
+        expect(withoutForeign(await cloud.list(signal))).toMatchObject([{ id, state: 'stopped', tags: order.tags }])
         await cloud[restart](id, signal)
         await cloud.start(id, signal)
         await running(cloud, id, signal)
@@ -177,7 +178,7 @@ export function describeCloud(
         await interrupt(id)
         await reaches('stopped', bed.cloud, id, signal)
         // A list may omit an instance while its state changes.
-        const listed = await until('the list has it', async () => (await bed.cloud.list(signal))[0])
+        const listed = await until('the list has it', async () => withoutForeign(await bed.cloud.list(signal))[0])
         expect(listed, how).toMatchObject({ id, state: 'stopped' })
         await until(`a start after ${how}`, () => bed.cloud.start(id, signal).then(() => true, retryIfUnavailable))
       }

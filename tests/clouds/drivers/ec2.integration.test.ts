@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { createEc2Client } from '@muster/clouds/drivers/ec2/ec2-client.ts'
 import { createEc2Cloud, openEc2Cloud } from '@muster/clouds/drivers/ec2/ec2-cloud.ts'
 import { EC2_FIELDS } from '@muster/clouds/drivers/ec2/ec2-settings.ts'
@@ -127,7 +128,7 @@ describe('the EC2 driver', () => {
       const settings = decodeConfigText(`${SETTINGS}\nendpoint = ${server.url}\n${lines}`, 'ec2.conf', EC2_FIELDS)
       return openEc2Cloud(settings, { clock: systemClock, environment: { HOME: folder } })
     }
-    expect(await (await open(`credentials = ${path}\nprofile = research`)).list(signal)).toEqual([])
+    expect(withoutForeign(await (await open(`credentials = ${path}\nprofile = research`)).list(signal))).toEqual([])
     await expect(open(`credentials = ${path}\nprofile = reserch`)).rejects.toThrow('has no profile reserch')
     await expect(open('profile = reserch')).rejects.toThrow('Profile reserch was not found')
   })

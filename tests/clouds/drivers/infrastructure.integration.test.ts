@@ -9,6 +9,8 @@ import { PROJECT_ROOT } from '../../program.ts'
 import { NETWORKS } from '../fakes/cloudstack-network.ts'
 import { CLOUDSTACK_KEYS, OFFERING, startCloudstackServer, TEMPLATE } from '../fakes/cloudstack-server.ts'
 import { OPENNEBULA_SESSION, OPENNEBULA_TEMPLATE, startOpennebulaServer } from '../fakes/opennebula-server.ts'
+import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../fakes/openstack-compute.ts'
+import { openstackUserVariables, startOpenstackServer } from '../fakes/openstack-server.ts'
 import { describeInfrastructure } from './infrastructure-conformance.ts'
 
 const REACHABLE = { gateway_endpoint: 'https://cloud.example/api' }
@@ -22,6 +24,23 @@ test('every registered driver is checked in the executable, and its gateways by 
   expect([...DRIVERS].flatMap(([name, { gateway }]) => (gateway === undefined || isTested(name) ? [] : name))).toEqual(
     [],
   )
+})
+
+describe.each(['false', 'true'])('with boot_volume = %s', (boot_volume) => {
+  describeInfrastructure('openstack', 'fake', async () => {
+    const server = await startOpenstackServer()
+    onTestFinished(() => server.close())
+    return {
+      settings: { boot_volume },
+      environment: openstackUserVariables(server),
+      flavor: OPENSTACK_FLAVOR,
+      image: OPENSTACK_IMAGE,
+      inventory: async () => [
+        ...[...server.machines(), ...server.volumes.all()].map(({ id }) => id),
+        ...[...Object.values(server.neutron), server.credentials].flatMap((table) => [...table.keys()]),
+      ],
+    }
+  })
 })
 
 describeInfrastructure('opennebula', 'fake', async () => {

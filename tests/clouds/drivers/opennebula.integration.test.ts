@@ -1,3 +1,4 @@
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { createOpennebulaCloud } from '@muster/clouds/drivers/opennebula/opennebula-cloud.ts'
 import { OPENNEBULA_FIELDS } from '@muster/clouds/drivers/opennebula/opennebula-settings.ts'
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
@@ -83,7 +84,7 @@ test('lists machines on a server that is too old for the extended list', async (
   const cloud = openCloud(server)
   const order = newOrder({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE })
   const id = await cloud.create(order, AbortSignal.timeout(300_000))
-  expect(await cloud.list(AbortSignal.timeout(300_000))).toMatchObject([{ id, tags: order.tags }])
+  expect(withoutForeign(await cloud.list(AbortSignal.timeout(300_000)))).toMatchObject([{ id, tags: order.tags }])
 })
 
 test("reports the cloud's default quota, and its reason for refusing to terminate a booting machine", async () => {

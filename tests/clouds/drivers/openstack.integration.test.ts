@@ -1,3 +1,4 @@
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack-cloud.ts'
 import { credentialsFrom, type OpenstackVariables } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
@@ -12,9 +13,9 @@ import {
   OPENSTACK_CREDENTIAL,
   type OpenstackServer,
   openstackUserVariables,
-  PROJECT_ID,
   startOpenstackServer,
 } from '../fakes/openstack-server.ts'
+import { PROJECT_ID } from '../fakes/openstack-world.ts'
 import { describeBadResponses } from './bad-responses.ts'
 import { chosenImage } from './chosen-image.ts'
 import { describeCloud } from './conformance.ts'
@@ -164,7 +165,7 @@ describe('the OpenStack driver', () => {
     const { server, cloud } = await start()
     const id = await cloud.create(newOrder(MACHINE), signal)
     server.forgetTokens()
-    expect((await cloud.list(signal)).map((one) => one.id)).toEqual([id])
+    expect(withoutForeign(await cloud.list(signal)).map((one) => one.id)).toEqual([id])
   })
 
   test('distinguishes a wrong project from a wrong password, and suggests the right project', async () => {
@@ -193,7 +194,7 @@ describe('the OpenStack driver', () => {
       const instance = await cloud.get(id, signal)
       return instance?.state === 'running' ? instance : undefined
     })
-    expect(addresses).toEqual(['10.0.0.1', '198.51.100.1'])
+    expect(addresses).toEqual([expect.stringMatching(/^10\./), expect.stringMatching(/^198\.51\.100\./)])
     await cloud.delete(id, signal)
     await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
     await cloud.release(order.tags, undefined, signal)

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Volume, VolumeAccess, VolumeRequest } from '@muster/clouds/cloud/volumes.ts'
@@ -119,10 +120,10 @@ export function defineVolumeTests(
     if (volumes.isCreateRepeatable) expect(await volumes.create(request, signal)).toBe(volume.id)
     expect(await volumes.find(request.tags.name, signal)).toMatchObject([{ id: volume.id }])
     expect(await volumes.find(newVolume(bed).tags.name, signal)).toEqual([])
-    expect(await volumes.list(signal)).toMatchObject([{ id: volume.id, tags: request.tags }])
+    expect(withoutForeign(await volumes.list(signal))).toMatchObject([{ id: volume.id, tags: request.tags }])
     await steps.delete(volume.id)
     await volumes.delete(volume.id, signal)
-    expect(await volumes.list(signal)).toEqual([])
+    expect(withoutForeign(await volumes.list(signal))).toEqual([])
     await expect(volumes.grow(volume.id, 2, signal)).rejects.toMatchObject(refusal('invalid'))
   })
 
@@ -133,7 +134,7 @@ export function defineVolumeTests(
     expect(access.type === 'folder' ? access.path : access.serial).toMatch(/\w{8}/)
     await bed.volumes.files?.write(first.id, access, 'a thesis')
     // Root disks are not volumes.
-    expect(await bed.cloud.volumes.list(signal)).toMatchObject([
+    expect(withoutForeign(await bed.cloud.volumes.list(signal))).toMatchObject([
       { id: volume.id, attachments: [{ instance: first.id }] },
     ])
     await first.end()
@@ -236,7 +237,7 @@ export function defineVolumeTests(
     bed.faults?.pageSize(2)
     const agents = ['other1', 'other2', 'other3']
     for (const agent of agents) await steps.create(newVolume(bed, agent))
-    const listed = await bed.cloud.volumes.list(signal)
+    const listed = withoutForeign(await bed.cloud.volumes.list(signal))
     expect(listed.map(({ tags }) => tags?.agent).sort()).toEqual(agents)
     for (const { id } of listed) await steps.delete(id)
   })

@@ -1,3 +1,4 @@
+import { FOREIGN_AGENT, UNTAGGED } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { listOf, needEntity, type Parameters, Refusal } from './cloudstack-responses.ts'
 
 /** A network, with the field names of `NetworkResponse.java`. */
@@ -49,7 +50,18 @@ const SECURITY_GROUPS = [
     ],
   },
   { id: 'closed', name: 'default', ingressrule: [], egressrule: [] },
+  {
+    id: 'foreign-group',
+    name: `muster-${FOREIGN_AGENT}-machines`,
+    ingressrule: [{ ruleid: 'foreign-ssh', protocol: 'tcp', startport: 22, endport: 22, cidr: '192.0.2.0/24' }],
+  },
 ]
+
+/** Somebody's rule for ssh to a machine that is not Muster's. */
+const FOREIGN_RULE = {
+  ...{ id: 'foreign-rule', ipaddressid: 'ip-1', ipaddress: '203.0.113.7', protocol: 'tcp' },
+  ...{ publicport: '22', publicendport: '22', privateport: '22', virtualmachinename: UNTAGGED.instance },
+}
 
 /**
  * The networking of a fake CloudStack account. Sources, in apache/cloudstack:
@@ -63,10 +75,21 @@ export class FakeNetworking {
   addresses: Row[] = [{ id: 'ip-1', ipaddress: '203.0.113.7', issourcenat: true, isstaticnat: false }]
   egressRules: Row[] = [{ id: 'egress-1', protocol: 'all' }]
   forwardingRules: Row[] = []
+  #foreignRules: Row[] = [FOREIGN_RULE]
   groups: SecurityGroup[] = structuredClone(SECURITY_GROUPS)
   /** The deploy requests of the machines that are not expunged, by ID. */
   readonly members = new Map<string, Parameters>()
   #lastId = 0
+
+  /** The rule and the groups that exist from the start, and belong to others. */
+  foreignRows(): readonly object[] {
+    return [...this.#foreignRules, ...this.groups.filter(({ id }) => SECURITY_GROUPS.some((group) => group.id === id))]
+  }
+
+  /** The forwarding rules that the API shows, including those of others. */
+  listedRules(): readonly Row[] {
+    return [...this.#foreignRules, ...this.forwardingRules]
+  }
 
   expunge(machine: string): void {
     this.members.delete(machine)
@@ -87,7 +110,7 @@ export class FakeNetworking {
       rule['protocol'] === protocol &&
       Number(rule['publicport']) <= Number(publicendport) &&
       Number(rule['publicendport']) >= Number(publicport)
-    if (this.forwardingRules.some(conflicts)) throw new Refusal(537, 'The range specified conflicts with a rule')
+    if (this.listedRules().some(conflicts)) throw new Refusal(537, 'The range specified conflicts with a rule')
     const machine = this.members.get(virtualmachineid)
     this.forwardingRules.push({
       id: this.#newId(),
@@ -109,8 +132,9 @@ export class FakeNetworking {
     needEntity(
       parameters,
       'id',
-      this.forwardingRules.map(({ id }) => String(id)),
+      this.listedRules().map(({ id }) => String(id)),
     )
+    this.#foreignRules = this.#foreignRules.filter(({ id }) => id !== parameters.get('id'))
     this.forwardingRules = this.forwardingRules.filter(({ id }) => id !== parameters.get('id'))
   }
 

@@ -1,3 +1,4 @@
+import { FOREIGN_INSTANCE, FOREIGN_VOLUME, UNTAGGED } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { FakeNetworking } from './cloudstack-network.ts'
 import { listOf, needEntity, type Parameters, Refusal } from './cloudstack-responses.ts'
 import { type CloudstackKeys, isSigned } from './cloudstack-signature.ts'
@@ -111,7 +112,11 @@ export async function startCloudstackServer(): Promise<CloudstackServer> {
     mayExpunge: false,
     deployError: undefined,
   }
-  const server = await startPlayedServer((request, now) => respond(world, request, now))
+  addForeignResources(world)
+  const server = await startPlayedServer(
+    (request, now) => respond(world, request, now),
+    () => [machines.foreign, volumes.foreign, world.networking.foreignRows()],
+  )
   return Object.assign(machines, server, {
     url: `${server.url}/client/api`,
     templates,
@@ -126,6 +131,14 @@ export async function startCloudstackServer(): Promise<CloudstackServer> {
       world.deployError = message
     },
   })
+}
+
+function addForeignResources({ machines, volumes }: World): void {
+  const { name, agent } = FOREIGN_INSTANCE
+  for (const names of [{ name, displayname: `${name}-${agent}` }, { name: UNTAGGED.instance }])
+    machines.addForeign(idOf, { request: new Map(Object.entries(names)), created: '2026-01-01T00:00:00+0000' })
+  for (const volume of [`${FOREIGN_VOLUME.name} ${agent} ${FOREIGN_VOLUME.label}`, UNTAGGED.volume])
+    volumes.addForeign(volumeId, new Map([['name', volume]]))
 }
 
 const STATES: Readonly<Record<PlayedState, string>> = {
@@ -223,7 +236,7 @@ const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
   ],
   listPortForwardingRules: [
     `${PAGES} projectid`,
-    ({ networking }) => listOf('portforwardingrule', networking.forwardingRules),
+    ({ networking }) => listOf('portforwardingrule', networking.listedRules()),
   ],
   createPortForwardingRule: [
     'ipaddressid virtualmachineid protocol publicport publicendport privateport privateendport openfirewall',
@@ -413,6 +426,10 @@ function destroy(world: World, machine: Machine, parameters: Parameters): Job {
 
 type Volume = FakeVolume<Parameters>
 
+function volumeId(number: number): string {
+  return `9${String(number).padStart(7, '0')}-0000-4000-8000-000000000000`
+}
+
 function createVolume(world: World, parameters: Parameters): object {
   needEntity(parameters, 'zoneid', [ZONE])
   needEntity(
@@ -422,7 +439,6 @@ function createVolume(world: World, parameters: Parameters): object {
   )
   if ((parameters.get('name') ?? '').length > 255)
     throw new Refusal(431, 'Value greater than max allowed length 255 for param: volumeName')
-  const volumeId = (number: number) => `9${String(number).padStart(7, '0')}-0000-4000-8000-000000000000`
   const volume = world.volumes.add(volumeId, parameters, Number(parameters.get('size')))
   if (volume === undefined) throw new Refusal(535, FULL.replace('user_vm', 'primary_storage'))
   return { id: volume.id, jobid: addJob(world, () => ({ volume: showVolume(volume) })) }
@@ -466,7 +482,7 @@ function showVolume({ id, request, sizeGiB, attachment, change }: Volume): objec
 
 /** A user does not see destroyed volumes. */
 function listVolumes(world: World, parameters: Parameters): object {
-  const selected = parameters.has('id') ? [findVolume(world, parameters)] : world.volumes.all()
+  const selected = parameters.has('id') ? [findVolume(world, parameters)] : world.volumes.listed()
   const all = selected.filter(
     ({ request, change }) => change !== 'delete' && request.get('name')?.includes(parameters.get('keyword') ?? ''),
   )

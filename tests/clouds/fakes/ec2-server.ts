@@ -1,3 +1,4 @@
+import { FOREIGN_INSTANCE, FOREIGN_VOLUME, UNTAGGED } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type AwsKey, signatureProblem } from './aws-signature.ts'
 import { describeImages, type FakeAmi, initialImages } from './ec2-images.ts'
@@ -15,7 +16,7 @@ import {
 import { EC2_OWNER as OWNER, SUBNETS, securityGroups } from './ec2-network.ts'
 import { PARAMETERS, Parameters } from './ec2-parameters.ts'
 import { Ec2Spot, spotPrices } from './ec2-spot.ts'
-import { deviceMappingOf, VOLUME_ACTIONS } from './ec2-volumes.ts'
+import { deviceMappingOf, VOLUME_ACTIONS, volumeId } from './ec2-volumes.ts'
 import { PlayedMachines } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
 import { FakeVolumes } from './fake-volumes.ts'
@@ -67,7 +68,11 @@ export async function startEc2Server(): Promise<Ec2Server> {
     images: initialImages(),
     idDelayMs: 0,
   }
-  const server = await startPlayedServer((request, now) => respond(world, request, now))
+  addForeignResources(world)
+  const server = await startPlayedServer(
+    (request, now) => respond(world, request, now),
+    () => [machines.foreign, world.volumes.foreign],
+  )
   return Object.assign(world.machines, server, {
     spot: world.spot,
     volumes: world.volumes,
@@ -83,6 +88,34 @@ export async function startEc2Server(): Promise<Ec2Server> {
       world.idDelayMs = ms
     },
   })
+}
+
+function addForeignResources({ machines, volumes, known }: World): void {
+  const tagged = (type: string, tags: Readonly<Record<string, string>>) => {
+    const fields = new URLSearchParams({ 'TagSpecification.1.ResourceType': type, AvailabilityZone: 'eu-west-1a' })
+    for (const [at, [key, value]] of Object.entries(tags).entries()) {
+      fields.set(`TagSpecification.1.Tag.${at + 1}.Key`, key)
+      fields.set(`TagSpecification.1.Tag.${at + 1}.Value`, value)
+    }
+    return new Parameters(fields.toString())
+  }
+  const musterTags = ({ name, agent }: typeof FOREIGN_INSTANCE) => ({ Name: name, 'muster-agent': agent })
+  for (const tags of [musterTags(FOREIGN_INSTANCE), { Name: UNTAGGED.instance }]) {
+    const machine = machines.addForeign(instanceId, {
+      parameters: tagged('instance', tags),
+      launchTime: '2026-01-01T00:00:00.000Z',
+    })
+    known.set(machine.id, machine)
+  }
+  for (const tags of [
+    { ...musterTags(FOREIGN_VOLUME), 'muster-label': FOREIGN_VOLUME.label },
+    { Name: UNTAGGED.volume },
+  ])
+    volumes.addForeign(volumeId, tagged('volume', tags))
+}
+
+function instanceId(number: number): string {
+  return `i-${number.toString(16).padStart(17, '0')}`
 }
 
 function respond(world: World, request: PlayedRequest, now: number): FakeResponse {
@@ -225,8 +258,7 @@ function runInstances(world: World, parameters: Parameters, now: number): object
   checkOrder(world, parameters)
   const refusal = world.spot.refusalOf(parameters)
   if (refusal !== undefined) throw new Refusal(refusal.code, refusal.message, refusal.status)
-  const idOf = (number: number) => `i-${number.toString(16).padStart(17, '0')}`
-  const machine = machines.add(idOf, { parameters, launchTime: new Date(now).toISOString() })
+  const machine = machines.add(instanceId, { parameters, launchTime: new Date(now).toISOString() })
   if (machine === undefined) {
     throw new Refusal('VcpuLimitExceeded', 'You have requested more vCPU capacity than your current vCPU limit allows.')
   }

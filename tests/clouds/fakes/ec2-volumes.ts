@@ -15,8 +15,7 @@ export const VOLUME_ACTIONS: Readonly<Record<string, (world: Ec2World, parameter
       throw new Refusal('IdempotentParameterMismatch', 'Arguments on this idempotent request are inconsistent')
     if (parameters.get('AvailabilityZone') === undefined)
       throw new Refusal('MissingParameter', 'The request must contain the parameter zone')
-    const idOf = (number: number) => `vol-${number.toString(16).padStart(17, '0')}`
-    const volume = former ?? volumes.add(idOf, parameters, Number(parameters.get('Size')))
+    const volume = former ?? volumes.add(volumeId, parameters, Number(parameters.get('Size')))
     if (volume !== undefined) return show(volume)
     throw new Refusal('VolumeLimitExceeded', 'You have exceeded your maximum gp3 storage limit in this region.')
   },
@@ -28,7 +27,7 @@ export const VOLUME_ACTIONS: Readonly<Record<string, (world: Ec2World, parameter
         const tags = request.tags('volume')
         return name === 'tag-key' ? values.some((key) => tags.has(key)) : values.includes(tags.get(name.slice(4)) ?? '')
       })
-    const all = world.volumes.all().filter(isSelected)
+    const all = world.volumes.listed().filter(isSelected)
     const start = Number(parameters.get('NextToken') ?? 0)
     const end = start + world.machines.rowsOfPage(Number(parameters.get('MaxResults') ?? all.length))
     return { volumeSet: all.slice(start, end).map(show), nextToken: end < all.length ? end : undefined }
@@ -78,6 +77,10 @@ export const VOLUME_ACTIONS: Readonly<Record<string, (world: Ec2World, parameter
     world.volumes.remove(findAvailable(world, parameters))
     return { return: true }
   },
+}
+
+export function volumeId(number: number): string {
+  return `vol-${number.toString(16).padStart(17, '0')}`
 }
 
 /** The `blockDeviceMapping` of an instance. */

@@ -4,6 +4,8 @@ import type { ListFault } from '../drivers/bad-responses.ts'
 const STEP_MS = 5_000
 const BOOT_MS = 10_000
 const SHUTDOWN_MS = 10_000
+/** The resources of another owner are numbered from here, above any number that a test reaches. */
+export const FIRST_FOREIGN_NUMBER = 60_000
 
 /** The state of a fake machine. */
 export type PlayedState = 'starting' | 'running' | 'stopping' | 'stopped' | 'failed' | 'ending'
@@ -46,6 +48,8 @@ export interface CloudControls<T> {
 /** The machines of a fake account, independent of the API. */
 export class PlayedMachines<T> implements CloudControls<T> {
   readonly #all = new Map<string, PlayedMachine<T>>()
+  /** The machines of another owner. The API shows them, but `machines` and the quota leave them out. */
+  readonly foreign: PlayedMachine<T>[] = []
   #time = 0
   #most = Number.POSITIVE_INFINITY
   #isReportedLate = false
@@ -68,19 +72,21 @@ export class PlayedMachines<T> implements CloudControls<T> {
   add(idOf: (number: number) => string, request: T): PlayedMachine<T> | undefined {
     const isFull = this.machines().length >= this.#most
     if (isFull && !this.#isReportedLate) return undefined
-    const number = this.#all.size + 1
-    const id = idOf(number)
-    const machine = {
-      ...{ id, number, request, createdAt: this.#time, isOverLimit: isFull, removedAt: undefined },
-      ...{ changedAt: this.#time, stoppedAs: undefined, boots: 1, isProtected: false, deleteError: undefined },
-    }
-    this.#all.set(id, machine)
+    const machine = { ...newMachine(idOf, this.#all.size + 1, request, this.#time), isOverLimit: isFull }
+    this.#all.set(machine.id, machine)
+    return machine
+  }
+
+  /** Adds a running machine of another owner. */
+  addForeign(idOf: (number: number) => string, request: T): PlayedMachine<T> {
+    const machine = newMachine(idOf, FIRST_FOREIGN_NUMBER + this.foreign.length, request, -BOOT_MS)
+    this.foreign.push(machine)
     return machine
   }
 
   /** Returns an existing machine. Deleted machines remain visible for a while. */
   get(id: string): PlayedMachine<T> | undefined {
-    return this.machines().find((machine) => machine.id === id)
+    return [...this.machines(), ...this.foreign].find((machine) => machine.id === id)
   }
 
   remove(machine: PlayedMachine<T>): void {
@@ -126,13 +132,14 @@ export class PlayedMachines<T> implements CloudControls<T> {
 
   /** Returns a machine even if it is gone. */
   everCreated(id: string): PlayedMachine<T> | undefined {
-    return this.#all.get(id)
+    return this.#all.get(id) ?? this.get(id)
   }
 
   /** Machines that lists show now. */
   listed(): readonly PlayedMachine<T>[] {
     const isLate = ({ createdAt }: PlayedMachine<T>) => this.#time - createdAt < this.#listDelayMs
-    return this.machines().filter((machine) => !isLate(machine) && !this.#hidden.includes(machine.id))
+    const own = this.machines().filter((machine) => !isLate(machine) && !this.#hidden.includes(machine.id))
+    return [...this.foreign, ...own]
   }
 
   /** Returns the actual page size for a requested size. */
@@ -175,5 +182,12 @@ export class PlayedMachines<T> implements CloudControls<T> {
 
   spoilLists(fault: ListFault | undefined): void {
     this.#listFault = fault
+  }
+}
+
+function newMachine<T>(idOf: (number: number) => string, number: number, request: T, time: number): PlayedMachine<T> {
+  return {
+    ...{ id: idOf(number), number, request, createdAt: time, isOverLimit: false, removedAt: undefined },
+    ...{ changedAt: time, stoppedAs: undefined, boots: 1, isProtected: false, deleteError: undefined },
   }
 }

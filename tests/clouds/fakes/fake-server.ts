@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { reportForeignChange } from '@muster/cloud-agent/simulator/foreign-changes.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
 /** What happens to the response after the cloud has executed a request. */
@@ -63,9 +64,14 @@ export interface PlayedServer {
 const MEGABYTE = 1024 * 1024
 const FLOOD_MEGABYTES = 100
 
-/** @param respond - receives the server's time in epoch milliseconds */
+/**
+ * @param respond - receives the server's time in epoch milliseconds
+ * @param foreignResources - returns the resources of another owner, as JSON values; a request that changes one fails the
+ *   current test
+ */
 export async function startPlayedServer(
   respond: (request: PlayedRequest, now: number) => FakeResponse,
+  foreignResources: () => readonly unknown[] = () => [],
 ): Promise<PlayedServer> {
   const faults: { readonly fault: Fault; readonly which: RegExp; readonly done: () => void }[] = []
   let skewMs = 0
@@ -73,7 +79,10 @@ export async function startPlayedServer(
     const dispatch = async () => {
       const request = await readRequest(message)
       const now = systemClock.now() + skewMs
+      const before = JSON.stringify(foreignResources())
       const { status, type, text, headers } = respond(request, now)
+      if (JSON.stringify(foreignResources()) !== before)
+        reportForeignChange(`${request.method} ${request.target} ${request.body}`)
       const at = faults.findIndex(({ which }) => which.test(request.target) || which.test(request.body))
       const [planned] = at < 0 ? [] : faults.splice(at, 1)
       response.setHeader('date', new Date(now).toUTCString())

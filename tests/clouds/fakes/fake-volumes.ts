@@ -1,4 +1,4 @@
-import type { PlayedMachines } from './fake-machines.ts'
+import { FIRST_FOREIGN_NUMBER, type PlayedMachines } from './fake-machines.ts'
 
 /** Time that every change takes. It is longer than one request. */
 const CHANGE_MS = 12_000
@@ -20,6 +20,8 @@ export class FakeVolumes<T> {
   limitGiB: number | undefined
   /** Whether a volume stays attached when its machine is gone. */
   keepsAttachments = false
+  /** The detached volumes of another owner. The API shows them, but `all` and the quota leave them out. */
+  readonly foreign: FakeVolume<T>[] = []
   readonly #machines: Pick<PlayedMachines<unknown>, 'time' | 'get'>
   readonly #all = new Map<string, FakeVolume<T>>()
   readonly #pending = new Map<FakeVolume<T>, { readonly at: number; readonly finish: () => void }>()
@@ -44,8 +46,13 @@ export class FakeVolumes<T> {
     return [...this.#all.values()]
   }
 
+  /** Returns the volumes that lists show. */
+  listed(): readonly FakeVolume<T>[] {
+    return [...this.foreign, ...this.all()]
+  }
+
   get(id: string): FakeVolume<T> | undefined {
-    return this.all().find((volume) => volume.id === id)
+    return this.listed().find((volume) => volume.id === id)
   }
 
   /** Returns the volumes of a machine. */
@@ -65,6 +72,11 @@ export class FakeVolumes<T> {
     this.#all.set(volume.id, volume)
     this.#begin(volume, 'create', () => undefined)
     return volume
+  }
+
+  addForeign(idOf: (number: number) => string, request: T): void {
+    const id = idOf(FIRST_FOREIGN_NUMBER + this.foreign.length)
+    this.foreign.push({ id, request, sizeGiB: 1, attachment: undefined, change: undefined })
   }
 
   attach(volume: FakeVolume<T>, machine: string, slot = this.#freeSlot(machine)): void {

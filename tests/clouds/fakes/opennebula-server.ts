@@ -1,3 +1,4 @@
+import { FOREIGN_INSTANCE, FOREIGN_VOLUME, UNTAGGED } from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { parseXml, textAt, type XmlElement } from '@muster/clouds/drivers/opennebula/xml.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
@@ -147,7 +148,7 @@ const METHODS: Readonly<Record<string, Method>> = {
       pool(
         'IMAGE_POOL',
         machines,
-        machines.volumes.all().map((image) => imageXml(machines, image)),
+        machines.volumes.listed().map((image) => imageXml(machines, image)),
         start,
         end,
       ),
@@ -192,13 +193,32 @@ export async function startOpennebulaServer(): Promise<OpennebulaServer> {
     networks: new Map([[4, 'private']]),
     datastore: { linkTarget: 'NONE' as const, failedImages: new Set<string>() },
   })
+  addForeignResources(machines)
   const forgotten = new Set<string>()
-  const server = await startPlayedServer(({ method, body }) => {
-    machines.tick()
-    if (method !== 'POST') return { status: 405, type: 'text/plain', text: 'Method Not Allowed' }
-    return { status: 200, type: 'text/xml; charset=utf-8', text: respond(machines, forgotten, body) }
-  })
+  const server = await startPlayedServer(
+    ({ method, body }) => {
+      machines.tick()
+      if (method !== 'POST') return { status: 405, type: 'text/plain', text: 'Method Not Allowed' }
+      return { status: 200, type: 'text/xml; charset=utf-8', text: respond(machines, forgotten, body) }
+    },
+    () => [machines.foreign, machines.volumes.foreign],
+  )
   return Object.assign(machines, server, { forget: (method: string) => void forgotten.add(method) })
+}
+
+function addForeignResources(machines: Machines): void {
+  const template = (attributes: Readonly<Record<string, string>>) => ({
+    single: new Map(Object.entries(attributes)),
+    vectors: [],
+  })
+  const { name, agent } = FOREIGN_INSTANCE
+  machines.addForeign(String, { name, template: template({ MUSTER_NAME: name, MUSTER_AGENT: agent }) })
+  machines.addForeign(String, { name: UNTAGGED.instance, template: template({}) })
+  machines.volumes.addForeign(
+    String,
+    template({ NAME: FOREIGN_VOLUME.name, MUSTER_AGENT: agent, MUSTER_LABEL: FOREIGN_VOLUME.label }),
+  )
+  machines.volumes.addForeign(String, template({ NAME: UNTAGGED.volume }))
 }
 
 function respond(machines: Machines, forgotten: ReadonlySet<string>, body: string): string {

@@ -1,5 +1,6 @@
 import type { PlayedMachine, PlayedState } from './fake-machines.ts'
-import { findVolume, zonesOf } from './openstack-volume.ts'
+import { addressOf } from './openstack-network.ts'
+import { findVolume, newVolumeId, zonesOf } from './openstack-volume.ts'
 import {
   fieldsOf,
   type Handler,
@@ -26,6 +27,7 @@ const ORDER_FIELDS = [
   'min_count',
   'max_count',
   'availability_zone',
+  'block_device_mapping_v2',
 ]
 const ZONES = ['nova', 'east']
 
@@ -108,7 +110,7 @@ export const COMPUTE: Readonly<Record<string, Handler>> = {
   'DELETE /servers/ID'(world, { parts: [id = ''] }) {
     const machine = findUnlocked(world, id)
     if (world.isSoftDeleting) world.softDeleted.add(id)
-    else world.machines.remove(machine)
+    else removeServer(world, machine)
     return { status: 204 }
   },
   'GET /os-availability-zone': () => zonesOf(ZONES),
@@ -161,7 +163,7 @@ function act(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, action:
   const { machines, softDeleted } = world
   if (action === 'forceDelete') {
     softDeleted.delete(machine.id)
-    machines.remove(machine)
+    removeServer(world, machine)
     return
   }
   const [status, task] = statusOf(world, machine)
@@ -174,6 +176,13 @@ function act(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, action:
   if (action === 'os-stop') machines.stop(machine, 'SHUTOFF')
   else if (action === 'shelve') machines.stop(machine, 'SHELVED_OFFLOADED')
   else machines.start(machine)
+}
+
+/** Nova only logs a failure to delete a root volume. */
+function removeServer({ machines, volumes, snapshotted }: OpenstackWorld, machine: PlayedMachine<ServerOrder>): void {
+  for (const volume of volumes.of(machine.id))
+    if (volume.request['delete_on_termination'] === true && !snapshotted.has(volume.id)) volumes.remove(volume)
+  machines.remove(machine)
 }
 
 function findUnlocked(world: OpenstackWorld, id: string): PlayedMachine<ServerOrder> {
@@ -190,7 +199,8 @@ function find({ machines }: OpenstackWorld, id: string): PlayedMachine<ServerOrd
 
 function createServer(world: OpenstackWorld, { body, microversion }: OpenstackCall): OpenstackReply {
   const order = fieldsOf(fieldsOf(body, ['server'])['server'], ORDER_FIELDS)
-  const { name, imageRef, flavorRef, user_data: data = '', tags = [], networks } = order
+  const [rootVolume] = (order['block_device_mapping_v2'] ?? []) as readonly Readonly<Record<string, unknown>>[]
+  const { name, imageRef = rootVolume?.['uuid'], flavorRef, user_data: data = '', tags = [], networks } = order
   if (microversion < 52 && order['tags'] !== undefined)
     fieldsOf(
       order,
@@ -210,17 +220,18 @@ function createServer(world: OpenstackWorld, { body, microversion }: OpenstackCa
     throw new Refusal(400, 'badRequest', 'Invalid input for field/attribute tags.')
   }
   const [network] = Array.isArray(networks) ? (networks as readonly { readonly port?: string }[]) : []
-  const port = world.ports.get(network?.port ?? '')
+  const port = world.neutron.port.get(network?.port ?? '')
   if (port === undefined) throw new Refusal(400, 'badRequest', `Port ${network?.port} could not be found.`)
   const isUsed = world.machines.machines().some(({ request }) => request.port === port.id)
   if (isUsed) throw new Refusal(409, 'conflictingRequest', `Port ${port.id} is still in use.`)
   const zone = zoneOf(order)
   const request = { name: String(name), imageRef, flavorRef, user_data: data, tags, port: port.id, zone }
   const machine = world.machines.add((number) => uuid('c', number), request)
-  if (machine !== undefined)
-    return { status: 202, body: { server: { id: machine.id, adminPass: 'played', links: [] } } }
-  const text = 'Quota exceeded for instances: Requested 1, but already used 0 of 0 instances'
-  throw new Refusal(403, 'forbidden', text)
+  if (machine === undefined)
+    throw new Refusal(403, 'forbidden', 'Quota exceeded for instances: Requested 1, but already used 0 of 0 instances')
+  const volume = rootVolume && world.volumes.add(newVolumeId, rootVolume, Number(rootVolume['volume_size']))
+  if (volume !== undefined) world.volumes.attach(volume, machine.id)
+  return { status: 202, body: { server: { id: machine.id, adminPass: 'played', links: [] } } }
 }
 
 function zoneOf({ availability_zone: zone = 'nova' }: Readonly<Record<string, unknown>>): string {
@@ -232,11 +243,11 @@ function serverOf(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, mi
   const { id, request, createdAt, failedDeletion } = machine
   const [status, task] = statusOf(world, machine)
   const state = world.machines.stateOf(machine)
-  const port = world.ports.get(request.port)
-  const outside = [...world.addresses.values()].filter(({ port_id }) => port_id === request.port)
+  const port = world.neutron.port.get(request.port)
+  const outside = [...world.neutron.floatingip.values()].filter(({ port_id }) => port_id === request.port)
   const addresses = [
-    { addr: port?.address, version: 4, 'OS-EXT-IPS:type': 'fixed' },
-    ...outside.map((one) => ({ addr: one.floating_ip_address, version: 4, 'OS-EXT-IPS:type': 'floating' })),
+    { addr: addressOf(port), version: 4, 'OS-EXT-IPS:type': 'fixed' },
+    ...outside.map((one) => ({ addr: one['floating_ip_address'], version: 4, 'OS-EXT-IPS:type': 'floating' })),
   ]
   const quotaFault = { code: 413, message: 'Quota exceeded for instances: Requested 1' }
   const fault = failedDeletion === undefined ? quotaFault : { code: 500, message: failedDeletion }
@@ -249,6 +260,9 @@ function serverOf(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, mi
     'OS-EXT-AZ:availability_zone': request.zone,
     tags: request.tags,
     metadata: {},
+    'os-extended-volumes:volumes_attached': world.volumes
+      .of(id)
+      .map((volume) => ({ id: volume.id, delete_on_termination: volume.request['delete_on_termination'] ?? false })),
     addresses: state === 'running' && port !== undefined ? { inside: addresses } : {},
     // Newer microversions embed the original flavor, without an ID.
     flavor: microversion < 47 ? { id: FLAVOR.id } : { original_name: FLAVOR.name, vcpus: 1, ram: 2048, disk: 10 },

@@ -1,17 +1,25 @@
+import {
+  FOREIGN_AGENT,
+  FOREIGN_INSTANCE,
+  FOREIGN_VOLUME,
+  UNTAGGED,
+} from '@muster/cloud-agent/simulator/foreign-resources.ts'
 import { PlayedMachines } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
 import { FakeVolumes } from './fake-volumes.ts'
-import { COMPUTE, IMAGE } from './openstack-compute.ts'
+import { COMPUTE, IMAGE, OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from './openstack-compute.ts'
 import { imageService } from './openstack-image.ts'
-import { NETWORK } from './openstack-network.ts'
-import { VOLUME } from './openstack-volume.ts'
+import { addRow, NETWORK } from './openstack-network.ts'
+import { newVolumeId, VOLUME } from './openstack-volume.ts'
 import {
+  fieldsOf,
   type Handler,
+  type NeutronKind,
   type OpenstackReply,
   type OpenstackWorld,
-  type PlayedAddress,
-  type PlayedPort,
+  PROJECT_ID,
   Refusal,
+  type Row,
   type ServerOrder,
   uuid,
 } from './openstack-world.ts'
@@ -38,13 +46,24 @@ export type OpenstackServer = PlayedServer &
   PlayedMachines<ServerOrder> &
   Pick<
     OpenstackWorld,
-    'volumes' | 'volumeZones' | 'fixedVolumes' | 'forbiddenActions' | 'moreFlavors' | 'quota' | 'glance'
+    | 'volumes'
+    | 'volumeZones'
+    | 'fixedVolumes'
+    | 'forbiddenActions'
+    | 'moreFlavors'
+    | 'quota'
+    | 'glance'
+    | 'neutron'
+    | 'credentials'
+    | 'snapshotted'
   > & {
-    /** Names of the existing ports and floating IPs. */
     readonly images: OpenstackWorld['images']
     /** The path and query of every request so far. */
     readonly targets: string[]
+    /** The names of the ports and the IDs of the floating IPs, without those of other owners. */
     networkParts(): readonly string[]
+    /** Adds a resource to neutron, as the project's user does by hand. */
+    addRow(kind: NeutronKind, fields: Readonly<Record<string, unknown>>): Row
     /** Simulates a cloud whose networks need no floating IPs. */
     removeRouters(): void
     /** Simulates a cloud that keeps deleted servers for a while. */
@@ -55,10 +74,37 @@ export type OpenstackServer = PlayedServer &
     giveRole(name: string): void
   }
 
-/** The ID of the fake project. */
-export const PROJECT_ID = uuid('7', 1).replaceAll('-', '')
+/** The address of a port that another agent's deleted server has left behind. */
+export const FOREIGN_ADDRESS = '10.0.200.1'
+
+/** The user's application credentials. Keystone rejects an expiry in the past, and a name that is taken. */
+const CREDENTIALS: Readonly<Record<string, Handler>> = {
+  'GET /application_credentials': ({ credentials }) => ({
+    status: 200,
+    body: { application_credentials: [...credentials.values()].map(({ secret: _, ...shown }) => shown) },
+  }),
+  'POST /application_credentials'(world, { body }) {
+    const fields = fieldsOf(body['application_credential'], [
+      'name',
+      'description',
+      'unrestricted',
+      'expires_at',
+      'roles',
+    ])
+    if (String(fields['expires_at']) < '2020')
+      throw new Refusal(400, 'error', "The 'expires_at' must not be before now.")
+    if (world.credentials.values().some(({ name }) => name === fields['name']))
+      throw new Refusal(409, 'error', 'Duplicate entry')
+    return { status: 201, body: { application_credential: addCredential(world, fields) } }
+  },
+  'DELETE /application_credentials/ID'({ credentials }, { parts: [id = ''] }) {
+    if (!credentials.delete(id)) throw new Refusal(404, 'error', `Could not find Application Credential: ${id}.`)
+    return { status: 204 }
+  },
+}
 
 const SERVICES: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
+  '/identity/v3/users/u1': CREDENTIALS,
   '/compute/v2.1': COMPUTE,
   '/network/v2.0': NETWORK,
   [`/volume/v3/${PROJECT_ID}`]: VOLUME,
@@ -67,8 +113,7 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
 
 export async function startOpenstackServer(): Promise<OpenstackServer> {
   const machines = new PlayedMachines<ServerOrder>()
-  const ports = new Map<string, PlayedPort>()
-  const addresses = new Map<string, PlayedAddress>()
+  const own = { ...OPENSTACK_CREDENTIAL, name: 'own', expires_at: '2099-01-02T03:04:05.000000' }
   const world: OpenstackWorld = {
     machines,
     volumes: new FakeVolumes(machines),
@@ -76,8 +121,21 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     forbiddenActions: new Set(),
     fixedVolumes: new Set(),
     messages: [],
-    ports,
-    addresses,
+    neutron: {
+      network: new Map(),
+      subnet: new Map(),
+      router: new Map(),
+      port: new Map(),
+      floatingip: new Map(),
+      security_group: new Map(),
+      security_group_rule: new Map(),
+    },
+    credentials: new Map<string, Row>([
+      ['x', { id: 'x', name: 'x', expires_at: null }],
+      [own.id, own],
+    ]),
+    snapshotted: new Set(),
+    lastNumber: 0,
     images: [IMAGE],
     glance: { downloaded: undefined, usedIds: new Set() },
     moreFlavors: [],
@@ -89,11 +147,22 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     role: 'member',
   }
   const targets: string[] = []
-  const server = await startPlayedServer((request) => {
-    targets.push(request.target)
-    machines.tick()
-    return respond(world, request)
-  })
+  const foreign = new Set(addForeignResources(world).map(({ id }) => id))
+  const rows = () => [...Object.values(world.neutron), world.credentials].flatMap((table) => [...table.values()])
+  const server = await startPlayedServer(
+    (request) => {
+      targets.push(request.target)
+      machines.tick()
+      return respond(world, request)
+    },
+    () => [
+      machines.foreign,
+      world.volumes.foreign,
+      [...world.softDeleted].filter((id) => machines.foreign.some((machine) => machine.id === id)),
+      rows().filter(({ id }) => foreign.has(id)),
+    ],
+  )
+  const ownRows = (kind: NeutronKind) => [...world.neutron[kind].values()].filter(({ id }) => !foreign.has(id))
   return Object.assign(machines, server, {
     images: world.images,
     glance: world.glance,
@@ -105,9 +174,13 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     forbiddenActions: world.forbiddenActions,
     fixedVolumes: world.fixedVolumes,
     networkParts: () => [
-      ...[...ports.values()].map(({ name }) => name),
-      ...[...addresses.values()].map(({ id }) => id),
+      ...ownRows('port').map(({ name }) => String(name)),
+      ...ownRows('floatingip').map(({ id }) => id),
     ],
+    neutron: world.neutron,
+    credentials: world.credentials,
+    snapshotted: world.snapshotted,
+    addRow: (kind: NeutronKind, fields: Readonly<Record<string, unknown>>) => addRow(world, kind, fields),
     removeRouters() {
       world.hasRouters = false
     },
@@ -123,13 +196,50 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
   })
 }
 
+/** Adds what another gateway has in the project, and what people have created by hand. @returns the rows among it */
+function addForeignResources(world: OpenstackWorld): readonly Row[] {
+  const { name, agent } = FOREIGN_INSTANCE
+  const description = `Muster, agent ${agent}`
+  const addServer = (fields: { name: string; description?: string }, tags: readonly string[]) => {
+    const port = addRow(world, 'port', fields)
+    const request = { imageRef: OPENSTACK_IMAGE, flavorRef: OPENSTACK_FLAVOR, user_data: '', zone: 'nova' }
+    world.machines.addForeign((number) => uuid('c', number), { ...request, name: fields.name, tags, port: port.id })
+    return [port, addRow(world, 'floatingip', { port_id: port.id, description: fields.name })]
+  }
+  const metadata = { 'muster-agent': agent, 'muster-label': FOREIGN_VOLUME.label }
+  world.volumes.addForeign(newVolumeId, { name: FOREIGN_VOLUME.name, metadata })
+  world.volumes.addForeign(newVolumeId, { name: UNTAGGED.volume })
+  const gatewayName = `muster-${FOREIGN_AGENT}`
+  return [
+    ...addServer({ name, description }, ['muster', name, `muster-agent=${agent}`]),
+    ...addServer({ name: UNTAGGED.instance }, []),
+    addRow(world, 'port', { name, description, fixed_ips: [{ ip_address: FOREIGN_ADDRESS }] }),
+    addRow(world, 'floatingip', { description: gatewayName }),
+    addRow(world, 'floatingip', { description: 'kept for the web server' }),
+    addRow(world, 'security_group', { name: `${gatewayName}-machines` }),
+    addCredential(world, { name: gatewayName, description: 'Muster gateway in region RegionOne' }),
+  ]
+}
+
+function addCredential(world: OpenstackWorld, fields: object): Row {
+  world.lastNumber += 1
+  const credential = {
+    id: uuid('6', world.lastNumber),
+    secret: `secret-${world.lastNumber}`,
+    project_id: PROJECT_ID,
+    ...fields,
+  }
+  world.credentials.set(credential.id, credential)
+  return credential
+}
+
 function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
   const base = `http://${request.headers['host']}`
   const { pathname, searchParams: query } = new URL(request.target, base)
   const path = pathname.replace(/(.)\/$/, '$1')
   try {
     if (path === '/identity/v3/auth/tokens' && request.method === 'POST') {
-      const body = signIn(parse(request.body), base, world.role)
+      const body = signIn(world, parse(request.body), base)
       return { ...json({ status: 201, body }), headers: { 'x-subject-token': world.token } }
     }
     const version = VERSIONS[path]
@@ -137,16 +247,12 @@ function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
     if (request.headers['x-auth-token'] !== world.token) {
       throw new Refusal(401, 'error', 'The request you have made requires authentication.')
     }
-    if (path.endsWith('/application_credentials') && request.method === 'GET') {
-      const own = { id: OPENSTACK_CREDENTIAL.id, name: 'own', expires_at: '2099-01-02T03:04:05.000000' }
-      return json({ status: 200, body: { application_credentials: [{ id: 'x', name: 'x', expires_at: null }, own] } })
-    }
     if (path === '/identity/v3/auth/projects') {
       return json({ status: 200, body: { links: {}, projects: [{ id: PROJECT_ID, name: OPENSTACK_USER.project }] } })
     }
     const [root = '', service] = Object.entries(SERVICES).find(([prefix]) => path.startsWith(prefix)) ?? []
     const below = path.slice(root.length) || '/'
-    const parts = below.match(/[0-9a-f]{8}-[0-9a-f-]{27}|no-such-[a-z]+/g) ?? []
+    const parts = below.match(/[0-9a-f]{8}-[0-9a-f-]{27}|no-such-[a-z]+|muster-gw\w+/g) ?? []
     const handler = service?.[`${request.method} ${parts.reduce((rest, part) => rest.replace(part, 'ID'), below)}`]
     if (handler === undefined) throw new Refusal(404, 'itemNotFound', `No ${request.method} ${path}`)
     const microversion = Number(/^compute 2\.(\d+)$/.exec(request.headers['openstack-api-version'] ?? '')?.[1] ?? 1)
@@ -192,19 +298,25 @@ const PASSWORD = {
   password: { user: { name: OPENSTACK_USER.name, domain: { name: 'Default' }, password: OPENSTACK_USER.password } },
 }
 
-/** The exact bodies of the two ways to sign in to the project. */
-const SIGN_IN: readonly string[] = [
-  { identity: { methods: ['application_credential'], application_credential: OPENSTACK_CREDENTIAL } },
-  { identity: PASSWORD, scope: { project: { name: OPENSTACK_USER.project, domain: { name: 'Default' } } } },
-].map(sorted)
+/** The exact body with which the user signs in to the project. */
+const SCOPED = sorted({
+  identity: PASSWORD,
+  scope: { project: { name: OPENSTACK_USER.project, domain: { name: 'Default' } } },
+})
 /** The same user, but in no project. */
 const UNSCOPED = sorted({ identity: PASSWORD, scope: 'unscoped' })
 
 /** A wrong password and a wrong project are rejected with the same message. */
-function signIn({ auth }: Readonly<Record<string, unknown>>, base: string, role: string): unknown {
+function signIn(
+  { credentials, role }: OpenstackWorld,
+  { auth }: Readonly<Record<string, unknown>>,
+  base: string,
+): unknown {
   const requested = sorted(auth)
   if (requested === UNSCOPED) return { token: { methods: ['password'], user: USER, expires_at: NEVER } }
-  if (SIGN_IN.includes(requested)) return tokenBody(base, role)
+  const isRequested = ({ id, secret }: Row) =>
+    requested === sorted({ identity: { methods: ['application_credential'], application_credential: { id, secret } } })
+  if (requested === SCOPED || credentials.values().some(isRequested)) return tokenBody(base, role)
   throw new Refusal(401, 'error', 'The request you have made requires authentication.')
 }
 

@@ -28,7 +28,7 @@ export const VOLUME: Readonly<Record<string, Handler>> = {
     return { status: 200, body: { limits: { rate: [], absolute } } }
   },
   'GET /volumes/detail'(world, { query }) {
-    const rows = world.volumes.all().map(show)
+    const rows = world.volumes.listed().map(show)
     return pageOf(
       world,
       'volumes',
@@ -40,7 +40,7 @@ export const VOLUME: Readonly<Record<string, Handler>> = {
     const order = { availability_zone: world.volumeZones[0], ...fieldsOf(body['volume'], ORDER_FIELDS) }
     if (!world.volumeZones.includes(String(order.availability_zone)))
       throw new Refusal(400, 'badRequest', `Availability zone '${order.availability_zone}' is invalid.`)
-    const volume = world.volumes.add((number) => uuid(`5${number}`, number), order, Number(Reflect.get(order, 'size')))
+    const volume = world.volumes.add(newVolumeId, order, Number(Reflect.get(order, 'size')))
     if (volume !== undefined) return { status: 202, body: { volume: show(volume) } }
     const message = 'VolumeSizeExceedsAvailableQuota: Requested volume or snapshot exceeds allowed gigabytes quota.'
     throw new Refusal(413, 'overLimit', message)
@@ -65,6 +65,15 @@ export const VOLUME: Readonly<Record<string, Handler>> = {
     }
     return { status: 202 }
   },
+  'POST /volumes/ID/metadata'(world, { parts: [id = ''], body }) {
+    const { request } = findVolume(world, id)
+    Object.assign(request, { metadata: Object.assign({}, request['metadata'], body['metadata']) })
+    return { status: 200, body }
+  },
+  'GET /snapshots'(world, { query }) {
+    const rows = [...world.snapshotted].filter((id) => id === query.get('volume_id')).map((id) => ({ id }))
+    return pageOf(world, 'snapshots', rows, query)
+  },
   'GET /messages': ({ messages }, { query }) => ({
     status: 200,
     body: { messages: messages.filter(({ resource_uuid }) => resource_uuid === query.get('resource_uuid')) },
@@ -87,6 +96,10 @@ export const VOLUME: Readonly<Record<string, Handler>> = {
     volume.attachment = undefined
     return { status: 200, body: { attachments: [] } }
   },
+}
+
+export function newVolumeId(number: number): string {
+  return uuid(`5${number}`, number)
 }
 
 /** @param allowed - the statuses that the request needs, if any */

@@ -12,20 +12,24 @@ export interface ServerOrder {
   readonly zone: string
 }
 
-/** A port of neutron. */
-export interface PlayedPort {
+/** The ID of the fake project. */
+export const PROJECT_ID = uuid('7', 1).replaceAll('-', '')
+
+/** A resource of neutron or keystone, with the fields of its API. */
+export interface Row {
   readonly id: string
-  readonly name: string
-  readonly address: string
+  [field: string]: unknown
 }
 
-/** A floating IP. */
-export interface PlayedAddress {
-  readonly id: string
-  readonly port_id: string
-  readonly description: string
-  readonly floating_ip_address: string
-}
+/** The kinds of neutron's resources that a project can create. */
+export type NeutronKind =
+  | 'network'
+  | 'subnet'
+  | 'router'
+  | 'port'
+  | 'floatingip'
+  | 'security_group'
+  | 'security_group_rule'
 
 /** All resources of the fake project. */
 export interface OpenstackWorld {
@@ -39,8 +43,12 @@ export interface OpenstackWorld {
   readonly forbiddenActions: Set<string>
   /** Cinder's user messages, newest first. */
   readonly messages: { readonly resource_uuid: string; readonly user_message: string }[]
-  readonly ports: Map<string, PlayedPort>
-  readonly addresses: Map<string, PlayedAddress>
+  /** The project's resources in neutron, by ID. */
+  readonly neutron: Readonly<Record<NeutronKind, Map<string, Row>>>
+  /** The user's application credentials, by ID. */
+  readonly credentials: Map<string, Row>
+  /** The IDs of the volumes that have a snapshot, which cinder therefore cannot delete. */
+  readonly snapshotted: Set<string>
   /** The images that Glance lists for the project: its own, public ones, and shared ones that it has accepted. */
   readonly images: { readonly id: string; readonly [property: string]: unknown }[]
   readonly glance: {
@@ -58,6 +66,8 @@ export interface OpenstackWorld {
   /** Whether a deletion only hides a server, as with `reclaim_instance_interval`. */
   isSoftDeleting: boolean
   readonly softDeleted: Set<string>
+  /** The number in the last ID that neutron or keystone has assigned. */
+  lastNumber: number
   /** The currently valid token. */
   token: string
   /** The role of all users in the project. */
