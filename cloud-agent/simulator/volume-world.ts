@@ -9,7 +9,7 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock, settlePromises } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
 import type { Journal } from '../src/journal/journal.ts'
-import { type AgentState, EMPTY_STATE } from '../src/lifecycle/agent-state.ts'
+import { type AgentState, EMPTY_STATE, type StateEvent } from '../src/lifecycle/agent-state.ts'
 import type { ServiceSpec } from '../src/lifecycle/diff-desired-state.ts'
 import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
 import { type Allowance, type ClusterUser, DEFAULT_LIMITS, NO_LIMIT } from '../src/lifecycle/limits.ts'
@@ -129,6 +129,11 @@ export class VolumeWorld {
         image: 'debian',
       })),
     })
+  }
+
+  /** Dispatches an event to the agent's reconciler. */
+  dispatch(event: StateEvent): void {
+    this.#agent.reconciler.dispatch(event)
   }
 
   /** Deletes a cluster. The agent forgets it once its machines are gone. */

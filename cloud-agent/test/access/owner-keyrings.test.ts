@@ -107,6 +107,25 @@ test('a pin replaces a stored keyring at once, and only once', async () => {
   expect(restarted.of(OWNER)).toEqual(keyringOf(3, [phone]))
 })
 
+test('a newer keyring in a deployment replaces the stored one, and an older one does not', async () => {
+  const { laptop: lost, phone, open } = await start()
+  const keyrings = open()
+  for (const keyring of [keyringOf(1, [lost]), keyringOf(2, [phone]), keyringOf(1, [lost])]) keyrings.advance(keyring)
+  expect(keyrings.of(OWNER)).toEqual(keyringOf(2, [phone]))
+})
+
+test('a second pin replaces the first', async () => {
+  const { laptop: lost, phone, open, signed } = await start()
+  const keyrings = open()
+  keyrings.pin(pinOf(keyringOf(1, [lost])))
+  keyrings.apply([signed(1, [lost], lost)])
+  expect(knows(keyrings, lost.keys.signing)).toBe(true)
+  keyrings.pin(pinOf(keyringOf(5, [lost])))
+  keyrings.pin(pinOf(keyringOf(2, [phone])))
+  keyrings.apply([signed(5, [lost], lost)])
+  expect(knows(keyrings, lost.keys.signing)).toBe(false)
+})
+
 function knows(keyrings: ReturnType<typeof openOwnerKeyrings>, key: string): boolean {
   return [OWNER, BOB, CLOUD_OWNER].some((account) =>
     keyrings.of(account)?.clients.some(({ signing }) => signing === key),

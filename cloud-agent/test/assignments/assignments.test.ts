@@ -256,3 +256,32 @@ test('what a draining machine has left undone is reported once', async () => {
   for (const drainProblem of ['no backup', 'something else']) await send('peer-1', { drainProblem })
   expect(drained).toEqual(['no backup'])
 })
+
+test('a machine gets no context while its volume is missing, but it still gets a drain', async () => {
+  const head = { name: 'head', kind: 'singleton', context: 'head@1', volumes: [{ name: 'home', sizeGiB: 1 }] } as const
+  const services = deployment.definition.services.map((service) =>
+    service.name === 'head' ? { ...head, volumes: [...head.volumes] } : service,
+  )
+  assignments = create({ ...deployment, definition: { ...deployment.definition, services } })
+  const withheld = send('peer-1', {})
+  await clock.advance(10_000)
+  expect(await withheld).toHaveLength(0)
+  setRecords({ ...recordOf('head', 'peer-1'), phase: 'draining', termination: terminationOf('scale-down') })
+  expect(await fetchAssignment('peer-1')).toMatchObject({ isDraining: true })
+})
+
+test('a machine is drained only if it says so about the current drain', async () => {
+  const member = recordOf('worker', 'peer-2')
+  const draining = { ...member, phase: 'draining', termination: terminationOf('scale-down') } as const
+  const drainedAfter = async (record: InstanceRecord, request: Partial<AssignmentRequest>) => {
+    setRecords(record)
+    const { digest } = await fetchAssignment('peer-2')
+    const response = send('peer-2', { received: digest, ...request })
+    await clock.advance(10_000)
+    await response
+    return drained
+  }
+  expect(await drainedAfter(draining, { isDrained: false })).toEqual([])
+  expect(await drainedAfter(member, { isDrained: true })).toEqual([])
+  expect(await drainedAfter(draining, { isDrained: true })).toEqual(['worker'])
+})

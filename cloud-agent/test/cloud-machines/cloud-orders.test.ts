@@ -142,6 +142,19 @@ test("an order changes nothing if it is a stranger's, for another cloud, too old
   expect([agent.head(), agent.effects]).toEqual([HEAD, []])
 })
 
+test("the cloud's owner cannot stop an orphan, or start a machine that its user has stopped", async () => {
+  const stopped = { ...HEAD, stop: { reason: 'owner', since: NOW } } as const
+  const agent = createAgent([stopped])
+  for (const [action, machine] of [
+    ['stop', 'vm-orphan'],
+    ['start', 'vm-head'],
+  ] as const) {
+    const order = changeCloudMachines(agent.as(owner), action, await agent.select(machine), false)
+    await expect(order).rejects.toMatchObject({ code: 'not-possible' })
+  }
+  expect([agent.head(), agent.effects]).toEqual([stopped, []])
+})
+
 test('a replayed stop has no effect, even after a restart', async () => {
   const agent = createAgent()
   const machines = await agent.select('vm-head')

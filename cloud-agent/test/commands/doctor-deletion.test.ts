@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -5,6 +6,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import { checkDeletion } from '../../src/commands/doctor/deletion.ts'
+import { deleteLeftoverMachines } from '../../src/commands/doctor/machine.ts'
 
 const tags = { name: 'muster-abcdefghijklmnopqrst', agent: 'doctor' }
 
@@ -46,4 +48,22 @@ test.each([
     isOk: false,
     message: `cannot delete ${tags.name}: ${reason}`,
   })
+})
+
+test("deletes the machines of earlier tests, but not the agent's, and stops if it cannot", async () => {
+  const { cloud, instances } = memoryCloud()
+  for (const agent of ['doctor', 'agent'])
+    instances.set(agent, {
+      id: agent,
+      tags: { ...tags, agent },
+      state: 'running',
+      failure: undefined,
+      addresses: [],
+      createdAt: 0,
+    })
+  const io = { signal: AbortSignal.any([]), errors: new PassThrough() }
+  const refusing = { ...cloud, delete: () => Promise.reject(new CloudError('denied', 'not authorized')) }
+  expect(await deleteLeftoverMachines(refusing, 'doctor', io)).toMatchObject({ isOk: false })
+  expect(await deleteLeftoverMachines(cloud, 'doctor', io)).toBeUndefined()
+  expect([...instances.keys()]).toEqual(['agent'])
 })

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createPeerHandler } from '@muster/cloud-agent/agent/peer-requests.ts'
+import { handleClustersCommand } from '@muster/cloud-agent/control/end-cluster.ts'
 import { openDeployments } from '@muster/cloud-agent/deployments/deployments.ts'
 import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services.ts'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
@@ -53,6 +54,53 @@ test('keeps the newest deployment across restarts, and never rolls back', async 
   expect((await open()).all().size).toBe(0)
 })
 
+test('a running cluster accepts no revision of another account, and no older definition under a new number', async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  const codeOf = async (options: SignOptions) => (await deployments.accept(await signOrder(parties, options)))?.code
+  expect(await codeOf({ revision: 5 })).toBeUndefined()
+  const thief = { by: await drawClient(), owner: 'acc_01jd0000000000000000000009' }
+  expect(await codeOf({ revision: 6, ...thief })).toBe('unknown-client')
+  expect(await codeOf({ revision: 6, now: 1000 })).toBe('replayed')
+  expect(await codeOf({ revision: 4, now: 9000 })).toBe('replayed')
+  expect(await codeOf({ revision: 6, now: 5000, isPaused: true })).toBeUndefined()
+})
+
+test('a guest who has lost access can start no cluster, but can still delete one', async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments({
+    ...deploymentsDeps(parties),
+    users: { whyAccessDenied: () => 'no access' },
+  })
+  expect(await deployments.accept(await signOrder(parties))).toMatchObject({ code: 'not-allowed' })
+  expect(await deployments.accept(await signOrder(parties, { isEnding: true }))).toBeUndefined()
+})
+
+test('a deleted cluster does not keep another one of its owner from starting', async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  await deployments.accept(await signOrder(parties, { revision: 5 }))
+  deployments.forget(CLUSTER)
+  const cluster = 'clu_01jd0000000000000000000001'
+  expect(await deployments.accept(await signOrder(parties, { cluster }))).toBeUndefined()
+  expect(deployments.all().get(cluster)?.isTerminating).toBe(false)
+})
+
+test("the cloud's owner ends a cluster only by naming it", async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  await deployments.accept(await signOrder(parties))
+  const isEndedAfter = (command: { end?: string }) => {
+    handleClustersCommand({ command: 'clusters', ...command }, deployments)
+    return deployments.all().get(CLUSTER)?.isTerminating
+  }
+  expect([isEndedAfter({}), isEndedAfter({ end: 'clu_other' }), isEndedAfter({ end: CLUSTER })]).toEqual([
+    false,
+    false,
+    true,
+  ])
+})
+
 test('ignores a stored deployment that was tampered with', async () => {
   const parties = await drawParties()
   const stored = { ...(await signOrder(parties)), document: '{}' }
@@ -78,6 +126,7 @@ test('terminates a cluster at its end time without the coordinator, until it is 
   expect(endingAt('2026-01-31T12:00:00Z')).toEqual([1, true])
   expect(endingAt('2026-01-31T12:00:10Z')).toEqual([0, true])
   expect(changes).toHaveLength(2)
+  expect(deployments.all().get(CLUSTER)?.isExpired).toBe(true)
   await deployments.accept(await signOrder(parties, { revision: 2, endsAt: '2026-02-28T12:00:00Z' }))
   expect(endingAt('2026-01-31T12:00:20Z')).toEqual([0, false])
 })

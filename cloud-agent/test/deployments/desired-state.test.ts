@@ -52,3 +52,13 @@ test('counts only workers that are not yet ready in other clouds', async () => {
   expect(await awaited({})).toEqual([0, 3])
   expect(await awaited({ isEnding: true })).toEqual([0, 0])
 })
+
+test('a confirmation for the end time deletes no data before then', async () => {
+  expect((await desiredFor({ deleteDataAtEnd: true })).controls?.deleteData).toEqual(new Set())
+})
+
+test('a new machine never gets a name whose deletion is confirmed', async () => {
+  const head = { service: 'head', cloud: 'here', slot: 0, generation: 7 }
+  const { services } = await desiredFor({ deleteData: [head, { ...head, cloud: 'there', generation: 9 }] })
+  expect(services.map(({ lastUsedGeneration = 0 }) => lastUsedGeneration)).toEqual([7, 0])
+})

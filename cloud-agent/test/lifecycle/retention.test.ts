@@ -3,12 +3,20 @@ import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { expect, test } from 'vitest'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { diffDesiredState } from '../../src/lifecycle/diff-desired-state.ts'
+import { diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { isDisposable } from '../../src/lifecycle/garbage-collection.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
+import { controlUpdates, isRemoved } from '../../src/lifecycle/retention.ts'
 import { machines } from '../deployments/signed-deployment.ts'
-import { SAMPLE_CLUSTER, SAMPLE_INPUTS, sampleRecord } from './sample-record.ts'
+import {
+  desiredWith,
+  SAMPLE_CLUSTER,
+  SAMPLE_INPUTS,
+  SAMPLE_SERVICE,
+  sampleMember,
+  sampleRecord,
+} from './sample-record.ts'
 
 const INPUTS = { now: 1_000_000, bootTimeoutMs: 900_000, isCreateRepeatable: true }
 const HEAD = sampleRecord({
@@ -86,4 +94,63 @@ test('a confirmation covers only the machine that it names', () => {
   for (const other of [{ generation: 2 }, { cloud: 'there' }, { slot: 1 }]) {
     expect(reconciled({ ...deleted, deleteData: [{ ...HEAD.slot, ...other }] }).stop?.reason).toBe('removed')
   }
+})
+
+test('a machine with data is removed only if its slot is gone, or a successor with data has taken it', () => {
+  const service = { ...SAMPLE_SERVICE, service: 'head', isFixed: true, count: 2 }
+  const successor = { ...HEAD, slot: { ...HEAD.slot, generation: 2 } }
+  const isRemovedBeside = (other: InstanceRecord) => isRemoved(service, HEAD, [HEAD, other])
+  for (const spec of [undefined, { ...service, count: 0 }, { ...service, isFixed: false }])
+    expect(isRemoved(spec, HEAD, [HEAD])).toBe(true)
+  expect(isRemovedBeside(successor)).toBe(true)
+  expect(isRemovedBeside({ ...successor, slot: { ...successor.slot, slot: 1 } })).toBe(false)
+  expect(isRemovedBeside({ ...successor, dataSince: undefined })).toBe(false)
+  expect(isRemovedBeside({ ...successor, termination: terminationOf('scale-down') })).toBe(false)
+})
+
+test.each([
+  { count: 1, isStateful: true },
+  { count: 0, isStateful: false },
+])(
+  'a service of $count that becomes stateful makes its first machine stateful: $isStateful',
+  ({ count, isStateful }) => {
+    const service = { ...SAMPLE_SERVICE, isFixed: true, isStateful: true, count }
+    const updates = controlUpdates(desiredWith([service]), service, sampleMember())
+    expect(
+      after(
+        updates.map(({ event }) => event),
+        sampleMember(),
+      ).isStateful,
+    ).toBe(isStateful)
+  },
+)
+
+test('a confirmed deletion drains a running machine first, and does not wait for one that is stopped or a pause', () => {
+  const controls = { deleteData: 'all', stopped: new Set<string>(), restarts: new Map<string, number>() } as const
+  const eventsFor = (record: InstanceRecord, change: Partial<ServiceSpec>) => {
+    const desired = desiredWith([{ service: 'head', isFixed: true, isSingleton: true, isStateful: true, ...change }], {
+      controls,
+    })
+    return diffDesiredState(desired, [record], { ...SAMPLE_INPUTS, isSuspended: () => true }).updates.map(
+      ({ event }) => event.type,
+    )
+  }
+  expect(eventsFor(HEAD, { count: 0 })).toEqual(['drain'])
+  expect(eventsFor({ ...HEAD, stoppedSince: 1 }, { count: 0 })).toEqual(['terminate'])
+  expect(eventsFor(HEAD, { count: 1, specHash: 'new' })).toEqual(['drain'])
+})
+
+test('a stateful machine that never joined is removed without a confirmation', () => {
+  const booting = { ...HEAD, phase: 'booting', dataSince: undefined } as const
+  const { updates } = diffDesiredState(
+    desiredWith([{ service: 'head', isFixed: true, isStateful: true }]),
+    [booting],
+    SAMPLE_INPUTS,
+  )
+  expect(
+    after(
+      updates.map(({ event }) => event),
+      booting,
+    ).phase,
+  ).toBe('deleting')
 })

@@ -1,6 +1,9 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import type { Slot } from '@muster/mesh/mesh.ts'
-import type { DiffInputs, ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
+import { type AgentState, EMPTY_STATE, type StateInputs } from '../../src/lifecycle/agent-state.ts'
+import type { DesiredInstances, DiffInputs, ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, newRecord } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 
 export const SAMPLE_CLUSTER = 'clu_01jd0000000000000000000000'
 export const SAMPLE_SIZE = { flavor: 'small', cpus: 2, memoryMiB: 1024 }
@@ -38,4 +41,49 @@ export const SAMPLE_INPUTS: DiffInputs = {
   isLost: () => false,
   hasOrphans: false,
   generationOf: () => 1,
+}
+
+/** A member that runs on the instance `vm-SLOT`, a worker by default. */
+export function sampleMember(slot = 0, change: Parameters<typeof sampleRecord>[0] = {}): InstanceRecord {
+  const member = { instance: `vm-${slot}`, peer: `peer-${slot}`, address: `10.0.0.${slot}` }
+  return sampleRecord({ phase: 'joined', requestedAt: 0, ...member, ...change, slot: { slot, ...change.slot } })
+}
+
+/** The running instance of a record, as the agent `me` has tagged it. */
+export function instanceOf({ name, instance = '', address }: InstanceRecord, change: Partial<Instance> = {}): Instance {
+  const addresses = address === undefined ? [] : [address]
+  return {
+    id: instance,
+    tags: { name, agent: 'me' },
+    state: 'running',
+    failure: undefined,
+    addresses,
+    createdAt: 0,
+    ...change,
+  }
+}
+
+/** The state of an agent that has these records, and has polled its cloud. */
+export function stateWith(records: readonly InstanceRecord[], change: Partial<AgentState> = {}): AgentState {
+  return { ...EMPTY_STATE, orphans: new Map(), records: new Map(records.map((one) => [one.name, one])), ...change }
+}
+
+/** Inputs of the agent `me`, an hour after the sample records were created. */
+export const STATE_INPUTS: StateInputs = {
+  now: 3_600_000,
+  randomness: 0.5,
+  bootTimeoutMs: 900_000,
+  isCreateRepeatable: true,
+  livenessTimeoutMs: 180_000,
+  agentTag: 'me',
+  limits: DEFAULT_LIMITS,
+}
+
+/** The desired state of the sample cluster. */
+export function desiredWith(
+  services: readonly Partial<ServiceSpec>[],
+  change: Partial<DesiredInstances> = {},
+): DesiredInstances {
+  const specs = services.map((service) => ({ ...SAMPLE_SERVICE, ...service }))
+  return { cluster: SAMPLE_CLUSTER, cloud: 'here', services: specs, cordoned: new Set(), ...change }
 }

@@ -30,6 +30,7 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
   const stop = new AbortController()
   const consoles: string[] = []
   const problems: string[] = []
+  const notified: string[] = []
   const reconciler = createReconciler({
     cloud,
     journal,
@@ -48,7 +49,7 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
         isPublic: false,
         isSpot: false,
       }),
-      notifyMachine: () => undefined,
+      notifyMachine: (_, effect) => void notified.push(effect),
       onOrphans: () => undefined,
       onChange(change) {
         const event = eventOfChange(change, clock.now())
@@ -64,7 +65,7 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
   }
   // Let the first list complete.
   await clock.advance(0)
-  return { reconciler, clock, consoles, problems, stop: end }
+  return { reconciler, clock, consoles, problems, notified, stop: end }
 }
 
 function desired(reconciler: Reconciler, count: number): void {
@@ -102,6 +103,66 @@ test('creates the desired machines, journals their requests, and deletes those n
   desired(reconciler, 0)
   await clock.advance(60_000)
   expect([reconciler.state().records.size, instances.size]).toEqual([0, 0])
+  await stop()
+  journal.close()
+})
+
+test('asks a member to drain before it deletes it, and then releases what belonged to it', async () => {
+  const { cloud, instances } = memoryCloud()
+  const released: string[] = []
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, notified, stop } = await startReconciler(
+    { ...cloud, release: async ({ name }) => void released.push(name) },
+    journal,
+  )
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  const [record = ''] = reconciler.state().records.keys()
+  reconciler.dispatch({
+    type: 'record',
+    update: { record, event: { type: 'joined', peer: 'peer', address: undefined, isWorker: true } },
+  })
+  for (const count of [0, 1, 0]) {
+    desired(reconciler, count)
+    await clock.advance(1000)
+  }
+  expect([notified, instances.size, released]).toEqual([['drain', 'resume', 'drain'], 1, []])
+  reconciler.dispatch({ type: 'record', update: { record, event: { type: 'drained' } } })
+  await clock.advance(10_000)
+  expect([instances.size, released]).toEqual([0, [record]])
+  await stop()
+  journal.close()
+})
+
+test('deletes the duplicate of a machine at the next poll', async () => {
+  const { cloud, instances } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(cloud, journal)
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  const originals = [...instances.values()]
+  for (const original of originals) instances.set('duplicate', { ...original, id: 'duplicate' })
+  await clock.advance(120_000)
+  expect([...instances.values()]).toEqual(originals)
+  await stop()
+  journal.close()
+})
+
+test('finds a machine whose create response was lost, even if lists omit it', async () => {
+  const { cloud, created } = memoryCloud()
+  const forgetful: Cloud = {
+    ...cloud,
+    list: async () => [],
+    async create(request, signal) {
+      await cloud.create(request, signal)
+      throw new CloudError('ambiguous', 'The response was lost')
+    },
+  }
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(forgetful, journal)
+  desired(reconciler, 1)
+  await clock.advance(60_000)
+  expect([phases(reconciler), created.length]).toEqual([['booting'], 1])
   await stop()
   journal.close()
 })

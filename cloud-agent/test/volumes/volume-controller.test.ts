@@ -297,3 +297,35 @@ test.each([
     expect(world.storage.all.get('volume-2')?.attachments.size).toBe(1)
   },
 )
+
+test('only the machine that has a volume can report that it has released it', async () => {
+  const world = await withLab()
+  world.deploy('other', head())
+  await world.until('a second head', () => world.members('other').length === 1)
+  const [id = ''] = world.volumes.records().keys()
+  world.isMountBusy = true
+  world.deploy('lab', head())
+  await world.run(1)
+  for (const own of world.members('lab')) {
+    for (const impostor of [
+      { ...own, instance: 'vm-other' },
+      { ...own, cluster: 'clu_other' },
+    ])
+      world.volumes.confirmReleased(impostor, [id])
+  }
+  await world.run(1)
+  expect(world.storage.existing()).toMatchObject([{ attachments: [{ state: 'attached' }] }])
+})
+
+test.each([
+  { type: 'duplicate-agent', isPresent: true },
+  { type: 'account', account: { id: 'somebody else', region: undefined } },
+] as const)('no volume is deleted after the event $type', async (event) => {
+  const world = await withLab()
+  world.deploy('lab', head())
+  await world.until('a detached volume', () => world.storage.existing()[0]?.attachments.length === 0)
+  world.dispatch(event)
+  world.deleteVolume('lab.home')
+  await world.run(0.25)
+  expect(world.storage.existing()).toMatchObject([{ state: 'ready' }])
+})

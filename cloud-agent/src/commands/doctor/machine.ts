@@ -100,7 +100,11 @@ async function openTestBootstrap(
 }
 
 /** Deletes test machines left behind by an interrupted `doctor`. @returns the first deletion that failed */
-async function deleteLeftoverMachines(cloud: Cloud, agentTag: string, io: AgentIo): Promise<CheckResult | undefined> {
+export async function deleteLeftoverMachines(
+  cloud: Cloud,
+  agentTag: string,
+  io: Pick<AgentIo, 'signal' | 'errors'>,
+): Promise<CheckResult | undefined> {
   for (const { id, tags } of await cloud.list(io.signal)) {
     if (tags?.agent !== agentTag) continue
     io.errors.write(`deleting ${id}, the machine of an earlier test\n`)

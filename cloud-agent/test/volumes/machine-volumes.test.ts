@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import { machineStorage } from '../../src/volumes/machine-volumes.ts'
+import type { VolumeRecord } from '../../src/volumes/volume-record.ts'
+import { cloudVolume, LAB, volumeRecord } from './sample-volume.ts'
+
+function storageOf(service: string, change: Partial<VolumeRecord>) {
+  const record = volumeRecord(change)
+  return machineStorage(new Map([[record.id, record]]), LAB, {
+    slot: { service, cloud: 'here', slot: 0, generation: 1 },
+    instance: service,
+  })
+}
+
+test('a machine gets a volume only once it is attached and the machine is its writer, and is incomplete until then', () => {
+  const missing = { volumes: [], removed: [], isComplete: false }
+  expect(storageOf('head', { volume: cloudVolume(['head']), writer: 'head' })).toMatchObject({
+    volumes: [{ isNew: false }],
+    removed: [],
+    isComplete: true,
+  })
+  expect(storageOf('head', { volume: cloudVolume(['head']), writer: 'old-head' })).toMatchObject(missing)
+  expect(storageOf('head', { volume: cloudVolume(['head'], {}, 'detaching'), writer: 'head' })).toMatchObject(missing)
+})
+
+test('only the writer of a new volume may format it', () => {
+  const shared = { volume: cloudVolume(['head', 'worker'], { isShareable: true }), writer: 'head', isNew: true }
+  expect(storageOf('head', shared).volumes).toMatchObject([{ isNew: true }])
+  expect(storageOf('worker', shared).volumes).toMatchObject([{ isNew: false, isShared: true }])
+})
+
+test('a machine has to give up only the volumes of its own cluster that it has, and no longer needs', () => {
+  const scratch = { name: 'lab.scratch', volume: cloudVolume(['head']) }
+  expect(storageOf('head', scratch).removed).toMatchObject([{ source: { type: 'device', serial: 'serial' } }])
+  expect(storageOf('head', { ...scratch, volume: cloudVolume(), writer: 'head' }).removed).toHaveLength(1)
+  expect(storageOf('head', { ...scratch, volume: cloudVolume(), writer: 'old-head' }).removed).toEqual([])
+  expect(
+    storageOf('head', { ...scratch, cluster: { id: 'clu_other', name: 'other', service: 'head' } }).removed,
+  ).toEqual([])
+})
