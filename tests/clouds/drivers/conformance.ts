@@ -298,6 +298,8 @@ export function describeCloud(
       for (const order of orders) ids.push(await bed.cloud.create(order, signal))
       const tags = (await bed.cloud.list(signal)).map(({ tags }) => tags?.agent)
       expect(tags).toEqual(expect.arrayContaining(['other1', 'other5']))
+      for (const [at, order] of orders.entries())
+        expect(await bed.cloud.find(order.tags, undefined, signal)).toMatchObject([{ id: ids[at] }])
       for (const [at, order] of orders.entries()) await ended(bed.cloud, order, ids[at] ?? '', signal)
       expect(await bed.leftovers()).toEqual([])
     })

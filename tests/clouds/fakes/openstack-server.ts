@@ -84,6 +84,8 @@ const CREDENTIALS: Readonly<Record<string, Handler>> = {
     body: { application_credentials: [...credentials.values()].map(({ secret: _, ...shown }) => shown) },
   }),
   'POST /application_credentials'(world, { body }) {
+    if (world.forbiddenActions.has('create_application_credential'))
+      throw new Refusal(403, 'error', 'You are not authorized to perform the requested action.')
     const fields = fieldsOf(body['application_credential'], [
       'name',
       'description',

@@ -39,7 +39,7 @@ export interface OpenstackWorld {
   readonly volumeZones: string[]
   /** The IDs of the volumes whose backend cannot grow them. */
   readonly fixedVolumes: Set<string>
-  /** The actions on servers and images that the site's policy forbids. */
+  /** The actions on servers, images and credentials that the site's policy forbids. */
   readonly forbiddenActions: Set<string>
   /** Cinder's user messages, newest first. */
   readonly messages: { readonly resource_uuid: string; readonly user_message: string }[]

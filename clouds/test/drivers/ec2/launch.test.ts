@@ -116,3 +116,34 @@ test("only the owner's public machines get the public security groups", () => {
     ['guests'],
   ])
 })
+
+test("an instance's disks and network interface are deleted with it, and only its root disk is enlarged", () => {
+  const disk = (DeviceName: string) => ({ DeviceName, Ebs: { VolumeSize: 8, DeleteOnTermination: false } })
+  const image = {
+    RootDeviceName: '/dev/xvda',
+    BlockDeviceMappings: [disk('/dev/xvda'), disk('/dev/sdb'), { DeviceName: '/dev/sdc' }],
+  }
+  const { BlockDeviceMappings, NetworkInterfaces } = runInstancesRequest({ ...REQUEST, diskGiB: 500 }, image, SETTINGS)
+  expect(BlockDeviceMappings?.map(({ Ebs }) => [Ebs?.DeleteOnTermination, Ebs?.VolumeSize])).toEqual([
+    [true, 500],
+    [true, undefined],
+  ])
+  expect(NetworkInterfaces).toMatchObject([{ DeleteOnTermination: true }])
+  expect(NetworkInterfaces?.[0]?.AssociatePublicIpAddress).toBeUndefined()
+})
+
+test('a machine that keeps its disk cannot boot from an instance store', () => {
+  const launch = (keepsDisk: boolean) => () =>
+    runInstancesRequest({ ...REQUEST, keepsDisk }, { RootDeviceType: 'instance-store' }, SETTINGS)
+  expect(launch(true)).toThrow('a stop would erase')
+  expect(launch(false)).not.toThrow()
+})
+
+test('a spot instance never costs more than the configured price', () => {
+  const { InstanceMarketOptions } = runInstancesRequest(
+    { ...REQUEST, isSpot: true },
+    {},
+    { ...SETTINGS, spot_price: 0.1 },
+  )
+  expect(InstanceMarketOptions?.SpotOptions?.MaxPrice).toBe('0.1')
+})
