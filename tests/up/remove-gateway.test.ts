@@ -1,0 +1,97 @@
+import { memoryCloud } from '@muster/cloud-agent/simulator/memory-cloud.ts'
+import type { Cloud, Instance, InstanceTags } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
+import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import type { VolumeTags } from '@muster/clouds/cloud/volumes.ts'
+import { removeGateway } from '@muster/gateway/remove-gateway.ts'
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+
+const GATEWAY = 'gw0123456789'
+const { signal } = new AbortController()
+
+/** A gateway with a head that has the home volume, a worker, and an untagged machine of the user. */
+async function createAccount() {
+  const memory = memoryCloud()
+  const { instances, volumes } = memory
+  const addInstance = (id: string, tags: InstanceTags | undefined, change: Partial<Instance> = {}) =>
+    instances.set(id, { id, tags, state: 'running', failure: undefined, addresses: [], createdAt: 0, ...change })
+  const addVolume = async (tags: VolumeTags, instance: string) => {
+    const id = await memory.cloud.volumes.create({ tags, sizeGiB: 1, flavor: '', image: '' }, signal)
+    await memory.cloud.volumes.attach(id, instance, signal)
+    return id
+  }
+  addInstance('gateway', gatewayInstanceTags(GATEWAY, 1))
+  for (const name of ['head', 'worker']) addInstance(name, { name, agent: GATEWAY })
+  addInstance('hers', undefined)
+  const calls: string[] = []
+  const api: Cloud = {
+    ...memory.cloud,
+    async delete(id) {
+      if (instances.has(id)) calls.push(`delete ${instances.get(id)?.state} ${id}`)
+      await memory.cloud.delete(id, signal)
+    },
+    release: async ({ name }) => void calls.push(`release ${name}`),
+  }
+  return {
+    ...{ instances, volumes, calls, addInstance, addVolume },
+    home: await addVolume({ name: volumeName('home'), agent: GATEWAY, label: 'home' }, 'head'),
+    async remove(change: Partial<Cloud> = {}) {
+      const clock = createVirtualClock()
+      const account = {
+        cloud: 'site',
+        api: { ...api, ...change },
+        infrastructure: { list: async () => [], delete: async () => undefined },
+      }
+      const [kept] = await Promise.all([
+        removeGateway({ clock, signal }, account, GATEWAY, () => undefined),
+        clock.advance(HOUR_MS),
+      ])
+      return kept.map(({ id }) => id)
+    },
+  }
+}
+
+test('the gateway goes first, a machine with a volume is shut down before its deletion, and the volume is kept', async () => {
+  const { instances, volumes, calls, home, addVolume, remove } = await createAccount()
+  await addVolume(stateVolumeTags(GATEWAY, 'ada', 1), 'gateway')
+  expect(await remove()).toEqual([home])
+  expect(calls[0]).toBe('delete running gateway')
+  expect(calls).toEqual(
+    expect.arrayContaining(['delete stopped head', 'release head', 'delete running worker', 'release worker']),
+  )
+  expect([[...instances.keys()], volumes.existing().map(({ id }) => id)]).toEqual([['hers'], [home]])
+})
+
+test('the removal waits for a slow shutdown, and does without one that the cloud refuses', async () => {
+  const slow = await createAccount()
+  const states = ['running', 'stopping', 'stopped'] as const
+  let polls = 0
+  await slow.remove({
+    stop: async (id) =>
+      void slow.addInstance(id, slow.instances.get(id)?.tags, { state: states[polls++] ?? 'stopped' }),
+  })
+  expect(slow.calls).toContain('delete stopped head')
+  const refusing = await createAccount()
+  await refusing.remove({ stop: () => Promise.reject(new CloudError('denied', 'not allowed')) })
+  expect(refusing.calls).toContain('delete running head')
+})
+
+test("a kept volume stays attached to the user's own machine, but the state volume is taken from it", async () => {
+  const { volumes, addVolume, remove } = await createAccount()
+  const data = await addVolume({ name: volumeName('data'), agent: GATEWAY, label: 'data' }, 'hers')
+  await addVolume(stateVolumeTags(GATEWAY, 'ada', 1), 'hers')
+  await remove()
+  expect(volumes.existing()).toMatchObject([
+    { attachments: [] },
+    { id: data, attachments: [{ instance: 'hers', state: 'attached' }] },
+  ])
+})
+
+test('the removal fails if machines keep appearing', async () => {
+  const { instances, remove } = await createAccount()
+  const [gateway] = instances.values()
+  await expect(remove({ list: async () => (gateway ? [gateway] : []) })).rejects.toMatchObject({ code: 'not-removed' })
+})
