@@ -233,7 +233,7 @@ describe('CloudStack', () => {
     await expect(removeAll()).rejects.toThrow('until its machines are expunged')
     networking.expunge(gateway.id)
     await removeAll()
-    expect(await infrastructure.list(signal)).toEqual([])
+    expect(await infrastructure.list(signal)).toMatchObject([{ gateway: FOREIGN_AGENT }])
   })
 
   test('the plan names all problems at once', async () => {

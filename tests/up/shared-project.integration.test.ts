@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
@@ -17,6 +17,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
+import { type HereOptions, hurriedClock } from '../cli/harness/in-process-cli.ts'
 import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { newOrder } from '../clouds/drivers/instance-steps.ts'
 import { startPlayedServer } from '../clouds/fakes/fake-server.ts'
@@ -60,8 +61,14 @@ async function startProject() {
     server,
     cli,
     home: await addVolume({ name: volumeName('home'), agent: GATEWAY, label }),
-    muster: (args: string, env = {}) =>
-      cli.run(args.split(' '), { env: { USER: 'ada', PATH: '/usr/bin:/bin', ...env } }),
+    addVolume: (name: string) =>
+      addVolume({ name: volumeName(name, server.time), agent: GATEWAY, label: label.replace('lab.home', name) }),
+    muster: (args: string, env = {}, options: HereOptions = {}) =>
+      cli.run(args.split(' '), {
+        clock: hurriedClock,
+        ...options,
+        env: { USER: 'ada', PATH: '/usr/bin:/bin', ...env },
+      }),
     async addGateway() {
       await addVolume(stateVolumeTags(GATEWAY, 'ada@here', 1))
       await addInstance(gatewayInstanceTags(GATEWAY, 1))
@@ -69,7 +76,7 @@ async function startProject() {
     addMachine: (service: string, cluster = CLUSTER) =>
       addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
     /** Gives this computer the state that `up` leaves, for a cluster with a stateful head. */
-    async rememberGateway(coordinator = '') {
+    async rememberGateway(coordinator = '', others = {}) {
       const { id, region } = await cloud.account(signal)
       const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
       const settings = {
@@ -84,7 +91,7 @@ async function startProject() {
       const deployed = { id: CLUSTER, coordinator, digest: '', users: [], stateless: { worker: 2 } }
       const state = {
         version: 1,
-        clusters: { lab: { file: 'lab.yaml', clouds: ['site'], deployed } },
+        clusters: { lab: { file: 'lab.yaml', clouds: ['site'], deployed }, ...others },
       }
       await writePrivateFile(join(cli.folder, 'config/muster/clusters.json'), state)
     },
@@ -128,6 +135,73 @@ test('with a rejected token, a stateful head needs --delete-data although a volu
   expect(server.machines()).toHaveLength(2)
   expect(await muster('down --yes --delete-data', env)).toMatchObject({ code: 0 })
   expect(server.machines()).toEqual([])
+})
+
+test('a name deletes only her own volume of that name, and only if it is the only one and is detached', async () => {
+  const { server, muster, home, addVolume, addMachine, rememberGateway } = await startProject()
+  await rememberGateway()
+  const [attached, duplicate] = [await addVolume('lab.data'), await addVolume('lab.home')]
+  Object.assign(server.volumes.get(attached) ?? {}, { attachment: { machine: await addMachine('head'), slot: 1 } })
+  expect((await muster('volume delete lab.data --delete-data')).stderr).toContain('is attached')
+  expect((await muster('volume delete lab.home --delete-data')).stderr).toContain('Several volumes')
+  expect(await muster(`volume delete ${duplicate}`, {}, { answers: ['n'] })).not.toMatchObject({ code: 0 })
+  expect(server.volumes.all()).toHaveLength(3)
+  expect(await muster(`volume delete ${duplicate}`, {}, { answers: ['y'] })).toMatchObject({ code: 0 })
+  expect(await muster('volume delete lab.home --delete-data')).toMatchObject({ code: 0 })
+  expect([home, duplicate, attached].map((id) => server.volumes.get(id)?.id)).toEqual([undefined, undefined, attached])
+})
+
+test('nothing is removed without a yes, and the prompt names the loss', async () => {
+  const { server, muster, addGateway, addMachine, rememberGateway } = await startProject()
+  await rememberGateway()
+  await addGateway()
+  await addMachine('head')
+  expect(await muster('down --delete-data')).toMatchObject({ code: 64 })
+  expect(await muster('down --yes', {}, { answers: ['y'] })).toMatchObject({ code: 64 })
+  expect((await muster('down', {}, { answers: ['n'] })).stderr).toMatch(
+    /This destroys any files on the disks of 1 machine.*anyway\?/,
+  )
+  expect(server.machines()).toHaveLength(2)
+  expect(await muster('down', {}, { answers: ['y'] })).toMatchObject({ code: 0 })
+  expect(server.machines()).toEqual([])
+})
+
+test('a gateway whose coordinator cannot be read needs --delete-data for the users and contexts on it', async () => {
+  const { server, laptop, muster, addGateway, rememberGateway } = await startProject()
+  await rememberGateway()
+  await addGateway()
+  await updateGatewayRecord(laptop, GATEWAY, { server: 'http://127.0.0.1:1' })
+  expect((await muster('down --yes')).stderr).toContain('any users and contexts that exist only on the gateway')
+  expect(server.machines()).toHaveLength(1)
+})
+
+test('a gateway stays for her other cluster, and a name that she does not have removes nothing', async () => {
+  const { server, cli, muster, addGateway, rememberGateway } = await startProject()
+  await rememberGateway('', { pool: { file: 'pool.yaml', clouds: ['site'] } })
+  await addGateway()
+  expect(await muster('down typo --yes --delete-data')).toMatchObject({ code: 1 })
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(server.machines()).toHaveLength(1)
+  expect(
+    Object.keys(JSON.parse(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8')).clusters),
+  ).toEqual(['pool'])
+})
+
+test("a gateway that is named by its ID is removed only if it shows the named cluster, and no other's machines", async () => {
+  const { server, muster, addGateway, addMachine } = await startProject()
+  await addGateway()
+  const down = (name: string) => muster(`down ${name} --gateway ${GATEWAY} --yes --delete-data`)
+  expect((await down('pool')).stderr).toContain('no sign of a cluster named "pool"')
+  await addMachine('head')
+  expect((await down('lab')).stderr).toContain('it has machines of another cluster')
+  expect(server.machines()).toHaveLength(2)
+})
+
+test('--accept-endpoint accepts only the URL that it names', async () => {
+  const { cli, muster, rememberGateway } = await startProject()
+  await rememberGateway()
+  cli.file('clouds.yaml', cloudsYaml('http://127.0.0.1:1'))
+  expect(await muster('volume list --accept-endpoint https://cloud.example/v3')).toMatchObject({ code: 77 })
 })
 
 test('--all removes her gateway with the machines of every cluster', async () => {

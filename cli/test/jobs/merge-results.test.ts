@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, symlinkSync } from 'node:fs'
+import { chmodSync, existsSync, readdirSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { createLaptop } from './laptop.ts'
@@ -16,6 +16,17 @@ test('a file is replaced only if it is unchanged since the upload, and a repeate
   expect(await merge(uploaded)).toEqual({ fetched: [], replaced: [], conflicts })
   const names = ['same', 'edited.txt', 'edited.job-7.txt', 'edited.job-7-2.txt']
   expect(names.map((name) => read(`local/${name}`))).toEqual(['job', 'mine', 'other', 'job'])
+})
+
+test('a result in a subfolder loses its setuid bit, and a quarantine is never reused', async () => {
+  const { root, write, upload, merge } = createLaptop()
+  const uploaded = await upload()
+  write({ 'job/out/data.csv': 'job', 'job/Makefile': 'job', 'outside/kept': '' })
+  chmodSync(join(root, 'job/out/data.csv'), 0o6777)
+  symlinkSync('../outside', join(root, 'local/.muster-review-7'))
+  await merge(uploaded)
+  expect(statSync(join(root, 'local/out/data.csv')).mode & 0o7777).toBe(0o644)
+  expect(readdirSync(join(root, 'outside'))).toEqual(['kept'])
 })
 
 test('a cluster can neither write through a link, replace a folder, nor plant a git hook', async () => {

@@ -6,7 +6,9 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import {
   type Candidate,
+  findClusterTags,
   findStayingGateways,
+  findUnknownMachines,
   isDrained,
   type Remainder,
   requireClusterInTags,
@@ -20,7 +22,7 @@ const BY_HAND = { name: 'production', clouds: ['site'], isFromUp: false }
 /** A gateway with one machine and one attached volume for each running cluster. That of cloud `a` has the coordinator. */
 function gateway(cloud: string, running: readonly string[], kept: readonly string[] = []): Candidate {
   const slot = { service: 'head', cloud, slot: 0, generation: 0 }
-  const machines = running.map((name) => ({ tags: { name: instanceName(name, slot) } }) as Instance)
+  const machines = running.map((name) => ({ id: name, tags: { name: instanceName(name, slot) } }) as Instance)
   const volumes = [...running, ...kept].map(
     (name): Volume => ({
       id: name,
@@ -94,4 +96,36 @@ test.each([
   const cloud = { name: 'a', revision: 2, ending: 'waiting', machines: [{ phase: 'deleting' }] }
   const deployment = { state: 'ending', revision: 2, clouds: [cloud, { ...cloud, ...change }] }
   expect(isDrained(deployment as Deployment, [gateway('a', []), gateway('b', [])])).toBe(expected)
+})
+
+test("without a record, a cluster's machines are those that have its volumes", () => {
+  expect(findClusterTags('lab', [gateway('a', ['lab', 'lab2', 'pool'])])).toEqual([clusterTag('lab')])
+})
+
+test('only the stateless machines of a remembered cluster are known to hold no data', () => {
+  const remembered = (id: string, stateless: Record<string, number>) => ({
+    ...LAB,
+    saved: { file: '', clouds: [], deployed: { id, coordinator: '', digest: '', users: [], stateless } },
+  })
+  const clusters = [LAB, remembered('pool', {}), remembered('lab', { head: 1 })]
+  expect(findUnknownMachines(gateway('a', ['lab', 'pool', 'other']), clusters).map(({ id }) => id)).toEqual([
+    'pool',
+    'other',
+  ])
+})
+
+test('a gateway without the coordinator is removed although other clouds have clusters', () => {
+  const remainder = { clusters: [POOL], gateways: ['c'], deletedTags: [] }
+  expect([...findStayingGateways([gateway('a', []), gateway('b', [])], remainder).keys()]).toEqual(['a'])
+})
+
+test('machines are deleted with their gateway only if the cluster is ending, and its coordinator goes too', () => {
+  const clouds = [
+    { name: 'a', revision: 2, machines: [{ phase: 'deleting' }] },
+    { name: 'b', ending: 'written-off', machines: [] },
+  ]
+  const deployment = { state: 'ending', revision: 2, clouds } as unknown as Deployment
+  expect(isDrained(deployment, [gateway('b', []), gateway('a', [])])).toBe(true)
+  expect(isDrained(deployment, [{ ...gateway('a', []), hasCoordinator: false }])).toBe(false)
+  expect(isDrained({ ...deployment, state: 'running' }, [gateway('a', [])])).toBe(false)
 })

@@ -31,6 +31,7 @@ import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { ContextBundle, DesiredState, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
+import type { VolumeReport } from '@muster/protocol/wire/clusters/volumes.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
 const NOW = '2026-01-31T12:00:00Z'
@@ -66,6 +67,8 @@ export interface PlayedAgent extends AsyncDisposable {
   readonly bundles: readonly ContextBundle[]
   /** The key that opens them, as root on its host could read it. */
   readonly sealingKey: Secret
+  /** The volumes in its cloud. An order deletes one at once. */
+  volumes: readonly VolumeReport[]
   /** The desired state that it has received last. */
   state?: DesiredState
   /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
@@ -100,6 +103,7 @@ export async function startFakeAgent(
   const agent: Omit<PlayedAgent, keyof AsyncDisposable> = {
     bundles,
     sealingKey: party.identity,
+    volumes: [],
     outcome: 'configured',
     use: {},
     costs: [],
@@ -146,11 +150,11 @@ export async function startFakeAgent(
   async function response({ id, request }: PendingConsoleRequest): Promise<void> {
     const order = readOrder(request)
     if (order !== undefined) {
+      const deleted = order.request.type === 'delete-volume' ? order.request.volume : undefined
+      agent.volumes = agent.volumes.filter((volume) => volume.id !== deleted)
       // Without a cloud, there are no instances for the cloud's owner to see.
-      const sealed = await sealFor(
-        [order.sealing],
-        new TextEncoder().encode(JSON.stringify({ type: 'machines', machines: [] })),
-      )
+      const outcome = deleted === undefined ? { type: 'machines', machines: [] } : { type: 'accepted' }
+      const sealed = await sealFor([order.sealing], new TextEncoder().encode(JSON.stringify(outcome)))
       return await clouds.sendConsoleResponse(id, { response: sealed }).catch(ignoreNotFound)
     }
     const { machine, sealing } = readStatement('console', ConsoleQuery, decodeBase64url(request)).value
@@ -170,7 +174,8 @@ export async function startFakeAgent(
     while (!stop.signal.aborted) {
       const received = [...holding.values()]
       const waitMs = updates.clusters.length > 0 ? 0 : 20_000
-      const exchange = { report: reportOf(access), access: access?.version ?? 0, catalog, ...updates, received, waitMs }
+      const report = { ...reportOf(access), ...(agent.volumes.length > 0 && { volumes: [...agent.volumes] }) }
+      const exchange = { report, access: access?.version ?? 0, catalog, ...updates, received, waitMs }
       const duty = await clouds.exchange(exchange, { signal: stop.signal })
       const { deployments, ended, consoleRequests = [] } = duty
       if (duty.access !== undefined) {

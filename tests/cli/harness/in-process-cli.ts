@@ -1,4 +1,4 @@
-import { Readable, Writable } from 'node:stream'
+import { PassThrough, Readable, Writable } from 'node:stream'
 import { readEnvironment } from '@muster/cli/environment.ts'
 import { runCli } from '@muster/cli/run-cli.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
@@ -8,6 +8,8 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 export interface HereOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
+  /** Makes the command interactive, and answers its yes-or-no prompts in turn. Further prompts get a no. */
+  readonly answers?: readonly ('y' | 'n')[]
   /** Terminal width. If omitted, output behaves as if redirected to a file. */
   readonly columns?: number
   /** Replaces network access. */
@@ -28,14 +30,18 @@ export interface EndedHere {
 /** Runs `muster` as its entry point does, but in this process, which takes milliseconds even on a busy machine. */
 export async function runHere(args: readonly string[], options: HereOptions = {}): Promise<EndedHere> {
   const output = collect(options.columns)
-  const errors = collect(options.columns)
+  const answers = [...(options.answers ?? [])]
+  const keyboard = options.answers && Object.assign(new PassThrough(), { isTTY: true })
+  const errors = collect(options.columns ?? (keyboard && 200), (text) => {
+    if (/\[y\/n\] $/i.test(text)) setImmediate(() => keyboard?.write(`${answers.shift() ?? 'n'}\n`))
+  })
   const code = await runCli({
     args,
     environment: readEnvironment(options.env ?? {}, {
       home: options.env?.['HOME'] ?? '/nonexistent',
       hostname: 'here',
     }),
-    streams: { input: Readable.from([options.stdin ?? '']), output: output.stream, errors: errors.stream },
+    streams: { input: keyboard ?? Readable.from([options.stdin ?? '']), output: output.stream, errors: errors.stream },
     fetch: options.fetch,
     clock: options.clock ?? systemClock,
     random: systemRandom,
@@ -44,11 +50,18 @@ export async function runHere(args: readonly string[], options: HereOptions = {}
   return { code, stdout: output.text(), stderr: errors.text() }
 }
 
-function collect(columns: number | undefined) {
+/** Shortens the pauses between polls, and leaves timeouts as they are. */
+export const hurriedClock: Clock = {
+  ...systemClock,
+  sleep: (ms, signal) => systemClock.sleep(ms > 5000 ? ms : Math.min(ms, 10), signal),
+}
+
+function collect(columns: number | undefined, onWrite?: (text: string) => void) {
   const pieces: string[] = []
   const stream = new Writable({
     write(chunk, _encoding, done) {
       pieces.push(String(chunk))
+      onWrite?.(String(chunk))
       done()
     },
   })

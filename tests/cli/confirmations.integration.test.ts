@@ -1,0 +1,147 @@
+import { readFileSync } from 'node:fs'
+import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { signUp } from '../running/account.ts'
+import { until } from '../until.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import { startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { type HereOptions, hurriedClock } from './harness/in-process-cli.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+
+/* No command destroys anything without a yes, and `--yes` alone destroys no data. */
+
+let coordinator: CoordinatorHere
+let cli: CommandLine
+let api: ApiClient
+let token = ''
+let count = 0
+
+beforeAll(async () => {
+  coordinator = await startCoordinatorHere()
+  cli = createCommandLine(coordinator.url)
+  api = (await signUp(coordinator.url, 'alice')).api
+  token = (await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })).token
+})
+
+afterAll(async () => {
+  cli[Symbol.dispose]()
+  await coordinator.stop()
+})
+
+/** @param answers - omitted if there is no terminal */
+function muster(args: string, answers?: HereOptions['answers']) {
+  return cli.run(args.split(' '), { env: { MUSTER_TOKEN: token }, clock: hurriedClock, ...(answers && { answers }) })
+}
+
+/** A cloud of its own, and the definition of a cluster whose head holds data. */
+async function defineCluster() {
+  count += 1
+  const name = `lab-${count}`
+  const agent = await startFakeAgent(coordinator.url, (await muster(`cloud add ${name}`)).stdout.trim())
+  onTestFinished(() => agent[Symbol.asyncDispose]())
+  agent.hasData = true
+  const write = ({ head = '', more = '' } = {}) =>
+    cli.file(
+      `${name}.yaml`,
+      `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: ${name} }
+services:
+  - { name: head, type: fixed, access: public${head} }
+  - { name: worker, type: scalable, min: 1, max: 5 }
+clouds: [{ agent: ${name} }]
+${more}`,
+    )
+  /** Runs commands that must be refused, and checks that the agent has got nothing new. */
+  const refuses = async (...commands: readonly Parameters<typeof muster>[]) => {
+    const before = await revisionOf(name)
+    for (const [args, answers] of commands) {
+      const { code, stderr } = await muster(args, answers)
+      expect(code, `${args}: ${stderr}`).not.toBe(0)
+      expect(stderr, args).toMatch(/Nothing was changed|--delete-data|non-interactive/)
+    }
+    expect(await revisionOf(name)).toBe(before)
+  }
+  return { name, agent, write, refuses }
+}
+
+async function revisionOf(name: string): Promise<number | undefined> {
+  const id = (await api.clusters.list()).items.find((cluster) => cluster.name === name)?.id
+  return id === undefined ? undefined : (await api.clusters.deployment(id)).revision
+}
+
+async function succeeds(...command: Parameters<typeof muster>): Promise<void> {
+  const { code, stderr } = await muster(...command)
+  expect(code, stderr).toBe(0)
+}
+
+test('up launches nothing without a yes, and replaces a head only after a confirmation of the loss', async () => {
+  const { agent, write, refuses } = await defineCluster()
+  const up = `up ${write()}`
+  await refuses([up], [up, ['n']])
+  await succeeds(up, ['y'])
+  write({ head: ', flavor: { cpus: 4 }' })
+  await refuses([up], [`${up} --yes`, ['y']], [up, ['n']], [up, ['y', 'n']])
+  await succeeds(`${up} --yes --delete-data`)
+  expect(agent.state).toMatchObject({ deleteData: [{ service: 'head' }] })
+  expect(agent.state?.deleteDataAtEnd).not.toBe(true)
+})
+
+test('an end time deletes data only with --delete-data', async () => {
+  const { agent, write } = await defineCluster()
+  await succeeds(`up ${write({ more: `endsAt: ${new Date(Date.now() + 86_400_000).toISOString()}` })} --yes`)
+  expect(agent.state?.deleteDataAtEnd).not.toBe(true)
+})
+
+test('machine replace asks before it replaces a worker, and confirms the loss only of the named machine', async () => {
+  const { name, agent, write, refuses } = await defineCluster()
+  await succeeds(`up ${write({ head: ', count: 2' })} --yes`)
+  const [head, worker] = ['head-1', `worker-${name}-0`].map((machine) => `machine replace ${name}/${machine}`)
+  await refuses([`${head} --yes`], [`${head}`, ['n']], [`${worker}`], [`${worker}`, ['n']])
+  await succeeds(`${worker} --yes`)
+  await succeeds(`${head}`, ['y'])
+  expect(await until('the confirmation', () => agent.state?.deleteData)).toMatchObject([{ service: 'head', slot: 1 }])
+})
+
+test('down deletes only the named cluster, after a confirmation of the loss, and can keep its definition', async () => {
+  const [lab, other] = [await defineCluster(), await defineCluster()]
+  for (const { write } of [lab, other]) await succeeds(`up ${write()} --yes`)
+  const down = `down ${lab.name}`
+  await lab.refuses([down], [`${down} --yes`], [`${down} --delete-data`], [down, ['n']], [down, ['y', 'n']])
+  await succeeds(`${down} --yes --delete-data --keep-definition`)
+  expect([lab.agent.state, other.agent.state]).toMatchObject([
+    { isEnding: true, deleteData: [{ service: 'head' }] },
+    { isEnding: false },
+  ])
+  expect(await revisionOf(lab.name)).toBeDefined()
+  await succeeds(`down ${other.name}`, ['y', 'y'])
+  expect(await revisionOf(other.name)).toBeUndefined()
+})
+
+test('volume delete needs a confirmation of the loss, and refuses a volume in use', async () => {
+  const { name, agent, write } = await defineCluster()
+  const account = (await api.accounts.session()).account.id
+  const common = { account, sizeGiB: 1, createdAt: '2026-01-01T00:00:00Z' }
+  agent.volumes = [
+    { ...common, id: volumeName('kept'), name: 'old.home', state: 'kept' },
+    { ...common, id: volumeName('used'), name: `${name}.home`, state: 'in-use' },
+  ]
+  await succeeds(`up ${write()} --yes`)
+  const refused = [
+    muster('volume delete old.home --yes', ['y']),
+    muster('volume delete old.home', ['n']),
+    muster(`volume delete ${name}.home --delete-data`),
+  ]
+  for (const { code } of await Promise.all(refused)) expect(code).not.toBe(0)
+  expect(agent.volumes).toHaveLength(2)
+  await succeeds('volume delete old.home --delete-data')
+  expect(agent.volumes).toMatchObject([{ state: 'in-use' }])
+})
+
+test('no token is issued for a file that exists', async () => {
+  const file = cli.file('token', 'mine')
+  expect((await muster(`cloud add unused --out ${file}`)).stderr).toContain('it already exists')
+  expect([readFileSync(file, 'utf8'), (await api.clouds.list({ name: 'unused' })).items]).toEqual(['mine', []])
+})
