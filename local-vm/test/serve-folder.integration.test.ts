@@ -108,6 +108,14 @@ test('a hostile client reaches nothing outside the folder', async () => {
   expect(fs.statSync(at('shared-not/secret'))).toMatchObject({ mode: 0o100600, size: 6 })
 })
 
+test('opening a file for reading leaves it as it is, and the folder itself cannot be removed', async () => {
+  expect(await isRefused(RMDIR, '/')).toBe(true)
+  fs.writeFileSync(at('shared/thesis'), 'text')
+  expect(await isRefused(OPEN, 'thesis', FOR_READING, 0)).toBe(false)
+  expect(await isRefused(SETSTAT, 'thesis', WITH_MODE, 0o600)).toBe(false)
+  expect(fs.readFileSync(at('shared/thesis'), 'utf8')).toBe('text')
+})
+
 test('an oversized packet ends the session before it is read', async () => {
   const responses = serveFolder(at('shared'), Readable.from([Buffer.of(255, 0, 0, 0)]))
   await expect(responses.next()).rejects.toThrow('too large')
