@@ -77,19 +77,7 @@ export async function applyResources(
   resources: readonly Resource[],
   overrides: Partial<ApplySetting> = {},
 ) {
-  await prepareStateDirectory(deps.stateDirectory)
-  const setting = settingFor(deps, overrides)
-  const transactionDeps = transactionDepsOf(deps, setting)
-  const title = { contextDigest: 'digest', contextName: 'test', startedAt: 0 }
-  const transaction = createTransaction(transactionDeps, title)
-  // Closes the log of a transaction that the test leaves open.
-  onTestFinished(() =>
-    transaction.rollback().then(
-      () => undefined,
-      () => undefined,
-    ),
-  )
-  const machine = createApplyMachine(setting, await loadPriorState(deps, { isPreview: false }), transaction)
+  const { machine, transaction } = await openMachine(deps, overrides)
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
   const details: (string | undefined)[] = []
   await executePlan({ contextDigest: 'digest', resources }, machine, execution, {
@@ -153,4 +141,22 @@ export async function previewResources(
 
 function actionsOf(execution: Execution): readonly string[] {
   return execution.changes.map((change) => change.action)
+}
+
+/** Opens a machine for handlers. Its transaction is rolled back at the end of the test, unless it has ended. */
+export async function openMachine(deps: ApplyDeps, overrides: Partial<ApplySetting> = {}) {
+  await prepareStateDirectory(deps.stateDirectory)
+  const setting = settingFor(deps, overrides)
+  const transactionDeps = transactionDepsOf(deps, setting)
+  const title = { contextDigest: 'digest', contextName: 'test', startedAt: 0 }
+  const transaction = createTransaction(transactionDeps, title)
+  // Closes the log of a transaction that the test leaves open.
+  onTestFinished(() =>
+    transaction.rollback().then(
+      () => undefined,
+      () => undefined,
+    ),
+  )
+  const machine = createApplyMachine(setting, await loadPriorState(deps, { isPreview: false }), transaction)
+  return { machine, transaction }
 }

@@ -49,3 +49,25 @@ test.each<Partial<Member>>([
 ])('%j opens the home to nobody', (change) => {
   expect(next(new Map(), [{ ...WORKER, ...change }]).size).toBe(0)
 })
+
+test.each(['::', 'fe80::1%eth0', '*', '10.0.0.0/8'])('a member cannot have the home exported to %s', (address) => {
+  expect(next(new Map(), [{ ...WORKER, address }]).size).toBe(0)
+})
+
+test("a member in another cloud gets an address in the head's subnet only by connecting from it", () => {
+  const isAdmitted = (address: string, from?: string, isRelayed = false) => {
+    const connection = from === undefined ? undefined : { address: `/ip4/${from}/tcp/4001`, isRelayed }
+    return next(new Map(), [{ ...WORKER, slot: { ...slot, cloud: 'south' }, address, connection } as Member]).size === 1
+  }
+  expect([isAdmitted(ADDRESS), isAdmitted('192.0.2.1')]).toEqual([false, true])
+  expect([isAdmitted(ADDRESS, ADDRESS), isAdmitted(ADDRESS, '192.0.2.1'), isAdmitted(ADDRESS, ADDRESS, true)]).toEqual([
+    true,
+    false,
+    false,
+  ])
+})
+
+test('an admitted member cannot change to an address that it could not have claimed, and a silent one is not admitted', () => {
+  expect([...next(admitted, [{ ...WORKER, address: '0.0.0.0' }]).values()]).toMatchObject([{ address: ADDRESS }])
+  expect(next(new Map(), [{ ...WORKER, status: 'gone' }]).size).toBe(0)
+})

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import { readAccountFiles } from '../../../src/apply/accounts/account-files.ts'
+import { inspectClusterUser } from '../../../src/apply/handlers/cluster-user.ts'
+import { depsFor, ORIGIN, openMachine } from '../apply-fixture.ts'
+import { MINIMAL, makeTree } from '../tree-fixture.ts'
+
+type ClusterUser = Parameters<typeof inspectClusterUser>[0]
+
+/** Whoever runs the test owns every file of a tree. */
+const OWNER_UID = process.geteuid?.() ?? 0
+
+/** Returns why the user `ada` is not added to a machine with these files, if there is a reason. */
+async function refusalOf(uid: number, files: Parameters<typeof makeTree>[0]): Promise<string | undefined> {
+  const root = makeTree({ ...MINIMAL, 'etc/passwd': '', 'etc/group': '', ...files })
+  const { machine } = await openMachine(depsFor(root), { isRoot: true })
+  const user = {
+    kind: 'user',
+    origin: ORIGIN,
+    name: 'ada',
+    uid,
+    home: '/home/ada',
+    shell: '/bin/sh',
+    clusterHome: 'create',
+  } as ClusterUser
+  const { notDone } = await inspectClusterUser(user, await readAccountFiles(machine.tree), machine, () => undefined)
+  return notDone?.[0]?.reason
+}
+
+test.each([
+  ['etc/passwd', 'ada:x:1000:1000::/home/ada:/bin/sh', 'already has an account or a group named ada'],
+  ['etc/group', 'ada:x:1000:', 'already has an account or a group named ada'],
+  ['etc/passwd', 'backup:x:20000:100::/:/bin/sh', 'has given to backup'],
+  ['etc/group', 'docker:x:20000:', 'has given to docker'],
+])("a cluster's user takes over neither the name nor the ID in %s: %s", async (file, line, reason) => {
+  expect(await refusalOf(20_000, { [file]: `${line}\n` })).toContain(reason)
+})
+
+test("a cluster's user keeps her own account, and a home that is hers or a link", async () => {
+  expect(
+    await refusalOf(20_000, { 'etc/passwd': 'ada:x:20000:20000::/home/ada:/bin/sh\n', 'home/bob/notes': '' }),
+  ).toBeUndefined()
+  expect(await refusalOf(OWNER_UID, { 'home/ada/notes': '' })).toBeUndefined()
+  expect(await refusalOf(20_000, { 'home/ada': { link: '/data/ada' } })).toBeUndefined()
+})
+
+test("a cluster's user gets neither the home of an earlier ada, nor the uid of another home", async () => {
+  expect(await refusalOf(20_000, { 'home/ada/notes': '' })).toContain(`belongs to the uid ${OWNER_UID}`)
+  expect(await refusalOf(OWNER_UID, { 'home/bob/notes': '' })).toContain('owns /home/bob')
+})

@@ -1,0 +1,173 @@
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
+import { describe, expect, test } from 'vitest'
+import { volumeUuid } from '../../../src/apply/filesystem/volume-uuid.ts'
+import type { ResourceOf } from '../../../src/apply/handlers/handler.ts'
+import { volumeHandler } from '../../../src/apply/handlers/volume.ts'
+import type { TargetMachine } from '../../../src/apply/machine.ts'
+import { depsFor, ORIGIN, openMachine } from '../apply-fixture.ts'
+import { MINIMAL, makeTree, readTree } from '../tree-fixture.ts'
+
+type Volume = ResourceOf<'volume'>
+
+const GIB = 2 ** 30
+const VOLUME: Volume = {
+  ...{ kind: 'volume', origin: ORIGIN, id: 'muster-vol-aaaaaaaaaaaaaaaaaa', name: 'home', path: '/srv/home' },
+  ...{ sizeGiB: 10, isNew: true, source: { type: 'device', serial: 'serial-1' } },
+}
+const BY_PATH = { source: { type: 'device', path: '/dev/vdb' } } as const
+const filesystem = (uuid: string) => `USAGE=filesystem\nTYPE=ext4\nUUID=${uuid}`
+const OWN_FILESYSTEM = filesystem(volumeUuid(VOLUME.id))
+
+/** A block device. `signature` is what blkid prints for it. */
+interface Disk {
+  signature?: string
+  readonly bytes?: number
+  readonly isUnreadable?: boolean
+  /** blkid's exit code if it prints no signature. @default 2 */
+  readonly probeCode?: number
+}
+
+interface Machine {
+  /** By device. */
+  readonly disks: Readonly<Record<string, Disk>>
+  /** The links in /dev/disk/by-id, and their devices. */
+  readonly links?: Readonly<Record<string, string>>
+  readonly isPreview?: boolean
+  /** The mount that contains a shared folder. */
+  readonly mountOfFolder?: string
+}
+
+/** Applies a volume on a machine whose disk tools are simulated. */
+async function apply(
+  change: Partial<Volume>,
+  { disks, links = { 'virtio-serial-1': '/dev/vdb' }, isPreview = false, mountOfFolder = '/' }: Machine,
+) {
+  const files = Object.entries(links).map(([name, device]) => [`dev/disk/by-id/${name}`, { link: device }])
+  const root = makeTree({ ...MINIMAL, ...Object.fromEntries(files), 'usr/bin/mount': { text: '', mode: 0o755 } })
+  let elapsedMs = 0
+  const clock: Clock = {
+    ...systemClock,
+    monotonic: () => elapsedMs,
+    async sleep(ms) {
+      elapsedMs += ms
+    },
+  }
+  const formatted: string[] = []
+  let isMounted = false
+  const tools: Readonly<
+    Record<string, (disk: Disk | undefined, args: readonly string[]) => readonly [number, string?]>
+  > = {
+    blockdev: (disk) => (disk === undefined ? [1] : [0, `${disk.bytes ?? 10 * GIB}`]),
+    dd: (disk) => [disk === undefined || disk.isUnreadable ? 1 : 0],
+    blkid(disk, args) {
+      if (args.includes('--probe')) return disk?.signature === undefined ? [disk?.probeCode ?? 2] : [0, disk.signature]
+      const found = Object.keys(disks).find((device) => disks[device]?.signature === OWN_FILESYSTEM)
+      return found === undefined ? [2] : [0, found]
+    },
+    'mkfs.ext4'(disk, args) {
+      formatted.push(args.at(-1) ?? '')
+      Object.assign(disk ?? {}, { signature: OWN_FILESYSTEM })
+      return [0]
+    },
+    mount() {
+      isMounted = true
+      return [0]
+    },
+    findmnt: (_, args) => (args.includes('--target') ? [0, mountOfFolder] : [isMounted ? 0 : 1]),
+  }
+  const machine: TargetMachine = {
+    ...(await openMachine(depsFor(root, { clock }), { isLive: true, isRoot: true })).machine,
+    isPreview,
+    async runTool({ argv: [name, ...args] }) {
+      const disk = args.map((arg) => disks[arg.replace(/^if=/, '')]).find(Boolean)
+      const [exitCode, text = ''] = tools[name]?.(disk, args) ?? [0]
+      return { exitCode, output: Buffer.from(text) } as Awaited<ReturnType<TargetMachine['runTool']>>
+    },
+  }
+  const finding = await volumeHandler.inspect({ ...VOLUME, ...change }, machine)
+  const performed = await finding.perform?.(machine)
+  const problem = [...(finding.notDone ?? []), ...(performed?.notDone ?? [])].map(({ reason }) => reason).join()
+  return { notes: finding.notes, formatted, isMounted, problem, fstab: () => readTree(root, 'etc/fstab') }
+}
+
+const UNTOUCHED = { formatted: [], isMounted: false }
+
+test('a new, blank volume is formatted once and mounted, but not in a preview', async () => {
+  const disks = { '/dev/vdb': {} }
+  expect((await apply({}, { disks, isPreview: true })).formatted).toEqual([])
+  expect(await apply({}, { disks })).toMatchObject({ formatted: ['/dev/vdb'], isMounted: true, problem: '' })
+  expect(await apply({}, { disks })).toMatchObject({ formatted: [], isMounted: true, problem: '' })
+})
+
+test('an old volume is mounted with whatever filesystem it has', async () => {
+  const { fstab, ...outcome } = await apply(
+    { isNew: false },
+    { disks: { '/dev/vdb': { signature: filesystem('made-by-hand') } } },
+  )
+  expect(outcome).toMatchObject({ formatted: [], isMounted: true, problem: '' })
+  expect(fstab()).toContain('UUID=made-by-hand')
+})
+
+test.each<[string, boolean, Disk, string]>([
+  ['an old volume without a signature', false, {}, 'only a new volume is formatted'],
+  [
+    'an old volume that is encrypted',
+    false,
+    { signature: 'USAGE=crypto\nTYPE=crypto_LUKS\nUUID=luks' },
+    'holds crypto_LUKS data',
+  ],
+  ['a new volume with a filesystem of its own', true, { signature: filesystem('other') }, 'is new, but not blank'],
+  ['a new volume with a partition table', true, { signature: 'PTTYPE=gpt' }, 'holds gpt data'],
+  ['a new volume with conflicting signatures', true, { probeCode: 8 }, 'holds unknown data'],
+  ['a new volume that cannot be read', true, { isUnreadable: true }, 'appear'],
+  ['a new volume without a size', true, { bytes: 0 }, 'appear'],
+])('%s is neither formatted nor mounted', async (_, isNew, disk, reason) => {
+  expect(await apply({ isNew }, { disks: { '/dev/vdb': disk } })).toMatchObject({
+    ...UNTOUCHED,
+    problem: expect.stringContaining(reason),
+  })
+})
+
+describe('which disk is the volume', () => {
+  test('the whole disk with its serial number, whatever the cloud says of its path', async () => {
+    const links = { 'a-serial-1-part1': '/dev/vdc1', 'a-serial-2': '/dev/vdb', 'b-serial-1': '/dev/vdc' }
+    const disks = { '/dev/vdb': {}, '/dev/vdc': {}, '/dev/vdc1': {} }
+    expect((await apply({ source: { ...BY_PATH.source, serial: 'serial-1' } }, { disks, links })).formatted).toEqual([
+      '/dev/vdc',
+    ])
+  })
+
+  test('else the disk with its filesystem, so that a renamed device is not formatted again', async () => {
+    const disks = { '/dev/vdb': {}, '/dev/vdc': { signature: OWN_FILESYSTEM } }
+    expect(await apply(BY_PATH, { disks, links: {} })).toMatchObject({ formatted: [], isMounted: true })
+  })
+
+  test("else the disk at the cloud's path, if that looks like a new volume", async () => {
+    const at = (disk: Disk, change: Partial<Volume> = {}) =>
+      apply({ ...BY_PATH, ...change }, { disks: { '/dev/vdb': disk }, links: { other: '/dev/vda' } })
+    expect((await at({})).formatted).toEqual(['/dev/vdb'])
+    const notFound = { ...UNTOUCHED, problem: expect.stringContaining('appear') }
+    expect(await at({ bytes: GIB })).toMatchObject(notFound)
+    expect(await at({ signature: filesystem('other') })).toMatchObject(notFound)
+    expect(await at({}, { isNew: false })).toMatchObject(notFound)
+  })
+
+  test('but only after udev has had time to show the serial number', async () => {
+    const withSerial = { source: { ...BY_PATH.source, serial: 'serial-1' } }
+    const machine = { disks: { '/dev/vdb': {} }, links: {} }
+    expect(await apply(withSerial, { ...machine, isPreview: true })).toMatchObject({ notes: ['has not appeared yet'] })
+    expect((await apply(withSerial, machine)).formatted).toEqual(['/dev/vdb'])
+  })
+})
+
+test("a shared folder is used only once the cloud has mounted it, because it would be on the machine's own disk", async () => {
+  const source = { type: 'folder', path: '/mnt/volume' } as const
+  expect(await apply({ source }, { disks: {} })).toMatchObject({
+    isMounted: false,
+    problem: expect.stringContaining('appear'),
+  })
+  expect(await apply({ source }, { disks: {}, mountOfFolder: source.path })).toMatchObject({
+    isMounted: true,
+    problem: '',
+  })
+})
