@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { Type } from 'typebox'
 import { expect, test } from 'vitest'
 import { openSealed, sealFor } from '../../src/orders/sealed.ts'
-import { type Purpose, readStatement, signStatement } from '../../src/orders/statement.ts'
+import { isSigned, type Purpose, readStatement, signStatement } from '../../src/orders/statement.ts'
 import { newParty } from './parties.ts'
 
 const Payload = Type.Object({ text: Type.String() })
@@ -52,4 +52,11 @@ test('every recipient can open a sealed message, and nobody else can', async () 
 test('a message that the coordinator would not relay is rejected before it is sent', async () => {
   const { keys } = await newParty(1)
   await expect(sealFor([keys.sealing], new Uint8Array(1_600_000))).rejects.toMatchObject({ code: 'too-large' })
+})
+
+test('a key of small order, for which anybody can sign, and a key that is no point have no valid signatures', () => {
+  const identityPoint = Uint8Array.of(1, ...new Uint8Array(31))
+  const signature = Uint8Array.of(...identityPoint, ...new Uint8Array(32))
+  for (const key of [identityPoint, new Uint8Array(32).fill(255), new Uint8Array(5)])
+    expect(isSigned(signature, Uint8Array.of(7), key)).toBe(false)
 })
