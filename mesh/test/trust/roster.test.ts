@@ -1,0 +1,127 @@
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
+import { describe, expect, it } from 'vitest'
+import { createAdmissionGate } from '../../src/node/admission-gate.ts'
+import type { NodeState } from '../../src/node/node-state.ts'
+import { checkAdmission, proveAdmission } from '../../src/trust/admission.ts'
+import { issueCertificate } from '../../src/trust/certificate.ts'
+import type { Identity } from '../../src/trust/identity.ts'
+import { peerIdOf } from '../../src/trust/peer-id.ts'
+import { signRevocations } from '../../src/trust/revocation.ts'
+import { createRoster } from '../../src/trust/roster.ts'
+import { createVerifier } from '../../src/trust/verifier.ts'
+import {
+  agentA,
+  CLUSTER,
+  causeOfRejection,
+  coordinator,
+  defineCluster,
+  identityOf,
+  START,
+  stranger,
+} from './cluster.ts'
+
+const [first, second, third] = [identityOf(10), identityOf(11), identityOf(12)]
+const definition = defineCluster()
+const SLOT = { service: 'worker', cloud: 'a', slot: 0, generation: 1 }
+
+function certify({ peer }: Identity, slot: Partial<typeof SLOT> = {}, now = START): Promise<string> {
+  return issueCertificate({ cluster: CLUSTER, peer, role: 'worker', slot: { ...SLOT, ...slot } }, agentA, {
+    now,
+    ttlMs: HOUR_MS,
+  })
+}
+
+describe('The roster', () => {
+  it('keeps a replaced member out, also after a sweep and as a lapsed one', async () => {
+    const roster = createRoster(definition)
+    const replaced = await certify(first)
+    await roster.admit(await certify(second, { generation: 2 }), START)
+    roster.sweep(START)
+    expect(await causeOfRejection(roster.admit(replaced, START))).toBe('slot-superseded')
+    expect(await causeOfRejection(roster.verifyLapsed(replaced, START))).toBe('slot-superseded')
+  })
+
+  it("keeps a member's newer certificate when somebody replays its older one", async () => {
+    const roster = createRoster(definition)
+    const [older, newer] = [await certify(first, {}, START - 1000), await certify(first)]
+    for (const certificate of [older, newer, older]) await roster.admit(certificate, START)
+    expect(roster.certificateOf(first.peer)).toBe(newer)
+    expect([roster.members(START).length, roster.members(START + 2 * HOUR_MS)]).toEqual([1, []])
+  })
+
+  it('keeps its revocations when the definition changes, and takes newer ones', async () => {
+    const roster = createRoster(definition)
+    for (const [version, peers] of [
+      [1, []],
+      [2, [first.peer]],
+    ] as const)
+      await roster.acceptRevocations(
+        await signRevocations({ cluster: CLUSTER, version, now: START, peers: [...peers] }, agentA),
+      )
+    roster.acceptDefinition(defineCluster({ version: 2 }).token)
+    expect(await causeOfRejection(roster.admit(await certify(first), START))).toBe('certificate-revoked')
+  })
+})
+
+it.each([{ service: 'head' }, { cloud: 'b' }, { slot: 1 }, { generation: 2 }])(
+  'An admission does not cover %j',
+  async (change) => {
+    const admission = proveAdmission(new Secret(encodeBase64url(new Uint8Array(32))), CLUSTER, first.peer)
+    const admitting = defineCluster({ admissions: [{ ...SLOT, key: admission.key }] })
+    const check = (slot: typeof SLOT) =>
+      causeOfRejection(() =>
+        checkAdmission({ cluster: CLUSTER, peer: first.peer, issuer: coordinator.peer, slot, admission }, admitting),
+      )
+    expect([await check(SLOT), await check({ ...SLOT, ...change })]).toEqual(['none', 'not-admitted'])
+  },
+)
+
+it('A key of small order, for which anybody can sign, has no valid signatures', () => {
+  const identityPoint = Uint8Array.of(1, ...new Uint8Array(31))
+  const signature = Uint8Array.of(...identityPoint, ...new Uint8Array(32))
+  expect(createVerifier()(peerIdOf(identityPoint), signature, Uint8Array.of(7))).toBe(false)
+})
+
+describe('The admission gate', () => {
+  const NETWORK = { range: '198.18.0.0/15', port: 51_820 } as NonNullable<typeof definition.network>
+
+  /** The gate of the member `first`. */
+  async function openGate({ now = START, hasNetwork = true, joining = 'member' } = {}) {
+    const roster = createRoster(hasNetwork ? { ...definition, network: NETWORK } : definition)
+    const certificate = await certify(first)
+    await roster.admit(certificate, START)
+    const node = {
+      roster,
+      deps: { identity: first, clock: { now: () => now } },
+      joining: { phase: () => ({ phase: joining }), credentials: () => ({ certificate }) },
+      monitor: { refusals: { count: () => undefined }, trace: () => undefined },
+    } as unknown as NodeState
+    return createAdmissionGate(node, undefined as never)
+  }
+
+  it('admits a peer only with a certificate of its own', async () => {
+    const gate = await openGate()
+    const hello = { definitionSerial: 1, certificate: await certify(second, { slot: 1 }) }
+    expect(await causeOfRejection(gate.admit(stranger.peer, { definitionSerial: 1 }))).toBe('no-certificate')
+    expect(await causeOfRejection(gate.admit(stranger.peer, hello))).toBe('certificate-other-peer')
+    await gate.admit(second.peer, hello)
+    expect([gate.isAdmitted(second.peer), gate.isAdmitted(stranger.peer)]).toEqual([true, false])
+  })
+
+  it('keeps a link without membership only to a peer with its own certificate, while one of the two has lapsed', async () => {
+    const [current, expired] = [
+      await certify(second, { slot: 1 }),
+      await certify(third, { slot: 2 }, START - 2 * HOUR_MS),
+    ]
+    const recognizes = async (options: Parameters<typeof openGate>[0], { peer }: Identity, certificate: string) =>
+      (await openGate(options)).lapsed?.recognize(peer, { definitionSerial: 1, certificate })
+    expect(await recognizes({}, third, expired)).toBe(true)
+    expect(await recognizes({ now: START + 2 * HOUR_MS }, second, current)).toBe(true)
+    expect(await recognizes({}, second, current)).toBe(false)
+    expect(await recognizes({}, stranger, expired)).toBe(false)
+    expect(await recognizes({ hasNetwork: false }, third, expired)).toBe(false)
+    expect(await recognizes({ joining: 'refused' }, third, expired)).toBe(false)
+  })
+})
