@@ -1,13 +1,15 @@
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DeployedMachines, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedMachines, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { isStateful } from '../../src/definition/stateful.ts'
 import {
   type DeployedCluster,
   dataLossOfChange,
   dataLossOfDeletion,
+  dataLossOfReplacement,
   formatDataLoss,
   requireConfirmed,
+  unconfirmedLosses,
 } from '../../src/operations/data-loss.ts'
 
 const HEAD: ClusterService = { name: 'head', kind: 'singleton' }
@@ -80,4 +82,30 @@ test("a confirmation for a machine's predecessor does not count", () => {
   const losses = dataLossOfDeletion(reported({}))
   expect(() => requireConfirmed(losses, [{ ...SLOT, generation: 2 }])).toThrow('destroy the data on head-0')
   expect(() => requireConfirmed(losses, [SLOT])).not.toThrow()
+})
+
+test('a deletion needs a confirmation for each machine with data, until it is ending with one for that machine', () => {
+  const { clouds } = reported({}, { slot: 1 }, { slot: 2, phase: 'deleting' })
+  const slotsOf = (change: object) =>
+    unconfirmedLosses({ state: 'ending', clouds, deleteData: [SLOT], ...change } as Deployment).map(
+      ({ machine }) => machine.slot,
+    )
+  expect(slotsOf({})).toEqual([1])
+  expect(slotsOf({ state: 'running' })).toEqual([0, 1])
+  expect(slotsOf({ clouds: clouds.map((cloud) => ({ ...cloud, ending: 'written-off' })) })).toEqual([])
+})
+
+test('a replacement destroys only the named machine, and has no successor if its slot is gone', () => {
+  const lossesOf = (slot: number) =>
+    dataLossOfReplacement(reported({}, { slot: 1 }), cluster(), (machine) => machine.slot === slot)
+  expect([lossesOf(0), lossesOf(1)]).toMatchObject([[{ machine: SLOT, cause: 'replaced' }], [{ cause: 'deleted' }]])
+})
+
+test("one machine's pending replacement does not cover the loss of another, or its own deletion", () => {
+  const machines = reported({ isOutdated: true }, { slot: 1 })
+  const lossesOf = (entry: Partial<DeployedMachines>) =>
+    dataLossOfChange(machines, cluster({ count: 2 }, { count: 2 }), cluster({ count: 2 }, { count: 2, ...entry })).map(
+      ({ machine }) => machine.slot,
+    )
+  expect([lossesOf({ flavor: 'large' }), lossesOf({ count: 0 })]).toEqual([[1], [0, 1]])
 })

@@ -1,0 +1,62 @@
+import { describe, expect, test } from 'vitest'
+import {
+  agentFingerprint,
+  agentPins,
+  findAgentChanges,
+  isAgentAccepted,
+  type SignedAgents,
+} from '../../src/deploy/agent-pins.ts'
+
+/** A deployment whose clouds have these agents, as "PEER SEALING-KEY". An empty text is a cloud without an agent. */
+function deployed(clouds: Readonly<Record<string, string>>): SignedAgents {
+  const all = Object.entries(clouds).map(([cloud, keys]) => ({
+    cloud,
+    peer: keys.split(' ')[0] ?? '',
+    sealing: keys.split(' ')[1] ?? '',
+  }))
+  return {
+    definition: {
+      services: [],
+      clouds: all.map(({ cloud, peer }) => ({ name: cloud, agents: peer === '' ? [] : [{ peer, addresses: [] }] })),
+    },
+    agents: all.filter(({ sealing }) => sealing !== '') as unknown as SignedAgents['agents'],
+  }
+}
+
+const BEFORE = deployed({ north: 'n key', south: 's key' })
+const changedClouds = (...args: Parameters<typeof findAgentChanges>) =>
+  findAgentChanges(...args).map(({ cloud }) => cloud)
+
+describe('which agents need consent before they get the secrets', () => {
+  test.each(['other key', 's other'])(
+    'one whose keys differ from the signed deployment, or else from the pin: %s',
+    (south) => {
+      const next = deployed({ north: 'n key', south })
+      expect(changedClouds(next, BEFORE, agentPins(next))).toEqual(['south'])
+      expect(changedClouds(next, undefined, agentPins(BEFORE))).toEqual(['south'])
+      expect(changedClouds(BEFORE, BEFORE, agentPins(next))).toEqual([])
+    },
+  )
+
+  test('one that appears in a cloud without an agent, or belongs to no cloud of the account', () => {
+    expect(changedClouds(BEFORE, deployed({ north: 'n key', south: '' }), {})).toEqual(['south'])
+    expect(changedClouds(deployed({ north: 'n key', south: 's' }), deployed({ north: 'n key' }), {})).toEqual(['south'])
+  })
+
+  test('not that of a newly added cloud, unless this client keeps no pins', () => {
+    expect(changedClouds(BEFORE, deployed({ north: 'n key' }), {})).toEqual([])
+    expect(changedClouds(BEFORE, undefined, {})).toEqual([])
+    expect(changedClouds(BEFORE, undefined, undefined)).toEqual(['north', 'south'])
+  })
+})
+
+test("consent names the agent's fingerprint, or its cloud if an earlier agent is known", () => {
+  const next = deployed({ south: 'other key' })
+  const fingerprint = agentFingerprint({ peer: 'other', sealing: 'key' })
+  const acceptance = (signed: SignedAgents | undefined) =>
+    findAgentChanges(next, signed, undefined).flatMap((change) =>
+      [fingerprint, 'south', 'north'].map((given) => isAgentAccepted(change, [given])),
+    )
+  expect(acceptance(BEFORE)).toEqual([true, true, false])
+  expect(acceptance(undefined)).toEqual([true, false, false])
+})

@@ -1,0 +1,45 @@
+import type { CloudMachine } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import { expect, test } from 'vitest'
+import { requireNoData, selectCloudMachines } from '../../src/operations/cloud-machines.ts'
+import { isInUse, type ListedVolume, selectVolume } from '../../src/operations/volumes.ts'
+
+const volume = (id: string, reference: string) =>
+  ({ id, reference, cloud: 'site', state: 'kept', isOwn: true }) as ListedVolume
+const machine = (id: string, user: string, group?: string) =>
+  ({ id, user, group, cluster: 'lab', name: 'head-0', hasData: false }) as CloudMachine
+const MACHINES = [machine('1', 'ada'), machine('2', 'bob', 'physics'), machine('3', 'eve', 'chemistry')]
+
+test('a reference selects exactly one volume', () => {
+  const volumes = [volume('1', 'lab.home'), volume('2', 'lab.home'), volume('3', 'lab.data')]
+  expect([selectVolume(volumes, 'lab.data').id, selectVolume(volumes, '2').id]).toEqual(['3', '2'])
+  expect(() => selectVolume(volumes, 'lab.home')).toThrow('Several volumes')
+  expect(() => selectVolume(volumes, 'lab')).toThrow('There is no volume')
+})
+
+test("only her own working volume counts as in use, so that a guest's or a broken one can be deleted", () => {
+  const used = { ...volume('1', 'lab.home'), state: 'in-use' } as const
+  const volumes = [
+    used,
+    { ...used, isOwn: false },
+    { ...used, problem: 'has failed' },
+    volume('2', 'lab.data'),
+  ] as ListedVolume[]
+  expect(volumes.map(isInUse)).toEqual([true, false, false, false])
+})
+
+test("a user or group selects only that one's machines, and a reference exactly one machine", () => {
+  const idsOf = (references: readonly string[], user?: string) =>
+    selectCloudMachines(MACHINES, references, user).map(({ id }) => id)
+  expect([idsOf([], 'ada'), idsOf([], 'physics'), idsOf([], 'nobody'), idsOf(['lab/head-0'], 'eve')]).toEqual([
+    ['1'],
+    ['2'],
+    [],
+    ['3'],
+  ])
+  expect(() => idsOf(['lab/head-0'])).toThrow('Several machines')
+  expect(() => idsOf(['2'], 'ada')).toThrow('has no machine')
+})
+
+test('machines without data need no confirmation of a loss', () => {
+  expect(() => requireNoData(MACHINES)).not.toThrow()
+})

@@ -1,0 +1,76 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
+import { hurriedClock } from '../cli/harness/in-process-cli.ts'
+import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { createPersonAtTerminal, type PersonAtTerminal } from '../clouds/person-at-terminal.ts'
+
+/* A client builds only on what it has verified. `hostile-coordinator` tries far more lies, with real agents. */
+
+const stack = new AsyncDisposableStack()
+let alice: PersonAtTerminal
+let bob: PersonAtTerminal
+let url = ''
+
+beforeAll(async () => {
+  const coordinator = await startCoordinatorHere()
+  stack.defer(() => coordinator.stop())
+  url = coordinator.url
+  alice = await createPersonAtTerminal(stack, url, 'alice')
+  bob = await createPersonAtTerminal(stack, url, 'bob')
+  for (const person of [alice, bob])
+    stack.use(await startFakeAgent(url, (await person.muster('cloud', 'add', 'site')).trim()))
+})
+afterAll(() => stack.disposeAsync())
+
+/** @param lie - replaces the coordinator's signed copy of any cluster */
+function run({ cli, token }: PersonAtTerminal, args: string, lie?: object) {
+  const lying: typeof fetch = async (target, init) => {
+    const response = await fetch(target, init)
+    const isSignedCopy = String(target).endsWith('/signed') && (init?.method ?? 'GET') === 'GET'
+    return isSignedCopy && lie !== undefined
+      ? Response.json({ ...((await response.json()) as object), ...lie })
+      : response
+  }
+  return cli.run(args.split(' '), { env: { MUSTER_TOKEN: token }, clock: hurriedClock, fetch: lying })
+}
+
+async function deploy(person: PersonAtTerminal, name: string) {
+  const services = '[{ name: worker, type: scalable, min: 1, max: 9 }]'
+  const text = `{ apiVersion: muster/v1, kind: Cluster, metadata: { name: ${name} }, services: ${services}, clouds: [{ agent: site }] }`
+  expect(await run(person, `up ${person.cli.file(`${name}.yaml`, text)} --yes`)).toMatchObject({ code: 0 })
+  const id = (await person.api.clusters.list()).items.find((cluster) => cluster.name === name)?.id ?? ''
+  return {
+    async signed() {
+      const { definition, document, deployment, bundle } = await person.api.clusters.signed(id)
+      return { definition, document, deployment, bundle }
+    },
+  }
+}
+
+test("a client signs nothing on top of an older revision, another cluster's, or a stranger's", async () => {
+  const [farm, other, strangers] = [
+    await deploy(alice, 'farm'),
+    await deploy(alice, 'other'),
+    await deploy(bob, 'farm'),
+  ]
+  const older = await farm.signed()
+  const scale = (count: number, lie?: object) => run(alice, `cluster scale farm worker=${count}`, lie)
+  expect(await scale(2)).toMatchObject({ code: 0 })
+  const current = await farm.signed()
+  expect((await scale(3, older)).stderr).toContain('outdated copy')
+  for (const lie of [await other.signed(), await strangers.signed(), { bundle: (await other.signed()).bundle }])
+    expect((await scale(3, lie)).stderr).toContain('does not verify')
+  expect(await farm.signed()).toEqual(current)
+})
+
+test('a co-administrator can change a cluster until its owner removes him, but never its administrators', async () => {
+  await deploy(alice, 'shared')
+  const scaleAsBob = async (count: number) => (await run(bob, `cluster scale alice/shared worker=${count}`)).code
+  expect(await scaleAsBob(2)).not.toBe(0)
+  await alice.muster('share', 'cluster', 'shared', 'bob', '--right', 'administer', '--yes')
+  expect(await scaleAsBob(2)).toBe(0)
+  expect((await run(bob, 'down alice/shared --yes')).stderr).toContain('Only alice can delete')
+  expect((await run(bob, 'share cluster alice/shared bob --right administer --yes')).code).not.toBe(0)
+  await alice.muster('unshare', 'cluster', 'shared', 'bob')
+  expect(await scaleAsBob(3)).not.toBe(0)
+})
