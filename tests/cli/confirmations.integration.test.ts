@@ -30,9 +30,13 @@ afterAll(async () => {
   await coordinator.stop()
 })
 
-/** @param answers - omitted if there is no terminal */
-function muster(args: string, answers?: HereOptions['answers']) {
-  return cli.run(args.split(' '), { env: { MUSTER_TOKEN: token }, clock: hurriedClock, ...(answers && { answers }) })
+/** @param responses - omitted if there is no terminal */
+function muster(args: string, responses?: HereOptions['responses']) {
+  return cli.run(args.split(' '), {
+    env: { MUSTER_TOKEN: token },
+    clock: hurriedClock,
+    ...(responses && { responses }),
+  })
 }
 
 /** A cloud of its own, and the definition of a cluster whose head holds data. */
@@ -57,8 +61,8 @@ ${more}`,
   /** Runs commands that must be refused, and checks that the agent has got nothing new. */
   const refuses = async (...commands: readonly Parameters<typeof muster>[]) => {
     const before = await revisionOf(name)
-    for (const [args, answers] of commands) {
-      const { code, stderr } = await muster(args, answers)
+    for (const [args, responses] of commands) {
+      const { code, stderr } = await muster(args, responses)
       expect(code, `${args}: ${stderr}`).not.toBe(0)
       expect(stderr, args).toMatch(/Nothing was changed|--delete-data|non-interactive/)
     }

@@ -48,19 +48,15 @@ async function deploy(person: PersonAtTerminal, name: string) {
 }
 
 test("a client signs nothing on top of an older revision, another cluster's, or a stranger's", async () => {
-  const [farm, other, strangers] = [
-    await deploy(alice, 'farm'),
-    await deploy(alice, 'other'),
-    await deploy(bob, 'farm'),
-  ]
-  const older = await farm.signed()
-  const scale = (count: number, lie?: object) => run(alice, `cluster scale farm worker=${count}`, lie)
+  const [lab, other, strangers] = [await deploy(alice, 'lab'), await deploy(alice, 'other'), await deploy(bob, 'lab')]
+  const older = await lab.signed()
+  const scale = (count: number, lie?: object) => run(alice, `cluster scale lab worker=${count}`, lie)
   expect(await scale(2)).toMatchObject({ code: 0 })
-  const current = await farm.signed()
+  const current = await lab.signed()
   expect((await scale(3, older)).stderr).toContain('outdated copy')
   for (const lie of [await other.signed(), await strangers.signed(), { bundle: (await other.signed()).bundle }])
     expect((await scale(3, lie)).stderr).toContain('does not verify')
-  expect(await farm.signed()).toEqual(current)
+  expect(await lab.signed()).toEqual(current)
 })
 
 test('a co-administrator can change a cluster until its owner removes him, but never its administrators', async () => {

@@ -144,9 +144,9 @@ test('a name deletes only her own volume of that name, and only if it is the onl
   Object.assign(server.volumes.get(attached) ?? {}, { attachment: { machine: await addMachine('head'), slot: 1 } })
   expect((await muster('volume delete lab.data --delete-data')).stderr).toContain('is attached')
   expect((await muster('volume delete lab.home --delete-data')).stderr).toContain('Several volumes')
-  expect(await muster(`volume delete ${duplicate}`, {}, { answers: ['n'] })).not.toMatchObject({ code: 0 })
+  expect(await muster(`volume delete ${duplicate}`, {}, { responses: ['n'] })).not.toMatchObject({ code: 0 })
   expect(server.volumes.all()).toHaveLength(3)
-  expect(await muster(`volume delete ${duplicate}`, {}, { answers: ['y'] })).toMatchObject({ code: 0 })
+  expect(await muster(`volume delete ${duplicate}`, {}, { responses: ['y'] })).toMatchObject({ code: 0 })
   expect(await muster('volume delete lab.home --delete-data')).toMatchObject({ code: 0 })
   expect([home, duplicate, attached].map((id) => server.volumes.get(id)?.id)).toEqual([undefined, undefined, attached])
 })
@@ -157,12 +157,12 @@ test('nothing is removed without a yes, and the prompt names the loss', async ()
   await addGateway()
   await addMachine('head')
   expect(await muster('down --delete-data')).toMatchObject({ code: 64 })
-  expect(await muster('down --yes', {}, { answers: ['y'] })).toMatchObject({ code: 64 })
-  expect((await muster('down', {}, { answers: ['n'] })).stderr).toMatch(
+  expect(await muster('down --yes', {}, { responses: ['y'] })).toMatchObject({ code: 64 })
+  expect((await muster('down', {}, { responses: ['n'] })).stderr).toMatch(
     /This destroys any files on the disks of 1 machine.*anyway\?/,
   )
   expect(server.machines()).toHaveLength(2)
-  expect(await muster('down', {}, { answers: ['y'] })).toMatchObject({ code: 0 })
+  expect(await muster('down', {}, { responses: ['y'] })).toMatchObject({ code: 0 })
   expect(server.machines()).toEqual([])
 })
 

@@ -6,11 +6,13 @@ type Proposal = Parameters<typeof approveGateways>[1]
 type Flags = Partial<Parameters<typeof approveGateways>[2]>
 
 /**
- * @param answer - the user's answer to every prompt; undefined if there is no terminal
+ * @param response - the user's answer to every prompt; undefined if there is no terminal
  * @returns whether her credential may be copied, or the code of the refusal
  */
-async function approve(survey: object, flags: Flags, answer?: boolean, mayCopyCredential = false) {
-  const deps = { terminal: { isInteractive: answer !== undefined, confirm: async () => answer } } as unknown as CliDeps
+async function approve(survey: object, flags: Flags, response?: boolean, mayCopyCredential = false) {
+  const deps = {
+    terminal: { isInteractive: response !== undefined, confirm: async () => response },
+  } as unknown as CliDeps
   const target = { cloud: 'site', choices: { mayCopyCredential }, inventory: { gateway: 'gw0123456789' } }
   const proposal = { clouds: [{ target, survey }] } as unknown as Proposal
   return await approveGateways(deps, proposal, flags as Parameters<typeof approveGateways>[2]).then(

@@ -61,7 +61,7 @@ test("deletes the machines of earlier tests, but not the agent's, and stops if i
       addresses: [],
       createdAt: 0,
     })
-  const io = { signal: AbortSignal.any([]), errors: new PassThrough() }
+  const io = { signal: AbortSignal.any([]), errors: new PassThrough() as unknown as NodeJS.WriteStream }
   const refusing = { ...cloud, delete: () => Promise.reject(new CloudError('denied', 'not authorized')) }
   expect(await deleteLeftoverMachines(refusing, 'doctor', io)).toMatchObject({ isOk: false })
   expect(await deleteLeftoverMachines(cloud, 'doctor', io)).toBeUndefined()

@@ -9,7 +9,7 @@ export interface HereOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
   /** Makes the command interactive, and answers its yes-or-no prompts in turn. Further prompts get a no. */
-  readonly answers?: readonly ('y' | 'n')[]
+  readonly responses?: readonly ('y' | 'n')[]
   /** Terminal width. If omitted, output behaves as if redirected to a file. */
   readonly columns?: number
   /** Replaces network access. */
@@ -30,10 +30,10 @@ export interface EndedHere {
 /** Runs `muster` as its entry point does, but in this process, which takes milliseconds even on a busy machine. */
 export async function runHere(args: readonly string[], options: HereOptions = {}): Promise<EndedHere> {
   const output = collect(options.columns)
-  const answers = [...(options.answers ?? [])]
-  const keyboard = options.answers && Object.assign(new PassThrough(), { isTTY: true })
+  const responses = [...(options.responses ?? [])]
+  const keyboard = options.responses && Object.assign(new PassThrough(), { isTTY: true })
   const errors = collect(options.columns ?? (keyboard && 200), (text) => {
-    if (/\[y\/n\] $/i.test(text)) setImmediate(() => keyboard?.write(`${answers.shift() ?? 'n'}\n`))
+    if (/\[y\/n\] $/i.test(text)) setImmediate(() => keyboard?.write(`${responses.shift() ?? 'n'}\n`))
   })
   const code = await runCli({
     args,

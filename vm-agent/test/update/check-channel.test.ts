@@ -15,12 +15,12 @@ const seen = (version: string, month: number, channel = 'stable') => ({
 
 /** Checks the channel `stable` in June, on a machine that runs 1.0.0. */
 async function check(
-  offered: ReturnType<typeof seen>,
+  release: ReturnType<typeof seen>,
   earlier: readonly ReturnType<typeof seen>[],
   { signer = publisher, keys = publisher.x } = {},
 ) {
   const file = { name: 'muster-agent', os: 'linux', arch: 'x64', bytes: 7, sha256: 'ab'.repeat(32) } as const
-  const sealed = await sealChannel({ ...offered, commit: '0123abc', files: [file] }, signer)
+  const sealed = await sealChannel({ ...release, commit: '0123abc', files: [file] }, signer)
   const { verdict, history } = await checkChannel({
     source: { channel: async () => sealed } as unknown as ChannelCheck['source'],
     channel: 'stable',

@@ -81,7 +81,14 @@ async function apply(
     async runTool({ argv: [name, ...args] }) {
       const disk = args.map((arg) => disks[arg.replace(/^if=/, '')]).find(Boolean)
       const [exitCode, text = ''] = tools[name]?.(disk, args) ?? [0]
-      return { exitCode, output: Buffer.from(text) } as Awaited<ReturnType<TargetMachine['runTool']>>
+      return {
+        exitCode,
+        output: Buffer.from(text),
+        outputBytes: text.length,
+        durationMs: 0,
+        isTimedOut: false,
+        startError: undefined,
+      }
     },
   }
   const finding = await volumeHandler.inspect({ ...VOLUME, ...change }, machine)
