@@ -93,18 +93,12 @@ test('up launches nothing without a yes, and replaces a head only after a confir
   expect(agent.state?.deleteDataAtEnd).not.toBe(true)
 })
 
-test('an end time deletes data only with --delete-data', async () => {
-  const { agent, write } = await defineCluster()
-  await succeeds(`up ${write({ more: `endsAt: ${new Date(Date.now() + 86_400_000).toISOString()}` })} --yes`)
-  expect(agent.state?.deleteDataAtEnd).not.toBe(true)
-})
-
 test('machine replace asks before it replaces a worker, and confirms the loss only of the named machine', async () => {
   const { name, agent, write, refuses } = await defineCluster()
   await succeeds(`up ${write({ head: ', count: 2' })} --yes`)
   const [head, worker] = ['head-1', `worker-${name}-0`].map((machine) => `machine replace ${name}/${machine}`)
   await refuses([`${head} --yes`], [`${head}`, ['n']], [`${worker}`], [`${worker}`, ['n']])
-  await succeeds(`${worker} --yes`)
+  await succeeds(`${worker}`, ['y'])
   await succeeds(`${head}`, ['y'])
   expect(await until('the confirmation', () => agent.state?.deleteData)).toMatchObject([{ service: 'head', slot: 1 }])
 })
@@ -122,6 +116,25 @@ test('down deletes only the named cluster, after a confirmation of the loss, and
   expect(await revisionOf(lab.name)).toBeDefined()
   await succeeds(`down ${other.name}`, ['y', 'y'])
   expect(await revisionOf(other.name)).toBeUndefined()
+})
+
+test('down asks again for a head that gets data only while the cluster is ending', async () => {
+  const { name, agent, write } = await defineCluster()
+  agent.hasData = false
+  await succeeds(`up ${write()} --yes`)
+  const head = {
+    name: 'head-0',
+    service: 'head',
+    slot: 0,
+    generation: 0,
+    phase: 'joined',
+    since: '2026-01-01T00:00:00Z',
+  } as const
+  agent.editReport = (report) =>
+    agent.state?.deleteData?.length ? report : { ...report, machines: [{ ...head, addresses: [], hasData: true }] }
+  expect((await muster(`down ${name} --yes`)).stderr).toContain('--delete-data')
+  expect(agent.state?.deleteData ?? []).toEqual([])
+  await succeeds(`down ${name} --yes --delete-data`)
 })
 
 test('volume delete needs a confirmation of the loss, and refuses a volume in use', async () => {

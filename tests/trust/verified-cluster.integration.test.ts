@@ -61,12 +61,18 @@ test("a client signs nothing on top of an older revision, another cluster's, or 
 
 test('a co-administrator can change a cluster until its owner removes him, but never its administrators', async () => {
   await deploy(alice, 'shared')
+  const carol = await createPersonAtTerminal(stack, url, 'carol')
+  await deploy(bob, 'own')
+  await carol.muster('device', 'list')
   const scaleAsBob = async (count: number) => (await run(bob, `cluster scale alice/shared worker=${count}`)).code
   expect(await scaleAsBob(2)).not.toBe(0)
   await alice.muster('share', 'cluster', 'shared', 'bob', '--right', 'administer', '--yes')
   expect(await scaleAsBob(2)).toBe(0)
   expect((await run(bob, 'down alice/shared --yes')).stderr).toContain('Only alice can delete')
   expect((await run(bob, 'share cluster alice/shared bob --right administer --yes')).code).not.toBe(0)
+  for (const _ of ['first', 'again'])
+    await alice.muster('share', 'cluster', 'shared', 'carol', '--right', 'administer', '--yes')
   await alice.muster('unshare', 'cluster', 'shared', 'bob')
+  expect((await run(carol, 'cluster scale alice/shared worker=4')).code).toBe(0)
   expect(await scaleAsBob(3)).not.toBe(0)
 })

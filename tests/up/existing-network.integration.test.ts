@@ -203,6 +203,13 @@ describe('CloudStack', () => {
     },
   )
 
+  test('only ssh is forwarded to a gateway without a second cloud', async () => {
+    const { networking, infrastructure, launchGateway } = await start(NETWORKS.isolated)
+    const { id } = await launchGateway()
+    await infrastructure.expose({ ...CONSENTED, isOpen: false }, id, signal)
+    expect(networking.forwardingRules).toMatchObject([{ privateport: '22' }])
+  })
+
   test('heads are open only for a second cloud, and ssh follows --ssh-from', async () => {
     const { networking, create, openAgent } = await start(NETWORKS.filtered)
     const agent = await openAgent(CONSENTED)
@@ -218,12 +225,14 @@ describe('CloudStack', () => {
     }
     expect(await openPorts(false)).toEqual(['members'])
     expect(await openPorts(true)).toEqual(['members', '4001 0.0.0.0/0', '51820 0.0.0.0/0'])
-    await create({ ...RESTRICTED, isOpen: false })
+    const own = networking.groups.find(({ name }) => name === `muster-${SPEC.gateway}-gateway`)
+    own?.ingressrule.push({ ruleid: 'mine', protocol: 'tcp', startport: 443, endport: 443, cidr: '0.0.0.0/0' })
+    for (const _ of ['first', 'again']) await create({ ...RESTRICTED, isOpen: false })
     const rules = networking.groups
       .filter(({ name }) => name.includes(SPEC.gateway))
       .flatMap(({ ingressrule }) => ingressrule)
       .filter(({ cidr }) => cidr)
-    expect(rules.map(({ startport, cidr }) => `${startport} ${cidr}`)).toEqual(['22 192.0.2.0/24'])
+    expect(rules.map(({ startport, cidr }) => `${startport} ${cidr}`)).toEqual(['443 0.0.0.0/0', '22 192.0.2.0/24'])
   })
 
   test('says that a security group must wait until its machines are expunged', async () => {

@@ -107,9 +107,9 @@ test.each([
   expect([imports(), imports()[0] === first, countUploads()]).toMatchObject([[IMPORTED], isKept, uploads])
 })
 
-test("another gateway's import is neither used nor deleted", async () => {
+test.each(['active', 'saving'])("another gateway's %s import is neither used nor deleted", async (status) => {
   const { server, muster, imports } = await startSite()
-  const other = { ...IMPORTED, id: uuid('b', 3), name: 'muster-gw0123456789-debian-13', owner: PROJECT_ID }
+  const other = { ...IMPORTED, status, id: uuid('b', 3), name: 'muster-gw0123456789-debian-13', owner: PROJECT_ID }
   server.images.push(other)
   await muster(UP)
   expect(imports()).toHaveLength(2)

@@ -69,9 +69,9 @@ async function startProject() {
         ...options,
         env: { USER: 'ada', PATH: '/usr/bin:/bin', ...env },
       }),
-    async addGateway() {
-      await addVolume(stateVolumeTags(GATEWAY, 'ada@here', 1))
-      await addInstance(gatewayInstanceTags(GATEWAY, 1))
+    async addGateway(id = GATEWAY) {
+      await addVolume(stateVolumeTags(id, 'ada@here', 1))
+      await addInstance(gatewayInstanceTags(id, 1))
     },
     addMachine: (service: string, cluster = CLUSTER) =>
       addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
@@ -195,6 +195,19 @@ test("a gateway that is named by its ID is removed only if it shows the named cl
   await addMachine('head')
   expect((await down('lab')).stderr).toContain('it has machines of another cluster')
   expect(server.machines()).toHaveLength(2)
+})
+
+test('removing a gateway by its ID spares her own gateway and clusters, and the reverse', async () => {
+  const { server, muster, addGateway, addMachine, rememberGateway } = await startProject()
+  await rememberGateway()
+  await addGateway()
+  await addMachine('head')
+  const [first, second] = ['gw00000000aa', 'gw00000000bb']
+  for (const other of [first, second]) await addGateway(other)
+  expect(await muster(`down --gateway ${first} --yes --delete-data`)).toMatchObject({ code: 0 })
+  expect(server.machines()).toHaveLength(3)
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(server.machines().map(({ request }) => request.name)).toEqual([gatewayInstanceTags(second, 1).name])
 })
 
 test('--accept-endpoint accepts only the URL that it names', async () => {

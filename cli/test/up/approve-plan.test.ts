@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { CliDeps } from '../../src/deps.ts'
-import { approveGateways } from '../../src/up/approve-plan.ts'
+import { approveGateways, approvePlan } from '../../src/up/approve-plan.ts'
 
 type Proposal = Parameters<typeof approveGateways>[1]
 type Flags = Partial<Parameters<typeof approveGateways>[2]>
@@ -21,21 +21,22 @@ async function approve(survey: object, flags: Flags, response?: boolean, mayCopy
   )
 }
 
-describe.each([
-  ['replacing a gateway that refuses this computer', { gateway: { action: 'locked-out' } }, false],
-  ["copying the user's credential", { gateway: { action: 'create' }, credential: { isCopy: true } }, true],
-])('%s', (_, survey, isCopied) => {
-  test('needs an answer of its own, which --yes is not', async () => {
-    expect([await approve(survey, {}), await approve(survey, { yes: true }, true)]).toEqual([
-      'not-allowed',
-      'not-allowed',
-    ])
-    expect([await approve(survey, {}, false), await approve(survey, {}, true)]).toEqual(['declined', isCopied])
-  })
+test("copying the user's credential needs an answer of its own, which --yes is not", async () => {
+  const survey = { gateway: { action: 'create' }, credential: { isCopy: true } }
+  expect([await approve(survey, {}), await approve(survey, { yes: true }, true)]).toEqual([
+    'not-allowed',
+    'not-allowed',
+  ])
+  expect([await approve(survey, {}, false), await approve(survey, {}, true)]).toEqual(['declined', true])
+  expect(await approve(survey, {}, undefined, true)).toBe(true)
+})
 
-  test('needs no prompt after its flag', async () => {
-    expect(await approve(survey, { replaceGateway: true }, undefined, isCopied)).toBe(isCopied)
-  })
+test('a gateway that refuses this computer is replaced only in a takeover', async () => {
+  const survey = { gateway: { action: 'locked-out' } }
+  expect([await approve(survey, { yes: true }, true), await approve(survey, { isTakeover: true })]).toEqual([
+    'not-allowed',
+    false,
+  ])
 })
 
 test.each([
@@ -43,4 +44,49 @@ test.each([
   { gateway: { action: 'keep' }, credential: { isCopy: true } },
 ])('no credential is copied for %j, unless she has agreed earlier', async (survey) => {
   expect([await approve(survey, {}), await approve(survey, {}, undefined, true)]).toEqual([false, true])
+})
+
+describe('a plan', () => {
+  const [ada, bob] = ['ada', 'bob'].map((name) => ({ name, keys: [], admin: false }))
+  const withUsers = (before: object, users: readonly unknown[]) => ({
+    current: { deployment: { state: { roster: { users: [], former: [], ...before } } } },
+    users: { roster: { users } },
+  })
+
+  /** Runs `up --yes` with further flags, and returns the approval or the message of the refusal. */
+  async function approveDraft(change: object, flags: Flags = {}, isUnsigned = false) {
+    const draft = { name: 'lab', agentChanges: [], dataLoss: [], definition: {}, users: {}, ...change }
+    const proposal = { definition: { isUnsigned }, coordinator: { state: 'ready' } } as unknown as Proposal
+    const plan = { draft, hasChanges: true } as unknown as Parameters<typeof approvePlan>[2]
+    const deps = { terminal: { isInteractive: false } } as CliDeps
+    return await approvePlan(deps, proposal, plan, { yes: true, ...flags } as Parameters<typeof approvePlan>[3]).catch(
+      (error: Error) => error.message,
+    )
+  }
+
+  test('locks nobody out without --revoke-access, and lets no removed user back in', async () => {
+    expect(await approveDraft(withUsers({ users: [ada, bob] }, [ada]))).toBe('This removes the user bob')
+    expect(await approveDraft(withUsers({ users: [ada, bob] }, [ada]), { revokeAccess: true })).toMatchObject({
+      deleteData: [],
+    })
+    expect(await approveDraft(withUsers({ former: [bob] }, [ada, bob]))).toContain('who were removed from lab: bob')
+    expect(await approveDraft(withUsers({ former: [bob] }, [ada]))).toMatchObject({ deleteData: [] })
+  })
+
+  test('deploys no unsigned definition, and to no new agent that she has not accepted', async () => {
+    expect(await approveDraft({}, {}, true)).toContain('None of your devices has signed')
+    const agentChanges = [{ cloud: 'site', before: 'old', after: 'new' }]
+    expect(await approveDraft({ agentChanges })).toContain('site')
+    expect(await approveDraft({ agentChanges }, { acceptAgent: ['site'] })).toMatchObject({ acceptedAgents: ['site'] })
+  })
+
+  test('deletes data at the end time only with --delete-data', async () => {
+    const ending = { definition: { endsAt: '2027-01-01T00:00:00Z' } }
+    const approvals = [
+      await approveDraft(ending),
+      await approveDraft({}, { deleteData: true }),
+      await approveDraft(ending, { deleteData: true }),
+    ]
+    expect(approvals).toMatchObject([false, false, true].map((deleteDataAtEnd) => ({ deleteDataAtEnd })))
+  })
 })

@@ -17,6 +17,7 @@ import {
   drawParties,
   keyringOf,
   machines,
+  OWNER,
   SERVICES,
   type SignOptions,
   signOrder,
@@ -64,6 +65,15 @@ test('a running cluster accepts no revision of another account, and no older def
   expect(await codeOf({ revision: 6, now: 1000 })).toBe('replayed')
   expect(await codeOf({ revision: 4, now: 9000 })).toBe('replayed')
   expect(await codeOf({ revision: 6, now: 5000, isPaused: true })).toBeUndefined()
+})
+
+test('a deployment of a cluster whose deletion has been forgotten is a replay, unless it is newer than that', async () => {
+  const parties = await drawParties()
+  const deps = deploymentsDeps(parties)
+  deps.journal.setEntry(`ended clusters of ${OWNER}`, { clusters: [], signedBefore: 5000 })
+  const deployments = await openDeployments(deps)
+  expect(await deployments.accept(await signOrder(parties, { now: 4000 }))).toMatchObject({ code: 'replayed' })
+  expect(await deployments.accept(await signOrder(parties, { revision: 2, now: 6000 }))).toBeUndefined()
 })
 
 test('a guest who has lost access can start no cluster, but can still delete one', async () => {

@@ -49,6 +49,10 @@ test("a worker's drain is forced only by a spending limit, or the end of its ser
   expect(isForced(draining('removed'))).toBe(true)
 })
 
+test('a member that is not draining is never forced, even if it is to be terminated', () => {
+  expect(isForced({ ...draining('head'), phase: 'deleting' })).toBe(false)
+})
+
 test('a drain is forced once, so that its deadline does not move', () => {
   const record = { ...draining('head'), termination: { ...terminationOf('scale-down'), forcedAt: 1 } }
   expect(isForced(record)).toBe(false)

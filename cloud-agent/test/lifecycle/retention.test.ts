@@ -7,7 +7,7 @@ import { diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-des
 import { isDisposable } from '../../src/lifecycle/garbage-collection.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
-import { controlUpdates, isRemoved } from '../../src/lifecycle/retention.ts'
+import { controlUpdates, isDeletionConfirmed, isRemoved } from '../../src/lifecycle/retention.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import {
   desiredWith,
@@ -138,6 +138,14 @@ test('a confirmed deletion drains a running machine first, and does not wait for
   expect(eventsFor(HEAD, { count: 0 })).toEqual(['drain'])
   expect(eventsFor({ ...HEAD, stoppedSince: 1 }, { count: 0 })).toEqual(['terminate'])
   expect(eventsFor(HEAD, { count: 1, specHash: 'new' })).toEqual(['drain'])
+})
+
+test('a stateless machine is not taken for one whose loss is confirmed', () => {
+  const controls = { deleteData: 'all', stopped: new Set<string>(), restarts: new Map<string, number>() } as const
+  expect([HEAD, sampleMember()].map((record) => isDeletionConfirmed(desiredWith([], { controls }), record))).toEqual([
+    true,
+    false,
+  ])
 })
 
 test('a stateful machine that never joined is removed without a confirmation', () => {

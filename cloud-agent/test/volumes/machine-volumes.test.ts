@@ -22,6 +22,17 @@ test('a machine gets a volume only once it is attached and the machine is its wr
   expect(storageOf('head', { volume: cloudVolume(['head'], {}, 'detaching'), writer: 'head' })).toMatchObject(missing)
 })
 
+test('a machine that needs one volume still has to give up another', () => {
+  const home = volumeRecord({ volume: cloudVolume(['head']), writer: 'head' })
+  const scratch = { ...home, id: 'scratch', name: 'lab.scratch' }
+  const records = new Map([home, scratch].map((record) => [record.id, record]))
+  const { removed } = machineStorage(records, LAB, {
+    slot: { service: 'head', cloud: 'here', slot: 0, generation: 1 },
+    instance: 'head',
+  })
+  expect(removed).toMatchObject([{ id: 'scratch' }])
+})
+
 test('only the writer of a new volume may format it', () => {
   const shared = { volume: cloudVolume(['head', 'worker'], { isShareable: true }), writer: 'head', isNew: true }
   expect(storageOf('head', shared).volumes).toMatchObject([{ isNew: true }])

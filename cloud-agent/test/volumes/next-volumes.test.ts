@@ -43,6 +43,11 @@ test('a volume stays new until its machine reports a filesystem', () => {
   ])
 })
 
+test('a volume that has gone missing is not new any more, so that it is not formatted if it returns', () => {
+  const missing = { type: 'result', id, call: { type: 'refresh' }, result: { type: 'missing' } } as const
+  expect(recordsAfter([volumeRecord({ isNew: true })], missing)).toMatchObject([{ phase: 'lost', isNew: false }])
+})
+
 test('a lost volume is remembered until it is deleted, or has returned', () => {
   const lost = volumeRecord({ phase: 'lost', volume: undefined, since: 5 })
   const isRememberedBeside = (change: Partial<VolumeRecord>) =>

@@ -1,6 +1,7 @@
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { VolumeSpec } from '@muster/protocol/wire/clusters/volumes.ts'
 import { expect, onTestFinished, test } from 'vitest'
+import { FOREIGN_VOLUME, foreignVolumes } from '../../simulator/foreign-resources.ts'
 import { CLOUD_OWNER, VolumeWorld } from '../../simulator/volume-world.ts'
 import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
 
@@ -328,4 +329,19 @@ test.each([
   world.deleteVolume('lab.home')
   await world.run(0.25)
   expect(world.storage.existing()).toMatchObject([{ state: 'ready' }])
+})
+
+test('a volume whose create response was lost is not confused with a copy that another agent has tagged', async () => {
+  const world = new VolumeWorld({ faults: { lostResponses: 1, listDelayMs: 60_000 }, isCreateRepeatable: false })
+  const { find } = world.storage.driver
+  const [foreign] = foreignVolumes(undefined)
+  Object.assign(world.storage.driver, {
+    find: async (name: string, signal: AbortSignal) => [
+      { ...foreign, tags: { ...FOREIGN_VOLUME, name } },
+      ...(await find(name, signal)),
+    ],
+  })
+  world.loseJournal()
+  await withLab(CLOUD_OWNER, world)
+  expect([...world.volumes.records().values()]).toMatchObject([{ volume: { id: 'volume-1' } }])
 })

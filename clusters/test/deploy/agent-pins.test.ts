@@ -50,6 +50,10 @@ describe('which agents need consent before they get the secrets', () => {
   })
 })
 
+test('each cloud is pinned to its own agent', () => {
+  expect(changedClouds(BEFORE, undefined, agentPins(BEFORE))).toEqual([])
+})
+
 test("consent names the agent's fingerprint, or its cloud if an earlier agent is known", () => {
   const next = deployed({ south: 'other key' })
   const fingerprint = agentFingerprint({ peer: 'other', sealing: 'key' })

@@ -6,6 +6,7 @@ import {
   type DeployedCluster,
   dataLossOfChange,
   dataLossOfDeletion,
+  dataLossOfLostMachine,
   dataLossOfReplacement,
   formatDataLoss,
   requireConfirmed,
@@ -108,4 +109,17 @@ test("one machine's pending replacement does not cover the loss of another, or i
       ({ machine }) => machine.slot,
     )
   expect([lossesOf({ flavor: 'large' }), lossesOf({ count: 0 })]).toEqual([[1], [0, 1]])
+})
+
+test('replacing a lost head in another cloud loses its data, and no other machine', () => {
+  const { definition, machines } = cluster()
+  const all = [...machines, ...machines.map((entry) => ({ ...entry, cloud: 'b', count: 0 }))]
+  const deployment = {
+    ...reported({}, { service: 'database' }, { generation: 2, hasData: false }),
+    revision: 1,
+    machines: all,
+  }
+  expect(dataLossOfLostMachine(deployment, definition, { service: 'head', cloud: 'b' })).toEqual([
+    { name: 'head-0', machine: SLOT, cause: 'moved' },
+  ])
 })

@@ -1,5 +1,6 @@
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
+import { appointOperator } from '../../src/administration/operators.ts'
 import { SESSION_IDLE_MS } from '../../src/http/auth/guard.ts'
 import { createTestApp, listAt, PASSWORD, type TestApp, type TestPerson, textAt } from '../test-app.ts'
 import { createCloud, createCluster, onceKey, REPORT, sendReport } from '../test-cloud.ts'
@@ -139,6 +140,25 @@ test('a token stops counting as live when it is revoked or expires, whatever oth
     await isLive(bobs.tokens),
     await isLive(bobs.tokens, clock.now() + 2 * DAY_MS),
   ]).toEqual([false, true, false])
+})
+
+test("only an operator's invitation lets somebody register on a closed coordinator", async () => {
+  const open = await createTestApp()
+  const [operator, alice] = [await open.signUp('operator'), await open.signUp('alice')]
+  await open.store.write((tx) => appointOperator(tx, operator.id, { actor: 'operator', at: 0 }))
+  const invitationOf = async ({ call }: TestPerson) => {
+    const group = textAt(await call('POST', `${API}/groups`, { body: { name: 'class' }, headers: onceKey() }), 'id')
+    return textAt(await call('POST', `${API}/groups/${group}/invitations`, { body: {} }), 'token')
+  }
+  const invitations = [await invitationOf(alice), await invitationOf(operator)]
+  await open.close()
+  const { call } = await createTestApp({ folder: open.folder, isRegistrationOpen: false })
+  const statuses = []
+  for (const invitation of invitations)
+    statuses.push(
+      (await call('POST', `${API}/accounts`, { body: { login: 'eve', password: PASSWORD, invitation } })).status,
+    )
+  expect(statuses).toEqual([403, 201])
 })
 
 test('a cloud is not removed while its agent reports a volume, which would go on being billed', async () => {

@@ -130,6 +130,19 @@ describe("a machine's ports and floating IPs", () => {
     expect([...server.neutron.port.keys()]).toEqual(expect.arrayContaining([unrelated.id, handMade.id]))
   })
 
+  test('the configured floating IP is used only while it is free', async () => {
+    const { server, infrastructure, up } = await startProject({ floating_ip: '198.51.100.200' })
+    server.addRow('floatingip', {})
+    const requested = server.addRow('floatingip', {
+      floating_ip_address: '198.51.100.200',
+      description: 'reserved',
+      port_id: 'web',
+    })
+    await expect(infrastructure.create(SPEC, () => undefined, signal)).rejects.toThrow('is not a free floating IP')
+    requested['port_id'] = null
+    expect((await up()).address).toBe('198.51.100.200')
+  })
+
   test("a public machine reuses a free address, but a guest's does not", async () => {
     const { server, launch } = await startProject({ guest_security_groups: 'ssh' })
     const kept = [

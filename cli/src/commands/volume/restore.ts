@@ -79,7 +79,8 @@ async function findVolume(
   return { service: volume.service, name: volume.name, target: { ...found, host: found.cluster, identity } }
 }
 
-async function restore(deps: CliDeps, volume: BackedUpVolume, flags: Flags): Promise<ExitCode> {
+/** Lists the backups of a volume, or restores one of them. @throws {CliError} declined, not-found */
+export async function restore(deps: CliDeps, volume: BackedUpVolume, flags: Flags): Promise<ExitCode> {
   const { terminal, signal } = deps
   const snapshots = await listSnapshots(deps, volume)
   if (flags.list === true) {
