@@ -157,6 +157,52 @@ test('volume delete needs a confirmation of the loss, and refuses a volume in us
   expect(agent.volumes).toMatchObject([{ state: 'in-use' }])
 })
 
+test("the cloud's owner deletes only the machines that she names, and one with data only after a second yes", async () => {
+  const { name, agent } = await defineCluster()
+  const common = {
+    state: 'running',
+    cluster: 'lab',
+    createdAt: '2026-01-01T00:00:00Z',
+    hasData: true,
+    mayBeReplaced: false,
+  } as const
+  agent.cloudMachines = ['bob', 'eve'].map((user) => ({ ...common, id: user, user, name: 'head-0' }))
+  const remainingAfter = async (args: string, responses?: HereOptions['responses']) => {
+    await muster(`machine delete --cloud ${name} --no-wait ${args}`, responses)
+    return agent.cloudMachines.map(({ id }) => id)
+  }
+  for (const [args, responses] of [
+    ['--yes --delete-data'],
+    ['bob --delete-data'],
+    ['bob --yes', ['y']],
+    ['bob', ['n', 'y']],
+    ['bob', ['y', 'n']],
+  ] as const)
+    expect(await remainingAfter(args, responses), args).toEqual(['bob', 'eve'])
+  expect(await remainingAfter('bob', ['y', 'y'])).toEqual(['eve'])
+  expect(await remainingAfter('--user eve --yes --delete-data')).toEqual([])
+})
+
+test('a context is deleted only after a yes, and never by the name of one version', async () => {
+  await api.contexts.create({ name: 'old', description: '', note: '', format: 'plain', body: '' })
+  const existsAfter = async (...command: Parameters<typeof muster>) => {
+    await muster(...command)
+    return (await api.contexts.list()).items.some(({ name }) => name === 'old')
+  }
+  expect([
+    await existsAfter('context delete old'),
+    await existsAfter('context delete old', ['n']),
+    await existsAfter('context delete old@1 --yes'),
+  ]).toEqual([true, true, true])
+  expect(await existsAfter('context delete old', ['y'])).toBe(false)
+})
+
+test('a cloud is not removed without a yes', async () => {
+  const { name } = await defineCluster()
+  for (const responses of [undefined, ['n'] as const])
+    expect((await muster(`cloud remove ${name}`, responses)).stderr).toMatch(/Nothing was changed|non-interactive/)
+})
+
 test('no token is issued for a file that exists', async () => {
   const file = cli.file('token', 'mine')
   expect((await muster(`cloud add unused --out ${file}`)).stderr).toContain('it already exists')

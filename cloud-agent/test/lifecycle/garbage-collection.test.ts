@@ -1,6 +1,7 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import { describe, expect, test } from 'vitest'
-import type { AgentState } from '../../src/lifecycle/agent-state.ts'
+import { type AgentState, nextState } from '../../src/lifecycle/agent-state.ts'
 import { withDiscarded } from '../../src/lifecycle/discarded.ts'
 import {
   chooseInstance,
@@ -8,7 +9,7 @@ import {
   isDisposable,
   reconcileWithPoll,
 } from '../../src/lifecycle/garbage-collection.ts'
-import { instanceOf, STATE_INPUTS, sampleMember, sampleRecord, stateWith } from './sample-record.ts'
+import { desiredWith, instanceOf, STATE_INPUTS, sampleMember, sampleRecord, stateWith } from './sample-record.ts'
 
 const WORKER = sampleMember()
 const HEAD = sampleMember(0, { slot: { service: 'head' }, isStateful: true, requestedAt: 600_000, dataSince: 700_000 })
@@ -104,6 +105,18 @@ describe('a list that omits many machines', () => {
     ]
     expect(deletedBy(stateWith([...members, booting]), listed)).toEqual(['duplicate'])
   })
+})
+
+test('a stateful machine that appears without a record in a managed cluster is adopted, and never marked for deletion', () => {
+  const managed = stateWith([], { managedClusterTags: new Set([clusterTag(HEAD.cluster)]) })
+  const desired = desiredWith([{ service: 'head', isFixed: true, isSingleton: true, isStateful: true, count: 1 }])
+  const listed = reconcileWithPoll(managed, [instanceOf(HEAD)], STATE_INPUTS).state
+  const { state } = nextState(
+    listed,
+    { type: 'desired-state', desired, readiness: { isReady: () => true } },
+    STATE_INPUTS,
+  )
+  expect([state.records.get(HEAD.name)?.instance, state.discarded.size]).toEqual([HEAD.instance, 0])
 })
 
 test('the names of earlier discarded machines are remembered when more are added', () => {

@@ -20,7 +20,7 @@ import type {
   ClusterReport,
   ReceivedDeployment,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { CloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import { type CloudMachine, CloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import {
   ConsoleQuery,
@@ -69,6 +69,8 @@ export interface PlayedAgent extends AsyncDisposable {
   readonly sealingKey: Secret
   /** The volumes in its cloud. An order deletes one at once. */
   volumes: readonly VolumeReport[]
+  /** The machines that its owner sees in its cloud. An order deletes them at once. */
+  cloudMachines: readonly CloudMachine[]
   /** The desired state that it has received last. */
   state?: DesiredState
   /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
@@ -104,6 +106,7 @@ export async function startFakeAgent(
     bundles,
     sealingKey: party.identity,
     volumes: [],
+    cloudMachines: [],
     outcome: 'configured',
     use: {},
     costs: [],
@@ -152,8 +155,12 @@ export async function startFakeAgent(
     if (order !== undefined) {
       const deleted = order.request.type === 'delete-volume' ? order.request.volume : undefined
       agent.volumes = agent.volumes.filter((volume) => volume.id !== deleted)
-      // Without a cloud, there are no instances for the cloud's owner to see.
-      const outcome = deleted === undefined ? { type: 'machines', machines: [] } : { type: 'accepted' }
+      const { request: ordered } = order
+      if (ordered.type === 'terminate' && (ordered.deleteData || !agent.cloudMachines.some(({ hasData }) => hasData)))
+        agent.cloudMachines = agent.cloudMachines.filter(
+          (machine) => !ordered.machines.some((one) => one.id === machine.id),
+        )
+      const outcome = deleted === undefined ? { type: 'machines', machines: agent.cloudMachines } : { type: 'accepted' }
       const sealed = await sealFor([order.sealing], new TextEncoder().encode(JSON.stringify(outcome)))
       return await clouds.sendConsoleResponse(id, { response: sealed }).catch(ignoreNotFound)
     }

@@ -1,0 +1,15 @@
+import { lstatSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { includeClusters } from '../../src/workstation/ssh-config.ts'
+
+test("the user's ssh configuration gains one line, once, and stays a link into her dotfiles", async () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'muster-ssh-config-'))
+  const [config, dotfile] = [join(home.path, 'config'), join(home.path, 'dotfile')]
+  writeFileSync(dotfile, 'Host work\n  User ada\n')
+  symlinkSync(dotfile, config)
+  expect([await includeClusters(config), await includeClusters(config)]).toEqual([true, false])
+  expect(readFileSync(dotfile, 'utf8')).toMatch(/^Include .*\n\nHost work\n {2}User ada\n$/)
+  expect(lstatSync(config).isSymbolicLink()).toBe(true)
+})
