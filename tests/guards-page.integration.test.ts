@@ -7,15 +7,15 @@ test('every file, function and test in the list of guards exists', () => {
   const sections = readFileSync(join(PROJECT_ROOT, 'tests/guards.md'), 'utf8').split(/^## /m).slice(1)
   const rows = sections.flatMap((section) => {
     const [part] = section.split('\n')
-    const matches = section.matchAll(/^\| `(\S+)`:?([^|]*)\|.*\| (?:`(\S+)`|none.*) \|$/gm)
-    return Array.from(matches, ([, file, names = '', test]) => ({
+    const matches = section.matchAll(/^\| `(\S+)`:?([^|]*)\|.*\| `(\S+)` \|$/gm)
+    return Array.from(matches, ([, file, names = '', test = '']) => ({
       source: `${part}/src/${file}`,
       names: names.match(/\w+/g) ?? [],
-      tests: test === undefined ? [] : [test.startsWith('/') ? test : `${part}/test/${test}`],
+      test: test.startsWith('/') ? test : `${part}/test/${test}`,
     }))
   })
   expect(rows.length).toBeGreaterThan(200)
-  const files = rows.flatMap(({ source, tests }) => [source, ...tests])
+  const files = rows.flatMap(({ source, test }) => [source, test])
   expect(files.filter((file) => !existsSync(join(PROJECT_ROOT, file)))).toEqual([])
   const missing = rows.flatMap(({ source, names }) => {
     const text = readFileSync(join(PROJECT_ROOT, source), 'utf8')

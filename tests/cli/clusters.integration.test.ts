@@ -227,6 +227,11 @@ describe('muster cluster', () => {
       cli.run(['machine', 'delete', `${named()}/${machine}`, ...flags], options())
     await create()
     expect(await expel(PEER)).toMatchObject({ code: 64 })
+    expect(
+      await cli.run(['machine', 'delete', `${named()}/${PEER}`], { ...options(), responses: ['n'] }),
+    ).toMatchObject({
+      stderr: expect.stringContaining('Nothing was changed'),
+    })
     expect(await expel(PEER, '--yes')).toMatchObject({ code: 0 })
     expect(await expel('proxy-north-7', '--yes')).toMatchObject({ code: 1 })
     expect(await cli.run(['down', named()], options())).toMatchObject({ code: 64 })

@@ -181,6 +181,7 @@ describe('muster pair', () => {
       stdout: expect.stringContaining(id),
     })
     expect(await muster(['machine', 'delete', 'my testbed'])).toMatchObject({ code: 64 })
+    await cli.run(['machine', 'delete', 'my testbed'], { env: { MUSTER_TOKEN: token }, responses: ['n'] })
     expect(await muster(['machine', 'delete', 'my testbed', '--yes'])).toMatchObject({ code: 0 })
     expect(await muster(['machine', 'show', id])).toMatchObject({ code: 1 })
   })

@@ -13,6 +13,7 @@ import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-set
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { planGatewayRecord, readGatewaysByCloud, updateGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
@@ -23,6 +24,7 @@ import { newOrder } from '../clouds/drivers/instance-steps.ts'
 import { startPlayedServer } from '../clouds/fakes/fake-server.ts'
 import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../clouds/fakes/openstack-compute.ts'
 import { OPENSTACK_USER, openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
+import { signUp } from '../running/account.ts'
 
 /* `down` and `volume delete` in an OpenStack project that has resources with the tags that `up` gives them. */
 
@@ -31,24 +33,31 @@ const MACHINE = { flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE }
 const GATEWAY = 'gw0123456789'
 const CLUSTER = `clu_${'1'.repeat(26)}`
 
-const cloudsYaml = (url: string) => `clouds:
-  site:
-    auth: { auth_url: "${url}/identity/v3", username: alice, project_name: physics, user_domain_name: Default, project_domain_name: Default }
+const cloudEntry = (name: string, url: string, more = '') => `  ${name}:
+    auth: { auth_url: "${url}/identity/v3", username: alice, project_name: physics, user_domain_name: Default, project_domain_name: Default${more} }
 `
+const cloudsYaml = (url: string) => `clouds:\n${cloudEntry('site', url)}`
 
-async function startProject() {
+async function startCloud() {
   const server = await startOpenstackServer()
-  const cli = createCommandLine()
-  onTestFinished(async () => {
-    cli[Symbol.dispose]()
-    await server.close()
-  })
+  onTestFinished(() => server.close())
   const credentials = credentialsFrom(openstackUserVariables(server), 'the test')
   const cloud = createOpenstackCloud(
     credentials,
     decodeSettings(OPENSTACK_FIELDS, {}),
     createCloudHttp({ clock: systemClock }),
   )
+  const { id, region } = await cloud.account(signal)
+  const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
+  const identity = `${id} in ${region}`
+  const settings = { identity, endpoint, overrides: {}, sshFrom: [], mayCopyCredential: false, isOpen: false }
+  return { server, cloud, settings }
+}
+
+async function startProject() {
+  const { server, cloud, settings } = await startCloud()
+  const cli = createCommandLine()
+  onTestFinished(() => cli[Symbol.dispose]())
   for (const folder of ['openstack', 'muster']) mkdirSync(join(cli.folder, 'config', folder), { recursive: true })
   cli.file('config/openstack/clouds.yaml', cloudsYaml(server.url))
   cli.file('config/openstack/secure.yaml', `clouds: { site: { auth: { password: ${OPENSTACK_USER.password} } } }`)
@@ -75,18 +84,18 @@ async function startProject() {
     },
     addMachine: (service: string, cluster = CLUSTER) =>
       addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
+    /** Adds the cloud `spare`, with a gateway of hers that has no coordinator. */
+    async addSpareCloud() {
+      const spare = await startCloud()
+      const entry = cloudEntry('spare', spare.server.url, `, password: ${OPENSTACK_USER.password}`)
+      cli.file('config/openstack/clouds.yaml', cloudsYaml(server.url) + entry)
+      const id = 'gw00000000cc'
+      await spare.cloud.create({ ...newOrder(MACHINE), tags: gatewayInstanceTags(id, 1) }, signal)
+      await planGatewayRecord(laptop, { id, cloudName: 'spare', hasCoordinator: false, settings: spare.settings })
+      return spare.server
+    },
     /** Gives this computer the state that `up` leaves, for a cluster with a stateful head. */
     async rememberGateway(coordinator = '', others = {}) {
-      const { id, region } = await cloud.account(signal)
-      const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
-      const settings = {
-        identity: `${id} in ${region}`,
-        endpoint,
-        overrides: {},
-        sshFrom: [],
-        mayCopyCredential: false,
-        isOpen: false,
-      }
       await planGatewayRecord(laptop, { id: GATEWAY, cloudName: 'site', hasCoordinator: true, settings })
       const deployed = { id: CLUSTER, coordinator, digest: '', users: [], stateless: { worker: 2 } }
       const state = {
@@ -185,6 +194,49 @@ test('a gateway stays for her other cluster, and a name that she does not have r
   expect(
     Object.keys(JSON.parse(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8')).clusters),
   ).toEqual(['pool'])
+})
+
+test.each([
+  { args: 'lab', pool: undefined, staying: [] },
+  { args: '--all', pool: ['spare'], staying: [] },
+  { args: '--cloud spare', pool: undefined, staying: ['site'] },
+  { args: '--cloud spare --all', pool: ['spare'], staying: ['site'] },
+  { args: '--cloud site --all', pool: undefined, staying: ['site', 'spare'] },
+  { args: 'pool', pool: ['spare'], staying: ['site'] },
+  { args: 'pool', pool: ['site'], staying: ['site', 'spare'] },
+  { args: 'lab', pool: ['spare'], staying: ['site', 'spare'] },
+])('with two clouds, and a second cluster in $pool, "down $args" leaves the gateways in $staying', async (row) => {
+  const { server, muster, addGateway, addSpareCloud, rememberGateway } = await startProject()
+  await rememberGateway('', row.pool && { pool: { file: 'pool.yaml', clouds: row.pool } })
+  await addGateway()
+  const clouds = Object.entries({ site: server, spare: await addSpareCloud() })
+  expect(await muster(`down ${row.args} --yes --delete-data`)).toMatchObject({ code: 0 })
+  expect(clouds.filter(([, cloud]) => cloud.machines().length > 0).map(([name]) => name)).toEqual(row.staying)
+})
+
+test("without its coordinator, a cluster that also runs in somebody else's cloud keeps its gateway", async () => {
+  const { server, muster, addGateway, rememberGateway } = await startProject()
+  const deployed = { id: CLUSTER, coordinator: '', digest: '', users: [], stateless: {} }
+  await rememberGateway('', { lab: { file: 'lab.yaml', clouds: ['site', 'bob/north'], deployed } })
+  await addGateway()
+  expect((await muster('down --yes --delete-data')).stderr).toContain('bob/north can only be deleted through it')
+  expect(server.machines()).toHaveLength(1)
+})
+
+test('down does not touch the gateway and clusters of another coordinator than the one in use', async () => {
+  const coordinator = await startCoordinatorHere()
+  onTestFinished(() => coordinator.stop())
+  const { api } = await signUp(coordinator.url, 'ada')
+  const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  const { server, laptop, muster, addGateway, rememberGateway } = await startProject()
+  await rememberGateway('http://127.0.0.1:1')
+  await updateGatewayRecord(laptop, GATEWAY, { server: 'http://127.0.0.1:1' })
+  await addGateway()
+  const down = (args: string) =>
+    muster(`down ${args} --yes --delete-data`, { MUSTER_SERVER: coordinator.url, MUSTER_TOKEN: token })
+  expect((await down('lab')).stderr).toContain('no cluster named "lab"')
+  await down('--all')
+  expect(server.machines()).toHaveLength(1)
 })
 
 test("a gateway that is named by its ID is removed only if it shows the named cluster, and no other's machines", async () => {

@@ -3,6 +3,7 @@ import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { hostOf } from '../src/vm/host.ts'
 import { deleteVm } from '../src/vm/lifecycle.ts'
+import { runVm } from '../src/vm/run-vm.ts'
 import { findUnusedImages } from '../src/vm/unused-images.ts'
 import { listVms } from '../src/vm/vm-folder.ts'
 import { createComputer } from './computer.ts'
@@ -29,4 +30,25 @@ test("an image is unused only if Muster has downloaded it, and it is known that 
   expect((await findUnusedImages(deps)).map(({ path }) => basename(path))).toEqual([unused])
   symlinkSync(join(home, 'unplugged'), join(folder, '../moved'))
   await expect(findUnusedImages(deps)).rejects.toThrow('ENOENT')
+})
+
+test.each([
+  ['new', []],
+  ['booted', ['lab']],
+  ['ready', ['lab']],
+] as const)('a run that fails removes a VM only if it has never booted (%s)', async (stage, left) => {
+  const { home, deps, addVm } = createComputer()
+  mkdirSync(join(home, 'share'))
+  for (const name of ['qemu-system-x86_64', 'qemu-system-aarch64', 'share/edk2-aarch64-code.fd', 'qemu-img', 'ssh'])
+    writeFileSync(join(home, name), '#!/bin/sh\n', { mode: 0o755 })
+  await addVm('lab', { stage })
+  const proposal = { context: { name: 'lab', digest: '' }, text: '#cloud-config\n', isStrict: false }
+  const step = new Error('failed at the first step')
+  const emit: typeof deps.emit = ({ type }) => {
+    if (type === 'step') throw step
+  }
+  const environment = { ...deps.environment, variables: { MUSTER_EMULATE: '1' } }
+  const request = { name: 'lab', file: 'lab.context', hypervisor: 'qemu', cpus: 1, memoryMiB: 1, proposal } as const
+  await expect(runVm({ ...deps, environment, emit }, request)).rejects.toBe(step)
+  expect((await listVms(deps)).map(({ record }) => record.name)).toEqual(left)
 })

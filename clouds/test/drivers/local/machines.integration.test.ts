@@ -1,0 +1,64 @@
+import { once } from 'node:events'
+import { closeSync, existsSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { volumeName } from '../../../src/cloud/instance-name.ts'
+import { Machines } from '../../../src/drivers/local/machines.ts'
+import { openRecords } from '../../../src/drivers/local/records.ts'
+import type { Host } from '../../../src/hypervisors/hypervisor.ts'
+
+const MACHINE = 'muster-abcdefghijklmnopqrst'
+const { signal } = new AbortController()
+
+/** Plays the monitor of a running VM. @returns the command that has ended it */
+async function playMonitor(folder: string): Promise<() => string | undefined> {
+  let ending: string | undefined
+  const server = createServer((socket) => {
+    createInterface({ input: socket.on('error', () => undefined) }).on('line', (line) => {
+      const { execute } = JSON.parse(line)
+      socket.write('{"return":{"status":"running"}}\n')
+      if (!['quit', 'system_powerdown'].includes(execute)) return
+      ending = execute
+      server.close()
+    })
+  })
+  // The folder's path may be too long for a socket.
+  const directory = openSync(folder, 'r')
+  onTestFinished(() => {
+    server.close()
+    closeSync(directory)
+  })
+  await once(server.listen(`/proc/self/fd/${directory}/monitor`), 'listening')
+  return () => ending
+}
+
+test.each([
+  [MACHINE, 'system_powerdown'],
+  ['muster-bbbbbbbbbbbbbbbbbbbb', 'quit'],
+])('a deletion shuts a machine down cleanly only if it has a volume (attached to %s)', async (instance, ending) => {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-machines-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  for (const name of ['qemu-system-x86_64', 'qemu-img'])
+    writeFileSync(join(folder, name), '#!/bin/sh\n', { mode: 0o755 })
+  const host: Host = {
+    platform: 'linux',
+    architecture: 'x64',
+    childEnv: { PATH: folder },
+    variables: {},
+    imagesFolder: folder,
+    clock: systemClock,
+  }
+  const records = openRecords(folder)
+  const size = { cpus: 1, memoryMiB: 1, hubPort: 1, sshPort: 2 }
+  await records.machines.write(MACHINE, { tags: { name: MACHINE, agent: 'a1' }, createdAt: 0, ...size })
+  const name = volumeName('home')
+  await records.volumes.write(name, { tags: { name, agent: 'a1', label: 'home' }, createdAt: 0, instance })
+  const endedBy = await playMonitor(records.machines.folderOf(MACHINE))
+  await new Machines(host, folder, records).delete(MACHINE, signal)
+  expect([endedBy(), existsSync(records.machines.folderOf(MACHINE))]).toEqual([ending, false])
+  expect(await records.volumes.read(name)).toBeDefined()
+})
