@@ -133,6 +133,22 @@ test.each([
   expect(await readGatewayRecord(deps, ID)).toMatchObject({ phase })
 })
 
+test('a second instance of a gateway is deleted, and the one that is in use is not', async () => {
+  const { cloud, ssh, addVolume, remember, ensure } = createGateway()
+  writeFileSync(ssh, '#!/bin/sh\n')
+  await remember(await addVolume())
+  const listed = await cloud.list(new AbortController().signal)
+  const instances = listed.flatMap((instance) => [instance, { ...instance, id: 'duplicate' }])
+  const deleted: string[] = []
+  cloud.list = async () => instances
+  cloud.delete = (id) => {
+    deleted.push(id)
+    return Promise.reject(DELETED)
+  }
+  await expect(ensure()).rejects.toBe(DELETED)
+  expect(deleted).toEqual(['duplicate'])
+})
+
 test('a passing error does not end the setup', async () => {
   const { cloud, addVolume, ensure } = createGateway()
   await addVolume()

@@ -84,15 +84,15 @@ async function startProject() {
     },
     addMachine: (service: string, cluster = CLUSTER) =>
       addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
-    /** Adds the cloud `spare`, with a gateway of hers that has no coordinator. */
-    async addSpareCloud() {
-      const spare = await startCloud()
-      const entry = cloudEntry('spare', spare.server.url, `, password: ${OPENSTACK_USER.password}`)
+    /** Adds the cloud `north`, with a gateway of hers that has no coordinator. */
+    async addSecondCloud() {
+      const north = await startCloud()
+      const entry = cloudEntry('north', north.server.url, `, password: ${OPENSTACK_USER.password}`)
       cli.file('config/openstack/clouds.yaml', cloudsYaml(server.url) + entry)
       const id = 'gw00000000cc'
-      await spare.cloud.create({ ...newOrder(MACHINE), tags: gatewayInstanceTags(id, 1) }, signal)
-      await planGatewayRecord(laptop, { id, cloudName: 'spare', hasCoordinator: false, settings: spare.settings })
-      return spare.server
+      await north.cloud.create({ ...newOrder(MACHINE), tags: gatewayInstanceTags(id, 1) }, signal)
+      await planGatewayRecord(laptop, { id, cloudName: 'north', hasCoordinator: false, settings: north.settings })
+      return north.server
     },
     /** Gives this computer the state that `up` leaves, for a cluster with a stateful head. */
     async rememberGateway(coordinator = '', others = {}) {
@@ -198,18 +198,18 @@ test('a gateway stays for her other cluster, and a name that she does not have r
 
 test.each([
   { args: 'lab', pool: undefined, staying: [] },
-  { args: '--all', pool: ['spare'], staying: [] },
-  { args: '--cloud spare', pool: undefined, staying: ['site'] },
-  { args: '--cloud spare --all', pool: ['spare'], staying: ['site'] },
-  { args: '--cloud site --all', pool: undefined, staying: ['site', 'spare'] },
-  { args: 'pool', pool: ['spare'], staying: ['site'] },
-  { args: 'pool', pool: ['site'], staying: ['site', 'spare'] },
-  { args: 'lab', pool: ['spare'], staying: ['site', 'spare'] },
+  { args: '--all', pool: ['north'], staying: [] },
+  { args: '--cloud north', pool: undefined, staying: ['site'] },
+  { args: '--cloud north --all', pool: ['north'], staying: ['site'] },
+  { args: '--cloud site --all', pool: undefined, staying: ['site', 'north'] },
+  { args: 'pool', pool: ['north'], staying: ['site'] },
+  { args: 'pool', pool: ['site'], staying: ['site', 'north'] },
+  { args: 'lab', pool: ['north'], staying: ['site', 'north'] },
 ])('with two clouds, and a second cluster in $pool, "down $args" leaves the gateways in $staying', async (row) => {
-  const { server, muster, addGateway, addSpareCloud, rememberGateway } = await startProject()
+  const { server, muster, addGateway, addSecondCloud, rememberGateway } = await startProject()
   await rememberGateway('', row.pool && { pool: { file: 'pool.yaml', clouds: row.pool } })
   await addGateway()
-  const clouds = Object.entries({ site: server, spare: await addSpareCloud() })
+  const clouds = Object.entries({ site: server, north: await addSecondCloud() })
   expect(await muster(`down ${row.args} --yes --delete-data`)).toMatchObject({ code: 0 })
   expect(clouds.filter(([, cloud]) => cloud.machines().length > 0).map(([name]) => name)).toEqual(row.staying)
 })
@@ -217,9 +217,9 @@ test.each([
 test("without its coordinator, a cluster that also runs in somebody else's cloud keeps its gateway", async () => {
   const { server, muster, addGateway, rememberGateway } = await startProject()
   const deployed = { id: CLUSTER, coordinator: '', digest: '', users: [], stateless: {} }
-  await rememberGateway('', { lab: { file: 'lab.yaml', clouds: ['site', 'bob/north'], deployed } })
+  await rememberGateway('', { lab: { file: 'lab.yaml', clouds: ['site', 'bob/south'], deployed } })
   await addGateway()
-  expect((await muster('down --yes --delete-data')).stderr).toContain('bob/north can only be deleted through it')
+  expect((await muster('down --yes --delete-data')).stderr).toContain('bob/south can only be deleted through it')
   expect(server.machines()).toHaveLength(1)
 })
 

@@ -8,9 +8,11 @@ import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
 import { EMPTY_STATE } from '@muster/cloud-agent/lifecycle/agent-state.ts'
 import { encodeJson } from '@muster/protocol/encoding/json.ts'
-import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { signClusterAccess } from '@muster/protocol/orders/signed-definition.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import {
+  BUNDLE,
   CLUSTER,
   deploymentsDeps,
   drawClient,
@@ -65,6 +67,24 @@ test('a running cluster accepts no revision of another account, and no older def
   expect(await codeOf({ revision: 6, now: 1000 })).toBe('replayed')
   expect(await codeOf({ revision: 4, now: 9000 })).toBe('replayed')
   expect(await codeOf({ revision: 6, now: 5000, isPaused: true })).toBeUndefined()
+})
+
+test("a co-administrator can deploy, but cannot pass off her own keyring as an old one of the owner's", async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  const [owner, bob] = [parties.client, await drawClient()]
+  const keyring = keyringOf(2, [owner])
+  expect(await deployments.accept(await signOrder(parties, { keyring }))).toBeUndefined()
+  const administrators = [{ accountId: 'acc_01jd0000000000000000000009', login: 'bob', clients: [bob.keys] }]
+  const list = { accountId: OWNER, cluster: CLUSTER, version: 1, administrators, agents: [parties.recipient.self] }
+  const deployWith = async (presented: typeof keyring, signer: typeof owner) => {
+    const keyrings = [signKeyring(presented, signer.signer)]
+    const proofs = { keyrings, access: signClusterAccess(list, owner.signer) }
+    const bundle = { ...BUNDLE, owner: keyringFingerprint(presented) }
+    return await deployments.accept(await signOrder(parties, { revision: 2, by: bob, proofs, bundle }))
+  }
+  expect((await deployWith(keyringOf(1, [bob]), bob))?.message).toContain('outdated version')
+  expect(await deployWith(keyring, owner)).toBeUndefined()
 })
 
 test('a deployment of a cluster whose deletion has been forgotten is a replay, unless it is newer than that', async () => {

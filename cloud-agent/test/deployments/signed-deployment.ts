@@ -4,7 +4,11 @@ import { digestText } from '@muster/contexts/context/digest.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
-import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
+import {
+  openTrustedDefinition,
+  type SignedDefinition,
+  signDefinition,
+} from '@muster/protocol/orders/signed-definition.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextBundle, DeployedMachines, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -108,6 +112,8 @@ export interface SignOptions extends Partial<Omit<DesiredState, 'machines'>> {
   /** The client that signs, and the keyring that it presents. @default the parties' client, alone in version 1 */
   readonly by?: Party
   readonly keyring?: Keyring
+  /** Replaces the keyrings and the list of co-administrators that the definition carries. */
+  readonly proofs?: SignedDefinition['proofs']
   /** When it is signed, in epoch milliseconds. @default as many seconds as the revision number */
   readonly now?: number
   /** The agent of a second cloud, `there`. */
@@ -136,10 +142,12 @@ export async function signOrder(parties: Parties, options: SignOptions = {}): Pr
     ...withoutUndefined({ endsAt }),
   }
   const owner = { keyring, keyrings: [signKeyring(keyring, by.signer)] }
-  const { signed: definition, document } = signNextDefinition(
+  const { signed, document } = signNextDefinition(
     { cluster, name: 'farm', version: 1, definition: content, coordinator: parties.coordinator.peer, ...owner, now },
     by.signer,
   )
+  const { by: _by, authority: _authority, token: _token, proofs, ...unsigned } = signed
+  const definition = openTrustedDefinition(signDefinition({ ...unsigned, ...(options.proofs ?? proofs) }, by.signer))
   const recipients = [parties.sealing, ...(options.recipients ?? [])]
   const sealed = await sealBundle({ owner: keyringFingerprint(keyring), ...bundle }, recipients)
   const { isEnding = false, drained = [], isPaused = false, leaving = [] } = options

@@ -14,7 +14,7 @@ import { proveAdmission } from '../../src/trust/admission.ts'
 import { issueCertificate, verifyCertificate } from '../../src/trust/certificate.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import { CERTIFICATE_TTL_MS, type Slot } from '../../src/trust/membership.ts'
-import { NO_REVOCATIONS } from '../../src/trust/revocation.ts'
+import { NO_REVOCATIONS, signRevocations } from '../../src/trust/revocation.ts'
 import { agentA, agentB, CLUSTER, CONTENT, causeOfRejection, coordinator, identityOf, START } from '../trust/cluster.ts'
 import { createNodeWorld, FORGED, type Machine, type NodeWorld, SERVED, slotOf } from './node-world.ts'
 
@@ -220,4 +220,17 @@ test('the agent of another cloud cannot move a machine to its own cloud by sendi
   const certificate = await issueCertificate(moved, agentB, { now: world.clock.now() })
   await sendAs(world, agentB, worker, [{ ...ANNOUNCEMENT, certificate }])
   expect(worker.node.mesh.membership()).toMatchObject({ issuer: agentA.peer, slot: { cloud: 'a' } })
+})
+
+test('a member may keep its tunnels until it is revoked', async () => {
+  const { world, worker } = await withWorker()
+  const { node } = world.agent
+  const { peer } = worker.identity
+  const members = node.tunnels.members().filter(({ member }) => member.peer === peer)
+  const areExpelled = () => members.map(({ member }) => node.tunnels.isExpelled(member))
+  expect(areExpelled()).toEqual([false])
+  await node.acceptRevocations(
+    await signRevocations({ cluster: CLUSTER, version: 1, now: START, peers: [peer] }, agentA),
+  )
+  expect(areExpelled()).toEqual([true])
 })
