@@ -332,7 +332,12 @@ async function handleFailure(
   const { terminal, signal } = deps
   if (!(error instanceof CodedError || isAbort(error))) throw error
   reportError(terminal, error)
-  const added = proposal.clouds.map(({ target }) => target).filter(({ inventory }) => inventory.machines.length === 0)
+  // A gateway that existed before may have accounts and contexts, even without a machine.
+  const added = proposal.clouds
+    .map(({ target }) => target)
+    .filter(
+      ({ inventory: { machines, instances, stateVolumes } }) => [machines, instances, stateVolumes].flat().length === 0,
+    )
   const isSetupError = error instanceof CloudError || (error instanceof CodedError && error.code.startsWith('gateway-'))
   const canPrompt = isSetupError && added.length > 0 && terminal.isInteractive && flags.yes !== true
   if (
