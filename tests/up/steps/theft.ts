@@ -131,7 +131,7 @@ export const STEPS: Steps<ClusterRig> = {
       expect(await listCredentials()).not.toBe(credentials)
       expect(await ssh(rig, 'lab', 'srun --mem 10 whoami')).toBe('ada')
       expect(await laptop.run('muster cluster user list lab')).toMatch(/emmy +\d+ +user.*mallory +\d+ +removed/s)
-      await desktop.run('muster cluster ssh-config lab; ssh lab true; muster up --yes')
+      await desktop.run('muster cluster ssh-config lab; ssh lab true')
       await laptop.run('sed -i s/first/second/ note; muster context save note --name note')
       const [machine] = JSON.parse(await laptop.run('muster machine list --json')).machines
       await laptop.run(`muster machine apply ${machine.id} note --yes`)
@@ -165,7 +165,7 @@ export const STEPS: Steps<ClusterRig> = {
       await expect(
         laptop.run(`muster cluster user add lab ada --key ${thief.home}/.ssh/shared.pub --yes`),
       ).rejects.toThrow('was revoked')
-      await laptop.run('muster cluster user remove lab emmy --yes')
+      await desktop.run('muster cluster user remove lab emmy --yes')
     },
   },
   'take-over': {
