@@ -120,6 +120,18 @@ describe('The signed definition', () => {
     }
   })
 
+  it('is not replaced by a lower serial with an earlier keyring, or with a later one that keeps its signer', () => {
+    const phone = simulatedClient('phone')
+    const keyrings = [[OWNER_CLIENT], [OWNER_CLIENT, phone], [OWNER_CLIENT, phone]].map((clients, index) =>
+      signKeyring(simulatedKeyring(index + 1, clients), OWNER_CLIENT),
+    )
+    const current = signAsOwner({ ...CONTENT, keyrings: keyrings.slice(0, 2), serial: 9 }, phone)
+    for (const versions of [1, 3]) {
+      const older = defineCluster({ keyrings: keyrings.slice(0, versions), serial: 8 })
+      expect(() => newerDefinition(current, older)).toThrow(/older/)
+    }
+  })
+
   it('makes members of the peers that it names, and of no others', () => {
     expect(namedMembership(definition, coordinator.peer)?.role).toBe('coordinator')
     expect(namedMembership(definition, agentB.peer)).toMatchObject({ role: 'cloud-agent', slot: { cloud: 'b' } })

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest'
+import { simulatedAdmission } from '../../simulator/owner.ts'
+import { proveAdmission } from '../../src/trust/admission.ts'
 import { issueCertificate } from '../../src/trust/certificate.ts'
+import { roleOf } from '../../src/trust/definition.ts'
 import { verifyJoinResponse } from '../../src/trust/join-messages.ts'
-import { agentA, agentB, CLUSTER, defineCluster, START } from './cluster.ts'
+import { agentA, agentB, CLUSTER, coordinator, defineCluster, START } from './cluster.ts'
 
 import {
   type Bench,
@@ -67,5 +70,40 @@ describe('A renewal', () => {
     expect(outcomeOf(await renew(bench, certificate))).toBe('admitted')
     bench.now += 25 * 60 * MINUTE
     expect(outcomeOf(await renew(bench, certificate))).toBe('certificate-expired')
+  })
+
+  it("is refused unless both the peer and the generation are the holder's", async () => {
+    const bench = await openBench()
+    await bench.request(await newToken(bench, { ...SLOT, generation: 2 }))
+    for (const [by, generation] of [
+      [second, 2],
+      [first, 1],
+    ] as const) {
+      const seat = { cluster: CLUSTER, peer: by.peer, role: 'worker', slot: { ...SLOT, generation } } as const
+      const certificate = await issueCertificate(seat, agentA, { now: START })
+      expect(outcomeOf(await renew(bench, certificate, by))).toBe('slot-superseded')
+    }
+  })
+
+  it.each([
+    ['a worker', 'worker', agentA],
+    ['a head that another issuer admitted', 'head', coordinator],
+  ] as const)('is refused after the expiry to %s, even with an approval', async (_, service, issuer) => {
+    const slot = { ...SLOT, service }
+    const { admission, key } = simulatedAdmission(slot)
+    const definition = defineCluster({ admissions: [admission] })
+    const bench = await openBench(undefined, { definition: () => definition, approve: async () => undefined })
+    const role = roleOf(definition, service) ?? 'worker'
+    const seat = { cluster: CLUSTER, peer: first.peer, role, slot, admission: proveAdmission(key, CLUSTER, first.peer) }
+    const certificate = await issueCertificate(seat, issuer, { now: START })
+    expect(outcomeOf(await renew(bench, certificate))).toBe('admitted')
+    bench.now += 25 * 60 * MINUTE
+    expect(outcomeOf(await renew(bench, certificate))).toBe('certificate-expired')
+  })
+
+  it('is refused for another cluster', async () => {
+    const bench = await openBench()
+    const changes = { kind: 'renew', cluster: `clu_${'6'.repeat(26)}` } as const
+    expect(outcomeOf(await bench.request(await joinAs(bench), first, changes))).toBe('token-other-cluster')
   })
 })
