@@ -73,7 +73,8 @@ async function signatureOf(device: string): Promise<ReadonlyMap<string, string>>
   return new Map([['DEVNAME', device], ...tags])
 }
 
-async function findFolder(path: string): Promise<string | undefined> {
+/** Returns the path of a shared folder, once it is mounted. */
+export async function findFolder(path: string): Promise<string | undefined> {
   // Until the cloud has mounted it, the folder would be on the instance's own disk.
   const { exitCode, text } = await tryTool(['findmnt', '--noheadings', '--output=TARGET', '--target', path])
   return exitCode === 0 && text !== '/' ? path : undefined

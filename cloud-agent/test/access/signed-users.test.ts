@@ -1,3 +1,4 @@
+import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
@@ -6,7 +7,7 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
-import { openSignedUsers } from '../../src/access/signed-users.ts'
+import { mergeSignedUsers, openSignedUsers } from '../../src/access/signed-users.ts'
 import { drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
 
 const CLOUD = `cld_${'1'.repeat(26)}`
@@ -62,6 +63,18 @@ test("an access list is valid only while its signer is one of the owner's client
   know(2, [laptop, phone], laptop)
   users.apply(undefined)
   expect(namesIn(users)).toEqual(['bob'])
+  expect(users.isVoid()).toBe(false)
   know(3, [laptop], laptop)
+  expect(users.isVoid()).toBe(true)
   expect([namesIn(users), namesIn(open())]).toEqual([[], []])
+})
+
+test('the signed list cannot raise the allowance of a user in the configuration file, by name or by ID', () => {
+  const configured = ['ada', 'acc_bob'].map((account) => ({ account, allowance: { ...NO_LIMIT, machines: 1 } }))
+  const signed = [
+    { account: 'ada', id: 'acc_ada' },
+    { account: 'bob', id: 'acc_bob' },
+    { account: 'eve', id: 'acc_eve' },
+  ].map((user) => ({ ...user, allowance: NO_LIMIT }))
+  expect(mergeSignedUsers(configured, { all: () => signed })()).toEqual([...configured, signed[2]])
 })

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ON_VOLUME } from '../../src/gateway/layout.ts'
-import { ensureFilesystem } from '../../src/gateway/state-volume.ts'
+import { ensureFilesystem, findFolder } from '../../src/gateway/state-volume.ts'
 
 describe('the state volume', { tags: ['debugfs'] }, () => {
   function blankDevice(): string {
@@ -59,4 +59,43 @@ test('a backup is restored only onto a mounted volume without a gateway', { tags
     { encoding: 'utf8' },
   )
   expect(stdout.split('\n'), stderr).toEqual(['refused', 'restored', 'refused', ''])
+})
+
+test("a folder on the instance's own disk is not taken for the state volume", async () => {
+  expect([await findFolder('/'), await findFolder('/proc'), await findFolder('/proc/missing')]).toEqual([
+    undefined,
+    '/proc',
+    undefined,
+  ])
+})
+
+test('the state volume is really mounted, only once, and the rest of fstab is kept', { tags: ['namespaces'] }, () => {
+  const volume = join(dirname(GATEWAY_STATE_FOLDER), 'volume')
+  const rootEntry = 'LABEL=root / ext4 defaults 0 1'
+  const script = `
+    import { execFileSync } from 'node:child_process'
+    import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+    import { mountStateVolume } from ${JSON.stringify(import.meta.resolve('../../src/gateway/state-volume.ts'))}
+    const mount = (path) => mountStateVolume({ access: { type: 'folder', path }, sizeGiB: 1 })
+    for (const folder of ['/etc', '${dirname(volume)}']) execFileSync('mount', ['-t', 'tmpfs', 'none', folder])
+    mkdirSync('${volume}/state', { recursive: true })
+    writeFileSync('/etc/fstab', '${rootEntry}\\nLABEL=old ${GATEWAY_STATE_FOLDER} ext4 nofail 0 2\\n')
+    await mount('${volume}')
+    await mount('${volume}/state')
+    console.log(readFileSync('/etc/fstab', 'utf8') + readdirSync('${GATEWAY_STATE_FOLDER}'))
+    // From here on, mount succeeds without mounting, as it does for a missing device with "nofail".
+    execFileSync('umount', ['${GATEWAY_STATE_FOLDER}'])
+    execFileSync('mount', ['--bind', '/bin/true', '/bin/mount'])
+    await mount('${volume}').catch(({ message }) => console.log(message))`
+  const { stdout, stderr } = spawnSync(
+    'unshare',
+    ['--mount', process.execPath, '--input-type=module', '--eval', script],
+    { encoding: 'utf8' },
+  )
+  expect(stdout.trimEnd().split('\n'), stderr).toEqual([
+    rootEntry,
+    `${volume} ${GATEWAY_STATE_FOLDER} none bind,nofail 0 0`,
+    'state',
+    `The state volume is not mounted on ${GATEWAY_STATE_FOLDER}`,
+  ])
 })

@@ -176,6 +176,19 @@ test('a stateless instance that appears without a record is reported first, and 
   expect(follow([listed], first.state).removed).toEqual(['clu_a 0'])
 })
 
+test('an unknown instance that appears later and may hold data is adopted, and never deleted', () => {
+  const listed = { type: 'listed', instances: found('clu_a', [{ service: 'gone' }]) } as const
+  const desired = desiredFor('clu_a', 0)
+  const { state, removed } = follow([{ type: 'listed', instances: [] }, desired, listed, desired, listed])
+  expect([removed, [...state.records.values()]]).toMatchObject([[], [{ instance: 'clu_a 0', isStateful: true }]])
+  expect(state.discarded.size).toBe(0)
+})
+
+test('an instance that is already being deleted is not adopted', () => {
+  const instances = found('clu_a', [{}]).map((instance) => ({ ...instance, state: 'ending' }) as const)
+  expect(follow([{ type: 'listed', instances }, desiredFor('clu_a', 0)]).state.records.size).toBe(0)
+})
+
 test('an adopted machine drains before it is deleted, even if its peer was not known yet', () => {
   const listed = { type: 'listed', instances: found('clu_a', [{}]) } as const
   const { state } = follow([listed, desiredFor('clu_a', 1), desiredFor('clu_a', 0)])

@@ -69,6 +69,16 @@ test('a preempted worker gets ten minutes to finish its jobs, and no second work
   ])
 })
 
+test('an overdue drain is not cut short while another worker is being deleted', () => {
+  const leaving = { since: NOW - 10 * MINUTE, termination: terminationOf('preempted') }
+  const workers = [
+    worker(0, { ...leaving, phase: 'deleting' }),
+    worker(1, { ...leaving, phase: 'draining' }),
+    worker(2),
+  ]
+  expect(check([...workers, head(LATE)])).toContain('1 draining')
+})
+
 test('quota and capacity errors preempt one worker; other errors preempt none', () => {
   const workers = [worker(0), worker(1), worker(2)]
   const after = (code: 'quota' | 'capacity' | 'invalid', scope: BackoffScope) => {

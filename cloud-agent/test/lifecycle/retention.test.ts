@@ -7,7 +7,7 @@ import { diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-des
 import { isDisposable } from '../../src/lifecycle/garbage-collection.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
-import { controlUpdates, isDeletionConfirmed, isRemoved } from '../../src/lifecycle/retention.ts'
+import { controlUpdates, isDeletionConfirmed, isRemoved, retainUpdates } from '../../src/lifecycle/retention.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import {
   desiredWith,
@@ -80,6 +80,7 @@ test('a duplicate from the launch is deleted, but neither a later copy nor its o
   expect(isDeleted(5000, INSTANCE)).toBe(false)
   expect(isDeleted(500, { ...INSTANCE, createdAt: 5000 })).toBe(false)
   expect(isDeleted(500, { ...INSTANCE, addresses: [] })).toBe(false)
+  expect(isDeleted(500, { ...INSTANCE, createdAt: undefined })).toBe(false)
 })
 
 test('at its end time a cluster stops its head, unless the deletion of its data was confirmed', () => {
@@ -161,4 +162,57 @@ test('a stateful machine that never joined is removed without a confirmation', (
       booting,
     ).phase,
   ).toBe('deleting')
+})
+
+test('a service that becomes stateless protects its machine only while that has data', () => {
+  const service = { ...SAMPLE_SERVICE, service: 'head', isFixed: true, count: 1 }
+  const isStatefulAfter = (record: InstanceRecord) =>
+    after(
+      controlUpdates(desiredWith([service]), service, record).map(({ event }) => event),
+      record,
+    ).isStateful
+  expect([HEAD, { ...HEAD, phase: 'booting', dataSince: undefined } as const].map(isStatefulAfter)).toEqual([
+    true,
+    false,
+  ])
+})
+
+test("an owner's stop applies only to a fixed machine that has joined, and ends when she lifts it", () => {
+  const powerEvents = (record: InstanceRecord, isFixed: boolean, stopped = [record.name]) => {
+    const service = { ...SAMPLE_SERVICE, service: 'head', isFixed, isStateful: true, count: 1 }
+    const controls = { deleteData: new Set<string>(), stopped: new Set(stopped), restarts: new Map<string, number>() }
+    return controlUpdates(desiredWith([service], { controls }), service, record)
+      .map(({ event }) => event.type)
+      .filter((type) => type.startsWith('power'))
+  }
+  expect(powerEvents(HEAD, true)).toEqual(['power-off'])
+  expect(powerEvents(HEAD, false)).toEqual([])
+  expect(powerEvents({ ...HEAD, phase: 'booting' }, true)).toEqual([])
+  expect(powerEvents(after([{ type: 'power-off', reason: 'owner' }]), true, [])).toEqual(['power-on'])
+})
+
+test('a kept machine is stopped as unused only if its own service has no machines in an overflow cloud', () => {
+  const reasonWith = (change: Partial<ServiceSpec>) => {
+    const desired = desiredWith([{ service: 'head', isOverflow: true, count: 0, ...change }])
+    return after(retainUpdates(desired, HEAD).map(({ event }) => event)).stop?.reason
+  }
+  expect(reasonWith({})).toBe('unused')
+  for (const change of [{ service: 'other' }, { isOverflow: false }, { count: 1 }])
+    expect(reasonWith(change)).toBe('removed')
+})
+
+test('a sleeping machine that is removed stays stopped for that reason, so that nothing wakes it', () => {
+  const asleep = after([{ type: 'power-off', reason: 'asleep' }])
+  expect(retainUpdates(desiredWith([]), asleep)).toMatchObject([{ event: { type: 'power-off', reason: 'removed' } }])
+})
+
+test('a confirmed drain of a machine with data ends at any later termination', () => {
+  const draining = after([{ type: 'drain', termination: { ...terminationOf('scale-down'), isConfirmed: true } }])
+  expect(after([{ type: 'terminate', termination: terminationOf('silent') }], draining).phase).toBe('deleting')
+})
+
+test('a confirmed deletion drains an adopted machine with data, although it has not connected yet', () => {
+  const controls = { deleteData: 'all', stopped: new Set<string>(), restarts: new Map<string, number>() } as const
+  const { updates } = diffDesiredState(desiredWith([], { controls }), [{ ...HEAD, peer: undefined }], SAMPLE_INPUTS)
+  expect(updates).toMatchObject([{ event: { type: 'drain' } }])
 })

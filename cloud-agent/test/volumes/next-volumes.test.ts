@@ -62,3 +62,8 @@ test('a lost volume is remembered until it is deleted, or has returned', () => {
   ])
   expect(recordsAfter([lost], { type: 'delete', id, by: 'owner' })).toEqual([])
 })
+
+test('a listed volume completes a pending record, so that no second one is created', () => {
+  const pending = volumeRecord({ phase: 'pending', volume: undefined })
+  expect(recordsAfter([pending], listed(cloudVolume()))).toMatchObject([{ id, volume: { id: 'volume-1' } }])
+})

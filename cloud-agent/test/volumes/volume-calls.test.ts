@@ -126,3 +126,13 @@ test('the agent deletes a volume by itself only if it failed right after its cre
   expect(phaseOf(cloudVolume([], { state: 'busy' }))).toBe('ready')
   expect(withVolume(volumeRecord(), cloudVolume([], { state: 'failed' }), 10 * MINUTE_MS).phase).toBe('ready')
 })
+
+test('the next writer replaces the previous one in the record', () => {
+  expect(
+    beforeCall(volumeRecord({ writer: 'old-head' }), { type: 'attach', instance: 'head' }, DESIRED, 0).writer,
+  ).toBe('head')
+})
+
+test('a volume that is attached to an unnamed instance is only polled', () => {
+  expect(calls({ phase: 'deleting', volume: cloudVolume(['']) }, undefined)).toEqual(['poll'])
+})
