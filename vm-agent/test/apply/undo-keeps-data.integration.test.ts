@@ -34,6 +34,23 @@ test.each(['thesis/ch1.tex', '.profile'])("an apply that fails keeps a new home 
   expect(readTree(root, `home/emmy/${name}`)).toBe('mine')
 })
 
+test('an apply that fails saves each file that was edited meanwhile, and no other', async () => {
+  const root = makeTree()
+  const { transaction } = await applyResources(depsFor(root), [])
+  const write = (name: string, text: string) =>
+    transaction.change([
+      { do: 'write', path: `/etc/${name}`, content: Buffer.from(text), mode: 0o644, owner: undefined },
+    ])
+  await write('edited', 'same')
+  await write('untouched', 'same')
+  await write('twice', 'first')
+  fillTree(root, { 'etc/edited': 'my edit', 'etc/twice': 'my edit in between' })
+  await write('twice', 'second')
+  const { irreversible } = await transaction.rollback()
+  const copies = irreversible.map((line) => /is saved as (\S+)/.exec(line)?.[1] ?? '')
+  expect(copies.map((copy) => readTree('/', copy))).toEqual(['my edit in between', 'my edit'])
+})
+
 const writing = (path: string, content: string) =>
   `#cloud-config\nwrite_files: [{path: /${path}, content: ${content}}]\n`
 

@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DRAINING_FILE, DRAINING_SETTING } from '@muster/contexts/plugins/batch-worker.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -8,6 +9,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { type AssignmentsDeps, createAssignments } from '../../src/assignment/assignment-service.ts'
+import { recheckWork, workOfApplies } from '../../src/assignment/remaining-work.ts'
 import { openDrainingFile } from '../../src/batch/draining-file.ts'
 
 function createFolder(): string {
@@ -59,4 +61,30 @@ test('a drain is on disk for the next agent, until it is canceled', async () => 
     seen.push(openDrainingFile(root, silentLog).wasSet)
   }
   expect(seen).toEqual([true, true, false])
+})
+
+test('the file of a drain has the setting that HTCondor reads, and a drain goes on if it cannot be written', async () => {
+  const root = createFolder()
+  await openDrainingFile(root, silentLog).set(true)
+  expect(readFileSync(join(root, DRAINING_FILE), 'utf8')).toBe(`${DRAINING_SETTING} = True\n`)
+  const unwritable = openDrainingFile(join(root, DRAINING_FILE), silentLog)
+  await expect(unwritable.set(true)).resolves.toBeUndefined()
+})
+
+test('a running apply is remaining work, and the work after it is checked again too', async () => {
+  const onChange = () => () => undefined
+  let isApplying = false
+  let hasJobs = false
+  const recheck = async () => {
+    await Promise.resolve()
+    hasJobs = true
+  }
+  const work = [
+    workOfApplies({ isApplying: () => isApplying, onChange }),
+    { isPending: () => hasJobs, recheck, onChange },
+  ]
+  expect(work.map((one) => one.isPending())).toEqual([false, false])
+  isApplying = true
+  await recheckWork(work, new AbortController().signal)
+  expect(work.map((one) => one.isPending())).toEqual([true, true])
 })

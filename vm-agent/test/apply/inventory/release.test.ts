@@ -1,4 +1,4 @@
-import { rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, existsSync, linkSync, readlinkSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { expect, test } from 'vitest'
@@ -10,6 +10,10 @@ import { fillTree, MINIMAL, makeTree, readTree } from '../tree-fixture.ts'
 const KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
 const OWN_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'B'.repeat(43)} mine`
 const KEYS = 'root/.ssh/authorized_keys'
+
+function fileAt(path: string): Resource {
+  return { kind: 'file', path, content: new Uint8Array(1), mode: 0o644, owner: {}, origin: ORIGIN }
+}
 
 async function applyKey(files = {}) {
   const root = makeTree({ ...MINIMAL, ...files })
@@ -40,4 +44,58 @@ test('a link that has replaced the file is not followed', async () => {
   symlinkSync('../../etc/secret', join(root, KEYS))
   await release()
   expect(readTree(root, KEYS)).toBe(`${KEY} guest\n`)
+})
+
+test("a key is not removed from a file that has become a hard link to someone else's", async () => {
+  const { root, release } = await applyKey()
+  linkSync(join(root, KEYS), join(root, 'etc/other'))
+  chmodSync(join(root, 'root/.ssh'), 0o777)
+  const { warnings } = await release()
+  expect(warnings).toMatchObject([{ code: 'kept', message: expect.stringContaining('hard links') }])
+})
+
+test('a link that has replaced a file that grants access is kept', async () => {
+  const root = makeTree()
+  const deps = depsFor(root)
+  await applyAs(deps, 'with', [fileAt('/etc/sudoers.d/lab')])
+  rmSync(join(root, 'etc/sudoers.d/lab'))
+  symlinkSync('../hostname', join(root, 'etc/sudoers.d/lab'))
+  await applyAs(deps, 'without', [])
+  expect(readlinkSync(join(root, 'etc/sudoers.d/lab'))).toBe('../hostname')
+})
+
+test('a directory that was there before gets its mode back, and keeps its files', async () => {
+  const root = makeTree({ ...MINIMAL, srv: { directory: 0o700 }, 'srv/thesis': 'mine' })
+  const deps = depsFor(root)
+  await applyAs(deps, 'with', [{ kind: 'directory', path: '/srv', mode: 0o777, owner: {}, origin: ORIGIN }])
+  expect(statSync(join(root, 'srv')).mode & 0o777).toBe(0o777)
+  await applyAs(deps, 'without', [])
+  expect([statSync(join(root, 'srv')).mode & 0o777, readTree(root, 'srv/thesis')]).toEqual([0o700, 'mine'])
+})
+
+test('a parent directory that the user has filled is hers, even after she empties it', async () => {
+  const root = makeTree()
+  const deps = depsFor(root)
+  await applyAs(deps, 'with', [fileAt('/data/readme')])
+  fillTree(root, { 'data/thesis': 'mine' })
+  await applyAs(deps, 'without', [])
+  rmSync(join(root, 'data/thesis'))
+  await applyAs(deps, 'next', [fileAt('/etc/next')])
+  await applyAs(deps, 'last', [])
+  expect(existsSync(join(root, 'data'))).toBe(true)
+})
+
+test.each([
+  ['its own settings back', undefined, 'bob:x:1000:100:Bob:/home/bob:/usr/sbin/nologin'],
+  ['to keep later changes', 'bob:x:1000:8:Robert:/home/bob:/bin/false', 'bob:x:1000:8:Robert:/home/bob:/bin/false'],
+])('an account that was there before gets %s', { tags: ['root'] }, async (_, edited, expected) => {
+  const passwdWith = (line: string) => `${MINIMAL['etc/passwd']}${line}\n`
+  const root = makeTree({ ...MINIMAL, 'etc/passwd': passwdWith('bob:x:1000:100:Bob:/home/bob:/usr/sbin/nologin') })
+  const deps = depsFor(root)
+  const settings = { group: 'sudo', shell: '/bin/bash', comment: 'Admin', groups: [], groupsWhenCreated: [] }
+  await applyAs(deps, 'with', [{ kind: 'user', name: 'bob', ...settings, updates: ['gecos'], origin: ORIGIN }])
+  expect(readTree(root, 'etc/passwd')).toBe(passwdWith('bob:x:1000:27:Admin:/home/bob:/bin/bash'))
+  if (edited !== undefined) fillTree(root, { 'etc/passwd': passwdWith(edited) })
+  await applyAs(deps, 'without', [])
+  expect(readTree(root, 'etc/passwd')).toBe(passwdWith(expected))
 })
