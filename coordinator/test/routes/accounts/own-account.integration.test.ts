@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { PasswordHasher } from '../../../src/password.ts'
 import {
   bearer,
   type Call,
@@ -174,4 +175,24 @@ describe('a deleted account', () => {
     expect((await alice.call('GET', '/api/v2/session')).status).toBe(200)
     expect(testApp.log()).not.toContain('not her password')
   })
+})
+
+test.each([
+  ['sets a new password', change],
+  ['confirms a session', (call: Call) => call('PUT', '/api/v2/session/confirmation', { body: { password: PASSWORD } })],
+  ['deletes the account', remove],
+])('a password that is replaced while it is being checked no longer %s', async (_, attempt) => {
+  let duringCheck = async () => {}
+  const passwordHasher: PasswordHasher = {
+    hash: async (password) => `hash of ${password}`,
+    async verify(password, stored) {
+      await duringCheck()
+      return stored === `hash of ${password}`
+    },
+  }
+  const { store, signUp } = await createTestApp({ passwordHasher })
+  const alice = await signUp('alice')
+  duringCheck = () => store.write((tx) => tx.identities.setPassword(alice.id, 'hash of another'))
+  expect((await attempt(alice.call)).json['code']).toBe('wrong-password')
+  expect(await store.read.identities.passwordHash(alice.id)).toBe('hash of another')
 })

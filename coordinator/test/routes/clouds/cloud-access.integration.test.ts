@@ -79,7 +79,9 @@ test('a user removed from the list loses access at once, whatever the agent stil
 })
 
 test("only the next version of the list is accepted, signed by one of the owner's clients", async () => {
-  const { phone, sign, put, follow } = await start()
+  const { bob, phone, sign, put, follow } = await start()
+  for (const other of [{ cloudId: `cld_${'1'.repeat(26)}` }, { accountId: bob.id }])
+    expect(codeOf(await put(1, sign(1, [], undefined, other)))).toBe('wrong-statement')
   expect(codeOf(await put(1, sign(1, [], phone)))).toBe('wrong-statement')
   expect(codeOf(await put(1, sign(2, [])))).toBe('wrong-statement')
   expect(codeOf(await put(2, sign(2, [])))).toBe('keyring-changed')
