@@ -56,7 +56,23 @@ test("a client signs nothing on top of an older revision, another cluster's, or 
   expect((await scale(3, older)).stderr).toContain('outdated copy')
   for (const lie of [await other.signed(), await strangers.signed(), { bundle: (await other.signed()).bundle }])
     expect((await scale(3, lie)).stderr).toContain('does not verify')
+  expect((await scale(3, { bundle: undefined })).stderr).toContain('does not verify')
   expect(await lab.signed()).toEqual(current)
+})
+
+test("a cluster that the coordinator lists under another name, or as somebody else's, is not changed", async () => {
+  await deploy(alice, 'listed')
+  const listing = await alice.api.clusters.list({ name: 'listed' })
+  const scaleListedAs = async (reference: string, change: object) => {
+    const lying: typeof fetch = async (target, init) =>
+      new URL(String(target)).pathname.endsWith('/clusters')
+        ? Response.json({ ...listing, items: listing.items.map((cluster) => ({ ...cluster, ...change })) })
+        : await fetch(target, init)
+    const options = { env: { MUSTER_TOKEN: alice.token }, clock: hurriedClock, fetch: lying }
+    return (await alice.cli.run(['cluster', 'scale', reference, 'worker=2'], options)).stderr.replaceAll(/\s+/g, ' ')
+  }
+  expect(await scaleListedAs('scratch', { name: 'scratch' })).toContain('signed for another cluster')
+  expect(await scaleListedAs('bob/listed', { owner: 'bob', isAdministered: true })).toContain('but is yours')
 })
 
 test('a co-administrator can change a cluster until its owner removes him, but never its administrators', async () => {

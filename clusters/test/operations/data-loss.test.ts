@@ -9,6 +9,7 @@ import {
   dataLossOfLostMachine,
   dataLossOfReplacement,
   formatDataLoss,
+  hasOnlyKeptMachines,
   requireConfirmed,
   unconfirmedLosses,
 } from '../../src/operations/data-loss.ts'
@@ -122,4 +123,15 @@ test('replacing a lost head in another cloud loses its data, and no other machin
   expect(dataLossOfLostMachine(deployment, definition, { service: 'head', cloud: 'b' })).toEqual([
     { name: 'head-0', machine: SLOT, cause: 'moved' },
   ])
+})
+
+test('a cluster has only kept machines if all of them hold data and are stopped, and none is just asleep', () => {
+  const kept = { condition: { type: 'stopped', since: '', stopReason: 'removed' } } as const
+  expect([hasOnlyKeptMachines(reported(kept)), hasOnlyKeptMachines(reported())]).toEqual([true, false])
+  for (const other of [
+    {},
+    { ...kept, hasData: false },
+    { condition: { ...kept.condition, stopReason: 'asleep' } },
+  ] as const)
+    expect(hasOnlyKeptMachines(reported(kept, other))).toBe(false)
 })

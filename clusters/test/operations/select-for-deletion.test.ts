@@ -1,7 +1,8 @@
+import type { DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudMachine } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { expect, test } from 'vitest'
 import { requireNoData, selectCloudMachines } from '../../src/operations/cloud-machines.ts'
-import { isInUse, type ListedVolume, selectVolume } from '../../src/operations/volumes.ts'
+import { isInUse, keptVolumes, type ListedVolume, selectVolume } from '../../src/operations/volumes.ts'
 
 const volume = (id: string, reference: string) =>
   ({ id, reference, cloud: 'site', state: 'kept', isOwn: true }) as ListedVolume
@@ -42,4 +43,10 @@ test("a user or group selects only that one's machines, and a reference exactly 
 
 test('machines without data need no confirmation of a loss', () => {
   expect(() => requireNoData(MACHINES)).not.toThrow()
+})
+
+test('the volumes that stay on the bill after a deletion are those that exist and are not being deleted', () => {
+  const volumes = ['pending', 'in-use', 'kept', 'lost', 'deleting'].map((state) => ({ state }))
+  const clouds = [{ name: 'a', isOnline: true, volumes }] as unknown as DeployedCloud[]
+  expect(keptVolumes({ clouds }).map(({ state }) => state)).toEqual(['in-use', 'kept'])
 })
