@@ -116,3 +116,12 @@ test.each(['active', 'saving'])("another gateway's %s import is neither used nor
   await muster('down --yes')
   expect(imports()).toEqual([other])
 })
+
+test('a finished import that the site has deactivated is kept, since disks may depend on it', async () => {
+  const { server, muster, imports } = await startSite()
+  server.glance.downloaded = DEBIAN_DISK
+  await muster(UP)
+  Object.assign(imports()[0] ?? {}, { status: 'deactivated' })
+  await muster(UP)
+  expect(imports().map(({ status }) => status)).toEqual(['deactivated', 'active'])
+})

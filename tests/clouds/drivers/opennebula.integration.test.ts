@@ -1,11 +1,14 @@
 import { withoutForeign } from '@muster/cloud-agent/simulator/foreign-resources.ts'
+import { resourceName } from '@muster/clouds/cloud/gateway-names.ts'
+import { issueToken } from '@muster/clouds/drivers/opennebula/login-tokens.ts'
+import { createOpennebulaClient } from '@muster/clouds/drivers/opennebula/opennebula-client.ts'
 import { createOpennebulaCloud } from '@muster/clouds/drivers/opennebula/opennebula-cloud.ts'
 import { OPENNEBULA_FIELDS } from '@muster/clouds/drivers/opennebula/opennebula-settings.ts'
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { startProgram } from '../../program.ts'
 import {
   OPENNEBULA_SESSION,
@@ -207,4 +210,36 @@ test("the group's quotas, and those for running machines, apply too", async () =
   const signal = AbortSignal.timeout(300_000)
   expect((await cloud.catalog(signal)).quota).toEqual({ instances: 10, cpus: 5, memoryMiB: 4096 })
   expect((await cloud.volumes.catalog(signal))?.quota.sizeGiB).toBe(9)
+})
+
+describe("a gateway's new login token", () => {
+  const { signal } = new AbortController()
+  const earlier = resourceName('gw0123456789', 'a'.repeat(40))
+
+  async function issueBeside(others: number, maxTokenSeconds = -1) {
+    const server = await startOpennebulaServer()
+    onTestFinished(() => server.close())
+    const own = Array.from({ length: others }, (_, index) => `own-${index}`)
+    for (const token of [...own, earlier]) server.user.tokens.set(token, { expiration: -1, group: -1 })
+    server.user.maxTokenSeconds = maxTokenSeconds
+    const http = createCloudHttp({ clock: systemClock })
+    const client = createOpennebulaClient(`${server.url}/RPC2`, new Secret(OPENNEBULA_SESSION), http)
+    const session = await issueToken(client, 'gw0123456789', undefined, signal)
+    return { own, issued: session?.reveal().replace('alice:', ''), tokens: [...server.user.tokens.keys()] }
+  }
+
+  test('leaves its predecessor valid, since the running gateway uses that', async () => {
+    const { own, issued, tokens } = await issueBeside(8)
+    expect(tokens).toEqual([...own, earlier, issued])
+  })
+
+  test("replaces its predecessor at the limit of ten, and none of the user's own", async () => {
+    const { own, issued, tokens } = await issueBeside(9)
+    expect(tokens).toEqual([...own, issued])
+  })
+
+  test('is the only one that is revoked if the cloud shortens its lifetime', async () => {
+    const { own, issued, tokens } = await issueBeside(1, 3600)
+    expect([issued, tokens]).toEqual([undefined, [...own, earlier]])
+  })
 })

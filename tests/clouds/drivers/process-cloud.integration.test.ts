@@ -54,7 +54,7 @@ function playedMachine() {
   return { folder, program }
 }
 
-test('a repeated create request does not start the machine again', async () => {
+test('a repeated create request does not start the machine again, and a deletion ends its process', async () => {
   const { folder, program } = playedMachine()
   const settings = { folder: join(folder, 'machines'), agentProgram: program, maxInstances: undefined }
   const cloud = createProcessCloud(settings, systemClock)
@@ -64,7 +64,11 @@ test('a repeated create request does not start the machine again', async () => {
   const first = record()
   expect(await cloud.create(order, signal)).toBe(id)
   expect(record()).toBe(first)
+  await cloud.delete(`../machines/${id}`, signal)
+  const { process: identity } = JSON.parse(first) as { process: ProcessIdentity }
+  expect(await isRunning(identity)).toBe(true)
   await cloud.delete(id, signal)
+  expect(await isRunning(identity)).toBe(false)
 })
 
 test('a machine starts only after its process identity is saved', async () => {

@@ -93,6 +93,7 @@ function startServer(settings = {}, { isAdministrator = true, refusal = '' } = {
   const keyOf = (row: Row) => row['fingerprint'] ?? row['name']
   const ownRows = (collection: string) =>
     collections.get(collection)?.filter((row) => !FOREIGN[collection]?.includes(row)) ?? []
+  const stateChanges: Row[] = []
   const foreignChanges: string[] = []
   onTestFinished(() => expect(foreignChanges).toEqual([]))
   const handle = (method: string, { pathname, searchParams }: URL, body: Row): unknown => {
@@ -117,6 +118,7 @@ function startServer(settings = {}, { isAdministrator = true, refusal = '' } = {
   const http = async ({ method, url, body }: CloudRequest) => {
     const respond = (status: number, fields: object) => ({ status, headers: {}, text: JSON.stringify(fields) })
     if (method === 'DELETE' && refusal !== '') return respond(400, { type: 'error', error_code: 400, error: refusal })
+    if (method === 'PUT' && new URL(url).pathname.endsWith('/state')) stateChanges.push(JSON.parse(String(body)))
     const metadata = handle(method, new URL(url), JSON.parse(String(body ?? '{}')))
     if (metadata === undefined) return respond(404, { type: 'error', error_code: 404, error: 'not found' })
     return respond(200, { type: 'sync', status_code: 200, metadata })
@@ -125,6 +127,7 @@ function startServer(settings = {}, { isAdministrator = true, refusal = '' } = {
   const all = { ...SETTINGS, ...settings }
   return {
     ownRows,
+    stateChanges,
     add: (collection: string, row: Row) => collections.set(collection, [...(collections.get(collection) ?? []), row]),
     cloud: createIncusCloud(
       client,
@@ -144,6 +147,12 @@ describe('an instance', () => {
     expect(await cloud.find(REQUEST.tags, undefined, signal)).toHaveLength(1)
     await cloud.release(REQUEST.tags, undefined, signal)
     expect([ownRows('/instances'), await cloud.find(REQUEST.tags, undefined, signal)]).toEqual([[], []])
+  })
+
+  test('is stopped by force before its deletion, so that a hung one goes too', async () => {
+    const { cloud, stateChanges } = startServer()
+    await cloud.delete(await cloud.create(REQUEST, signal), signal)
+    expect(stateChanges.at(-1)).toMatchObject({ action: 'stop', force: true })
   })
 
   test("with the name of another agent's is neither taken over nor released", async () => {
