@@ -83,6 +83,8 @@ describe('a backup', () => {
     await expect(onto).rejects.toMatchObject({ code: 'not-empty' })
     await rm(keyBeside(file))
     await expect(restore(file, join(folder, 'two'))).rejects.toMatchObject({ code: 'damaged' })
+    await openKeyFile(keyBeside(file), createSeededRandom(7))
+    await expect(restore(file, join(folder, 'two'))).rejects.toMatchObject({ code: 'damaged' })
     await restore(file, join(folder, 'two'), { isKeyLeftOut: true })
     expect(await readKeyFile(join(folder, 'two', 'mesh.key'))).toBeUndefined()
   })

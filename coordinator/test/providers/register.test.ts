@@ -36,3 +36,14 @@ test('a user with the name and email of an existing account gets a separate one,
   expect([account.login, takenLogin]).toEqual(['alice-2', 'alice'])
   expect(account.id).not.toBe(alice.id)
 })
+
+test('a provider that admits certain groups registers only their members', async () => {
+  const { store, clock } = await createTestApp()
+  const random = createSeededRandom(1)
+  const parts = { clock, random, ids: createIds({ clock, random }) }
+  const config: ProviderConfig = { ...CERN, claims: { ...CERN.claims, groups: 'groups' }, registration: ['atlas'] }
+  const enter = (groups: readonly string[]) =>
+    store.write((tx) => register(parts, tx, config, describePerson(config, { ...LOOKALIKE, groups }, {})))
+  for (const groups of [[], ['cms']]) await expect(enter(groups)).rejects.toMatchObject({ code: 'registration-closed' })
+  expect((await enter(['cms', 'atlas'])).account.login).toBe('alice')
+})

@@ -1,7 +1,7 @@
 import { assert, expect, test } from 'vitest'
 import { decideAccess, type Permission } from '../../src/access.ts'
-import { addCloud, createCloud, createCluster, drawAgent, enroll } from '../test-cloud.ts'
 import { createTestApp, textAt } from '../test-app.ts'
+import { addCloud, createCloud, createCluster, drawAgent, enroll } from '../test-cloud.ts'
 import { silentMeshes } from '../test-meshes.ts'
 
 /* The filters of the queries that decide who may read or change a row. */
@@ -32,6 +32,7 @@ test('a share opens only its own resource, to its own audience, with its own rig
   expect(await shares.allowing([shared], ['edit'])).toEqual([])
   expect(await shares.allowing([shared, other], ['edit'])).toEqual([other])
   expect([...(await shares.strongest([shared], [bob.id, 'acc_carol'])).keys()]).toEqual([shared])
+  expect((await shares.strongest([other], [bob.id])).size).toBe(0)
   for (const { id } of [north, south]) expect((await clouds.find(accessFor(alice.id, 'manage'), id))?.id).toBe(id)
 
   await store.write((tx) => tx.shares.removeOfAccount(bob.id))

@@ -138,6 +138,8 @@ describe('by default', () => {
     })
     const register = async (login: string) =>
       (await send(testApp, 'accounts', login, { invitation: textAt(invited, 'token') })).status
+    const operator = await testApp.signUp('olga')
+    await testApp.store.write((tx) => appointOperator(tx, operator.id, { actor: 'operator', at: 0 }))
     expect(await register('bob')).toBe(403)
     await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
     expect([await register('bob'), await register('carol')]).toEqual([201, 403])
