@@ -1,4 +1,3 @@
-import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
@@ -8,6 +7,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers } from '../../src/access/signed-users.ts'
+import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
 import { drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
 
 const CLOUD = `cld_${'1'.repeat(26)}`

@@ -7,6 +7,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { ON_VOLUME } from '../../src/gateway/layout.ts'
 import { ensureFilesystem, findFolder } from '../../src/gateway/state-volume.ts'
 
+/** Runs a module in a mount namespace of its own. */
+function runWithOwnMounts(script: string) {
+  return spawnSync('unshare', ['--mount', process.execPath, '--input-type=module', '--eval', script], {
+    encoding: 'utf8',
+  })
+}
+
 describe('the state volume', { tags: ['debugfs'] }, () => {
   function blankDevice(): string {
     const folder = mkdtempSync(join(tmpdir(), 'muster-state-volume-'))
@@ -35,6 +42,17 @@ describe('the state volume', { tags: ['debugfs'] }, () => {
     expect(readFileSync(device).equals(before)).toBe(true)
   })
 
+  test('is not formatted if blkid fails without a message', { tags: ['namespaces'] }, () => {
+    const device = blankDevice()
+    const { stdout, stderr } = runWithOwnMounts(`
+      import { execFileSync } from 'node:child_process'
+      import { ensureFilesystem } from ${JSON.stringify(import.meta.resolve('../../src/gateway/state-volume.ts'))}
+      execFileSync('mount', ['--bind', '/bin/false', '/sbin/blkid'])
+      await ensureFilesystem(${JSON.stringify(device)}).catch(({ message }) => console.log(message))`)
+    expect(stdout, stderr).toContain("unknown data that is not a gateway's")
+    expect(readFileSync(device).some((byte) => byte !== 0)).toBe(false)
+  })
+
   test('is not formatted if it cannot be read', async () => {
     await expect(ensureFilesystem(`${blankDevice()}-missing`)).rejects.toThrow('dd failed')
   })
@@ -53,11 +71,7 @@ test('a backup is restored only onto a mounted volume without a gateway', { tags
     await restore()
     writeFileSync('${ON_VOLUME.version}', '')
     await restore()`
-  const { stdout, stderr } = spawnSync(
-    'unshare',
-    ['--mount', process.execPath, '--input-type=module', '--eval', script],
-    { encoding: 'utf8' },
-  )
+  const { stdout, stderr } = runWithOwnMounts(script)
   expect(stdout.split('\n'), stderr).toEqual(['refused', 'restored', 'refused', ''])
 })
 
@@ -87,11 +101,7 @@ test('the state volume is really mounted, only once, and the rest of fstab is ke
     execFileSync('umount', ['${GATEWAY_STATE_FOLDER}'])
     execFileSync('mount', ['--bind', '/bin/true', '/bin/mount'])
     await mount('${volume}').catch(({ message }) => console.log(message))`
-  const { stdout, stderr } = spawnSync(
-    'unshare',
-    ['--mount', process.execPath, '--input-type=module', '--eval', script],
-    { encoding: 'utf8' },
-  )
+  const { stdout, stderr } = runWithOwnMounts(script)
   expect(stdout.trimEnd().split('\n'), stderr).toEqual([
     rootEntry,
     `${volume} ${GATEWAY_STATE_FOLDER} none bind,nofail 0 0`,

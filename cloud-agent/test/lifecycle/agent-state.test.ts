@@ -179,9 +179,9 @@ test('a stateless instance that appears without a record is reported first, and 
 test('an unknown instance that appears later and may hold data is adopted, and never deleted', () => {
   const listed = { type: 'listed', instances: found('clu_a', [{ service: 'gone' }]) } as const
   const desired = desiredFor('clu_a', 0)
-  const { state, removed } = follow([{ type: 'listed', instances: [] }, desired, listed, desired, listed])
+  const { state, removed, reported } = follow([{ type: 'listed', instances: [] }, desired, listed, desired, listed])
   expect([removed, [...state.records.values()]]).toMatchObject([[], [{ instance: 'clu_a 0', isStateful: true }]])
-  expect(state.discarded.size).toBe(0)
+  expect(reported).toEqual([])
 })
 
 test('an instance that is already being deleted is not adopted', () => {

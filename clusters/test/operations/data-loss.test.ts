@@ -135,3 +135,22 @@ test('a cluster has only kept machines if all of them hold data and are stopped,
   ] as const)
     expect(hasOnlyKeptMachines(reported(kept, other))).toBe(false)
 })
+
+test('a per-cloud machine with data needs a confirmation at a count of 0, unless the head starts it on demand', () => {
+  const lossesWith = (kind: 'per-cloud' | 'singleton', others: readonly object[]) => {
+    const withCount = (count: number): DeployedCluster => {
+      const { definition, machines } = cluster({ kind, stateful: true }, { count })
+      return {
+        definition: { ...definition, services: [...definition.services, ...(others as ClusterService[])] },
+        machines,
+      }
+    }
+    return dataLossOfChange(reported({}), withCount(1), withCount(0)).length
+  }
+  const overflowing = [
+    { name: 'queue', kind: 'singleton', demand: {} },
+    { name: 'cache', kind: 'per-cloud' },
+  ]
+  expect([lossesWith('per-cloud', []), lossesWith('per-cloud', overflowing)]).toEqual([1, 0])
+  expect(lossesWith('singleton', overflowing)).toBe(1)
+})

@@ -1,5 +1,5 @@
-import type { DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudMachine } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import type { DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { requireNoData, selectCloudMachines } from '../../src/operations/cloud-machines.ts'
 import { isInUse, keptVolumes, type ListedVolume, selectVolume } from '../../src/operations/volumes.ts'

@@ -25,6 +25,8 @@ interface Disk {
   readonly isUnreadable?: boolean
   /** blkid's exit code if it prints no signature. @default 2 */
   readonly probeCode?: number
+  /** What it prints then. */
+  readonly probeError?: string
 }
 
 interface Machine {
@@ -60,7 +62,8 @@ async function apply(
     blockdev: (disk) => (disk === undefined ? [1] : [0, `${disk.bytes ?? 10 * GIB}`]),
     dd: (disk) => [disk === undefined || disk.isUnreadable ? 1 : 0],
     blkid(disk, args) {
-      if (args.includes('--probe')) return disk?.signature === undefined ? [disk?.probeCode ?? 2] : [0, disk.signature]
+      if (args.includes('--probe'))
+        return disk?.signature === undefined ? [disk?.probeCode ?? 2, disk?.probeError ?? ''] : [0, disk.signature]
       const found = Object.keys(disks).find((device) => disks[device]?.signature === OWN_FILESYSTEM)
       return found === undefined ? [2] : [0, found]
     },
@@ -177,4 +180,9 @@ test("a shared folder is used only once the cloud has mounted it, because it wou
     isMounted: true,
     problem: '',
   })
+})
+
+test('a device is not taken for blank if blkid reports an error', async () => {
+  const disks = { '/dev/vdb': { probeError: 'error: /dev/vdb: Input/output error' } }
+  expect(await apply({}, { disks })).toMatchObject(UNTOUCHED)
 })

@@ -99,3 +99,24 @@ test.each([
   await applyAs(deps, 'without', [])
   expect(readTree(root, 'etc/passwd')).toBe(passwdWith(expected))
 })
+
+test('an account that was there before loses what the next context no longer gives it', {
+  tags: ['root'],
+}, async () => {
+  const passwd = `${MINIMAL['etc/passwd']}bob:x:1000:100::/home/bob:/usr/sbin/nologin\n`
+  const root = makeTree({ ...MINIMAL, 'etc/passwd': passwd })
+  const deps = depsFor(root)
+  const bob: Resource = {
+    kind: 'user',
+    name: 'bob',
+    updates: ['groups', 'shell'],
+    groups: [],
+    groupsWhenCreated: [],
+    origin: ORIGIN,
+  }
+  await applyAs(deps, 'with', [{ ...bob, shell: '/bin/bash', groups: ['sudo'] }])
+  expect(readTree(root, 'etc/group')).toContain('sudo:x:27:bob')
+  await applyAs(deps, 'without', [bob])
+  expect(readTree(root, 'etc/passwd')).toBe(passwd)
+  expect(readTree(root, 'etc/group')).not.toContain('bob')
+})
