@@ -78,8 +78,11 @@ async function apply(
     },
     findmnt: (_, args) => (args.includes('--target') ? [0, mountOfFolder] : [isMounted ? 0 : 1]),
   }
+  const { machine: asRoot } = await openMachine(depsFor(root, { clock }), { isLive: true, isRoot: true })
   const machine: TargetMachine = {
-    ...(await openMachine(depsFor(root, { clock }), { isLive: true, isRoot: true })).machine,
+    ...asRoot,
+    // An ordinary user cannot give files to root.
+    change: (mutations) => asRoot.change(mutations.map((one) => ('owner' in one ? { ...one, owner: undefined } : one))),
     isPreview,
     async runTool({ argv: [name, ...args] }) {
       const disk = args.map((arg) => disks[arg.replace(/^if=/, '')]).find(Boolean)
