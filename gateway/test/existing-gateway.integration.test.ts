@@ -189,3 +189,13 @@ test.each([
     ),
   ).toBe(outcome)
 })
+
+test.each([
+  ['is in use', 'ready', 1],
+  ['another computer has launched', 'launching', 7],
+])('a changed setting does not replace an instance that %s', async (_, phase, generation) => {
+  const { addVolume, remember, ensure } = createGateway('Connection timed out')
+  const launch = { id: 'vm', generation, flavor: 'small', image: 'debian', architecture: 'x64' }
+  await remember(await addVolume(), { launch, phase })
+  await expect(ensure(false, { config_drive: 'true' })).rejects.toMatchObject({ code: 'gateway-unreachable' })
+})
