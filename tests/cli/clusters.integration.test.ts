@@ -232,7 +232,11 @@ describe('muster cluster', () => {
     ).toMatchObject({
       stderr: expect.stringContaining('Nothing was changed'),
     })
+    const id = (await api.clusters.list({ name: named() })).items[0]?.id ?? ''
+    const revocations = () => coordinator.store.read.meshState.revocations(id)
+    expect(await revocations()).toEqual([])
     expect(await expel(PEER, '--yes')).toMatchObject({ code: 0 })
+    expect(await revocations()).toHaveLength(1)
     expect(await expel('proxy-north-7', '--yes')).toMatchObject({ code: 1 })
     expect(await cli.run(['down', named()], options())).toMatchObject({ code: 64 })
     expect(await cli.run(['down', named(), '--yes'], options())).toMatchObject({ code: 0 })

@@ -98,9 +98,31 @@ test('machine replace asks before it replaces a worker, and confirms the loss on
   await succeeds(`up ${write({ head: ', count: 2' })} --yes`)
   const [head, worker] = ['head-1', `worker-${name}-0`].map((machine) => `machine replace ${name}/${machine}`)
   await refuses([`${head} --yes`], [`${head}`, ['n']], [`${worker}`], [`${worker}`, ['n']])
+  expect((await muster(`machine delete ${name}/head-1 --yes`)).stderr).toContain('was launched by a cloud agent')
   await succeeds(`${worker}`, ['y'])
   await succeeds(`${head}`, ['y'])
   expect(await until('the confirmation', () => agent.state?.deleteData)).toMatchObject([{ service: 'head', slot: 1 }])
+})
+
+test('a head moves to another cloud only if the old one is declared gone, and its loss is confirmed', async () => {
+  const [{ name, agent, refuses }, other] = [await defineCluster(), await defineCluster()]
+  const file = cli.file(
+    `${name}.yaml`,
+    `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: ${name} }
+services: [{ name: head, type: fixed }]
+clouds: [{ agent: ${name} }, { agent: ${other.name} }]`,
+  )
+  await succeeds(`up ${file} --yes`)
+  await agent[Symbol.asyncDispose]()
+  const replace = `machine replace ${name}/head --to ${other.name}`
+  expect((await muster(`${replace} --delete-data`)).stderr).toContain('Then add --old-is-gone')
+  await refuses([`${replace} --old-is-gone --yes`], [`${replace} --old-is-gone`, ['n']])
+  await succeeds(`${replace} --old-is-gone --delete-data`)
+  expect(await until('the confirmation', () => other.agent.state?.deleteData)).toMatchObject([
+    { service: 'head', cloud: name },
+  ])
 })
 
 test('down deletes only the named cluster, after a confirmation of the loss, and can keep its definition', async () => {

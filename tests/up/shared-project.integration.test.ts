@@ -1,7 +1,15 @@
 import { hash } from 'node:crypto'
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { CliError } from '@muster/cli/cli-error.ts'
+import { readEnvironment } from '@muster/cli/environment.ts'
+import { loadUpState } from '@muster/cli/files/up-state.ts'
+import { createTerminal } from '@muster/cli/terminal/terminal.ts'
+import { handleFailure } from '@muster/cli/up/bring-up.ts'
+import { openTarget } from '@muster/cli/up/targets.ts'
 import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
 import { instanceName, volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import { formatVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
@@ -15,9 +23,11 @@ import { planGatewayRecord, readGatewaysByCloud, updateGatewayRecord } from '@mu
 import type { Computer } from '@muster/gateway/deps.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
+import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import { type HereOptions, hurriedClock } from '../cli/harness/in-process-cli.ts'
 import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { newOrder } from '../clouds/drivers/instance-steps.ts'
@@ -54,6 +64,8 @@ async function startCloud() {
   return { server, cloud, settings }
 }
 
+type Project = Awaited<ReturnType<typeof startProject>>
+
 async function startProject() {
   const { server, cloud, settings } = await startCloud()
   const cli = createCommandLine()
@@ -78,6 +90,8 @@ async function startProject() {
         ...options,
         env: { USER: 'ada', PATH: '/usr/bin:/bin', ...env },
       }),
+    addStateVolume: () => addVolume(stateVolumeTags(GATEWAY, 'ada@here', 1)),
+    addGatewayInstance: () => addInstance(gatewayInstanceTags(GATEWAY, 1)),
     async addGateway(id = GATEWAY) {
       await addVolume(stateVolumeTags(id, 'ada@here', 1))
       await addInstance(gatewayInstanceTags(id, 1))
@@ -353,4 +367,106 @@ test('a linked computer finishes a down that has deleted the coordinator before 
   await updateGatewayRecord(laptop, GATEWAY, { phase: 'removing' })
   expect(await muster('down --yes')).toMatchObject({ code: 0, stdout: expect.stringContaining('is gone') })
   expect(await readGatewaysByCloud(laptop)).toMatchObject({ site: { id: GATEWAY, phase: 'removed' } })
+})
+
+/** Begins an `up` in `site`. @returns a function that lets it fail, and gives this response to any prompt */
+async function beginUp({ cli }: Project) {
+  const [input, screen] = [Object.assign(new PassThrough(), { isTTY: true }), new PassThrough()]
+  const errors = Object.assign(screen, { isTTY: true })
+  const variables = { USER: 'ada', XDG_CONFIG_HOME: join(cli.folder, 'config') }
+  const deps = {
+    environment: readEnvironment(variables, { home: cli.folder, hostname: 'here' }),
+    terminal: createTerminal({ input, output: screen, errors }, { isQuiet: false, isJson: false }),
+    ...{ fetch, clock: hurriedClock, random: systemRandom, signal, server: undefined },
+  }
+  const known = { state: await loadUpState(deps), coordinator: { state: 'none' } } as const
+  const target = await openTarget(deps, known, { cloud: 'site', gateway: GATEWAY }, false)
+  return async (response: 'y' | 'n', flags = {}, error: Error = new CloudError('quota', 'Quota exceeded')) => {
+    const respond = (text: Buffer) => /\[y\/n\] $/i.test(`${text}`) && setImmediate(() => input.write(`${response}\n`))
+    screen.on('data', respond)
+    const args = [{ deps, proposal: { clouds: [{ target }] }, flags }, { name: 'lab' }, error]
+    await handleFailure(...(args as Parameters<typeof handleFailure>))
+    screen.off('data', respond)
+  }
+}
+
+test('a failed up removes the gateway that it has created, but only after a yes, and keeps the volumes', async () => {
+  const project = await startProject()
+  await project.rememberGateway()
+  const fail = await beginUp(project)
+  await project.addGateway()
+  await fail('n')
+  await fail('y', { yes: true })
+  await fail('y', {}, new CliError('usage', 'The gateway is not at fault'))
+  expect(project.server.machines()).toHaveLength(1)
+  await fail('y')
+  expect(project.server.machines()).toEqual([])
+  expect(project.server.volumes.get(project.home)).toBeDefined()
+})
+
+test.each<[string, (project: Project) => Promise<unknown>]>([
+  ['an instance', (project) => project.addGatewayInstance()],
+  ['a state volume', (project) => project.addStateVolume()],
+])('a failed up does not remove a gateway that had %s before', async (_, addEarlier) => {
+  const project = await startProject()
+  await project.rememberGateway()
+  await addEarlier(project)
+  const fail = await beginUp(project)
+  if (project.server.machines().length === 0) await project.addGatewayInstance()
+  await fail('y')
+  expect(project.server.machines()).toHaveLength(1)
+})
+
+test.each<[string, (project: Project) => Promise<unknown>]>([
+  ['has a machine by now', (project) => project.addMachine('head')],
+  ['runs the coordinator of another gateway', (project) => project.addSecondCloud()],
+])('a failed up does not remove a new gateway that %s', async (_, addDependent) => {
+  const project = await startProject()
+  await project.rememberGateway()
+  const fail = await beginUp(project)
+  await project.addGateway()
+  await addDependent(project)
+  const before = project.server.machines().length
+  await fail('y')
+  expect(project.server.machines()).toHaveLength(before)
+})
+
+test('the gateway with the coordinator is removed last', async () => {
+  const { muster, addGateway, addSecondCloud, rememberGateway } = await startProject()
+  await rememberGateway()
+  await addGateway()
+  await addSecondCloud()
+  const { stderr } = await muster('down --all --yes --delete-data')
+  expect([...new Set(stderr.match(/(north|site)(?=: Delet)/g))], stderr).toEqual(['north', 'site'])
+})
+
+test('with a live coordinator, the agent ends the cluster before its gateway and the sign-in are removed', async () => {
+  const coordinator = await startCoordinatorHere()
+  onTestFinished(() => coordinator.stop())
+  const { api } = await signUp(coordinator.url, 'ada')
+  const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  const { server, cli, laptop, muster, addGateway, addMachine, rememberGateway } = await startProject()
+  await muster(`login --server ${coordinator.url} --token-stdin`, {}, { stdin: token })
+  await using agent = await startFakeAgent(coordinator.url, (await muster('cloud add site')).stdout.trim())
+  agent.hasData = true
+  const services = 'services: [{ name: head, type: fixed }]\nclouds: [{ agent: site }]'
+  const file = cli.file('lab.yaml', `apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: lab }\n${services}\n`)
+  expect(await muster(`up ${file} --yes`)).toMatchObject({ code: 0 })
+  await rememberGateway(coordinator.url)
+  await updateGatewayRecord(laptop, GATEWAY, { server: coordinator.url })
+  await addGateway()
+  await addMachine('head', (await api.clusters.list()).items[0]?.id)
+  let runningAtEnd = 0
+  agent.editReport = (report) => {
+    runningAtEnd = server.machines().length
+    return report
+  }
+
+  expect((await muster('down lab --yes')).stderr).toContain('--delete-data')
+  expect([agent.state?.isEnding, server.machines().length]).toEqual([false, 2])
+  expect(cli.credentials()?.text).toContain(token)
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(agent.state).toMatchObject({ isEnding: true, deleteData: [{ service: 'head' }] })
+  expect([runningAtEnd, server.machines().length]).toEqual([2, 0])
+  expect(cli.credentials()?.text ?? '').not.toContain(token)
 })

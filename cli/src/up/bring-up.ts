@@ -324,7 +324,7 @@ async function noteInvitations({ deps, draft: { name, definition }, invitedRoute
 }
 
 /** Says that what was created still costs money, and offers to remove gateways that have no machines yet. */
-async function handleFailure(
+export async function handleFailure(
   { deps, proposal, flags }: UpRun,
   { name, running }: DeploymentDraft,
   error: unknown,
