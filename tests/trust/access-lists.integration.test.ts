@@ -1,5 +1,3 @@
-// @module-tag slow
-
 import { planRemoval, type RemovalPlan, revokeAccess } from '@muster/clusters/devices/remove-device.ts'
 import { readCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
@@ -59,7 +57,10 @@ async function createOwner(login: string) {
   return { person, laptop, phone, id, review, remove }
 }
 
-test('a recovery shows what the lost device has signed, and the agent keeps the guests that she recognizes', async () => {
+test('a recovery shows what the lost device has signed, and the agent keeps the guests that she recognizes', {
+  tags: ['slow'],
+  timeout: 300_000,
+}, async () => {
   const alice = await signUp(coordinator.url, 'alice')
   const [lost, replacement] = [await deviceOf(alice), await deviceOf(alice)]
   const { key } = await lost.json(['device', 'export', '--new-key', 'recovery'])
@@ -83,7 +84,7 @@ test('a recovery shows what the lost device has signed, and the agent keeps the 
   })
   expect(report.users).toMatchObject([{ account: 'bob', allowance: { machines: 2 } }])
   expect(await replacement.json(['share', 'cloud', 'here'])).not.toHaveProperty('staleReason')
-}, 300_000)
+})
 
 test('a guest who is added after the review, or whose limits have risen since, is not kept', async () => {
   const { laptop, phone, id, review, remove } = await createOwner('erin')
@@ -92,6 +93,28 @@ test('a guest who is added after the review, or whose limits have risen since, i
   await shareCloud(phone, id, 'bob', () => ({ machines: 200 }))
   await remove(plan)
   expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: undefined, users: [] })
+})
+
+test('a guest whom she recognizes outlasts the device that has signed him', async () => {
+  const { laptop, id, review, remove } = await createOwner('dora')
+  await remove(await review())
+  expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
+})
+
+test('a guest whom she does not recognize goes, even if a device that stays has signed him', async () => {
+  const { laptop, id, review } = await createOwner('edith')
+  await shareCloud(laptop, id, 'mallory', () => ({}))
+  const plan = await review()
+  const kept = new Set(plan.suspects.filter(({ name }) => name === 'bob').map((suspect) => suspect.id))
+  await revokeAccess(laptop, plan, { kept }, { now: Date.now() })
+  expect(await readCloudUsers(laptop, id)).toMatchObject({ users: [{ account: 'bob' }] })
+})
+
+test('the list of a device that was unlinked earlier is not made valid again', async () => {
+  const { laptop, id, review, remove } = await createOwner('fiona')
+  await laptop.amend((keyring) => ({ ...keyring, clients: keyring.clients.filter(({ name }) => name !== 'phone') }))
+  await remove(await review())
+  expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: 'unknown-signer', users: [] })
 })
 
 test('an outdated list is not signed', async () => {

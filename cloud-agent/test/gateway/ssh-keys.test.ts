@@ -31,6 +31,7 @@ test("a lockout keeps only the named keys, and no line in which a thief's key co
     `${thief} muster-client:${'c'.repeat(43)}`,
     `${thief} ${own}`,
     `cert-authority ${own}`,
+    `${own} ${thief}`,
   ]
   expect(withOnly([...lines, `${own}\r${thief}`], [keyFingerprint(own)])).toEqual([own, labeled])
 })

@@ -33,9 +33,15 @@ test('a device that the history does not explain is listed', () => {
   expect(linkedByStolen('me: me', 'me: me stolen', 'stranger: me stolen planted')).toEqual(['planted'])
 })
 
+test('a device that the stolen one has linked again is listed, although this one has linked it before', () => {
+  const versions = ['me: me', 'me: me stolen old', 'me: me stolen', 'stolen: me stolen old']
+  expect(linkedByStolen(...versions)).toEqual(['old'])
+})
+
 test("a thief's sealing key in another device's entry is undone", () => {
   const history = historyOf('desk: desk', 'desk: desk stolen')
   expect(restoreEntry(history, { ...clientOf('desk'), sealing: 'thief' }).sealing).toBe('desk')
+  expect(restoreEntry(history, clientOf('stolen')).sealing).toBe('stolen')
 })
 
 test('a device can neither drop its own ssh keys from the list, nor list any for another', () => {

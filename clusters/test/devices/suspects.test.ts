@@ -85,3 +85,17 @@ test('no file brings a revoked key back, and the plan says so', () => {
   expect(roster?.users[0]?.keys).toEqual(['laptop', 'token'].map(sshKeyOf))
   expect(notes).toEqual([expect.stringContaining('its device was removed')])
 })
+
+test("under another name, her user is the admin who has a device's key, and no other gets this computer's key", () => {
+  const users = [user('guest', 2001, false, 'laptop'), user('eve', 2002, true, 'eve'), user('a', 2000, true, 'laptop')]
+  const renamed = { ...LAB, roster: { users, former: [] } }
+  expect(keysAfter(new Set(), renamed, [sshKeyOf('new')])).toEqual({ a: ['laptop', 'new'].map(sshKeyOf) })
+})
+
+test('her name counts before a key that a thief has given to another admin', () => {
+  const users = [user('mallory', 2002, true, 'laptop', 'new'), user('ada', 2000, true, 'stolen')]
+  const kept = new Set(findClusterSuspects({ ...LAB, roster: { users, former: [] } }, KEYS).map(({ id }) => id))
+  expect(keysAfter(kept, { ...LAB, roster: { users, former: [] } }, [sshKeyOf('new')])['ada']).toEqual([
+    sshKeyOf('new'),
+  ])
+})

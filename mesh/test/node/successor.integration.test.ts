@@ -2,9 +2,10 @@ import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signerOf } from '@muster/protocol/orders/party.ts'
 import { withSuccession } from '@muster/protocol/orders/succession.ts'
 import { expect, test } from 'vitest'
+import { isOwnAgent } from '../../src/joining/create-joining.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import { publicKeyOf } from '../../src/trust/peer-id.ts'
-import { agentA, defineCluster, identityOf, seedOf } from '../trust/cluster.ts'
+import { agentA, coordinator, defineCluster, identityOf, seedOf } from '../trust/cluster.ts'
 import { createNodeWorld, FORGED, type Machine, SERVED, slotOf } from './node-world.ts'
 
 /* The key of a cluster's cloud agent is replaced while its machines run. */
@@ -76,4 +77,11 @@ test('a machine that got the new definition first trusts only its agent, even af
   await startAgent(successor, 2, [head])
   await world.pass(20_000)
   expect([restarted.node.mesh.phase().phase, issuerOf(restarted)]).toEqual(['member', successor.peer])
+})
+
+test("only the admitting agent may replace the owner's keys, and only while the definition lists it as one", () => {
+  const definition = defineCluster(SERVED)
+  expect(isOwnAgent(agentA.peer, agentA.peer, definition)).toBe(true)
+  expect(isOwnAgent(agentA.peer, successor.peer, definition)).toBe(false)
+  for (const { peer } of [coordinator, thief]) expect(isOwnAgent(peer, peer, definition)).toBe(false)
 })

@@ -2,6 +2,7 @@ import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
 import { signStatement } from '@muster/protocol/orders/statement.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, type TestPerson } from '../../test-app.ts'
@@ -58,6 +59,19 @@ describe('the list of clients that may give orders', () => {
     const later = await alice.token('account:read')
     expect((await publish(alice, 4, listOf(alice, 4, [laptop, phone], laptop, { lastRemoval: 3 }))).status).toBe(204)
     expect(await statusOf(later)).toBe(200)
+  })
+
+  test("a removal ends the other sessions and the approved sign-ins, but not the remover's token", async () => {
+    const { testApp, alice, laptop, phone } = await start()
+    await publish(alice, 1, listOf(alice, 1, [laptop, phone], laptop))
+    const signIns = '/api/v2/device-authorizations'
+    const { userCode, deviceCode } = (await testApp.call('POST', signIns)).json
+    expect((await alice.call('POST', `${signIns}/approve`, { body: { userCode } })).status).toBe(204)
+    const call = bearer(testApp.app, await alice.token(...ALL_SCOPES))
+    await publish({ ...alice, call }, 2, listOf(alice, 2, [laptop], laptop, { lastRemoval: 2 }))
+    expect((await call('GET', '/api/v2/session')).status).toBe(200)
+    expect((await alice.call('GET', '/api/v2/session')).status).toBe(401)
+    expect((await testApp.call('POST', `${signIns}/token`, { body: { deviceCode } })).status).toBe(404)
   })
 
   test('is changed by one client at a time, and a repeated change counts once', async () => {

@@ -1,0 +1,173 @@
+import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
+import { fetchHistory, followPins } from '@muster/clusters/devices/keyring-history.ts'
+import {
+  finishRemoval,
+  planRemoval,
+  type RemovalPlan,
+  replaceSecrets,
+  revokeAccess,
+} from '@muster/clusters/devices/remove-device.ts'
+import { linkWith, retireLinkingFile } from '@muster/clusters/devices/sync-clusters.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { keyringFingerprint } from '@muster/protocol/orders/keyring.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { afterAll, assert, beforeAll, expect, test } from 'vitest'
+import { createCommandLine } from '../cli/harness/command-line.ts'
+import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
+import { hurriedClock } from '../cli/harness/in-process-cli.ts'
+import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { signUp } from '../running/account.ts'
+import { openClientOf } from '../running/own.ts'
+import { until } from '../until.ts'
+
+/* The steps of linking and removing a device that the CLI and the pages share. */
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: lab }
+services: [{ name: head, type: fixed, stateful: false }]
+clouds: [{ agent: north }, { agent: south }]
+`
+
+const stack = new AsyncDisposableStack()
+let coordinator: CoordinatorHere
+beforeAll(async () => {
+  coordinator = stack.adopt(await startCoordinatorHere(), (started) => started.stop())
+})
+afterAll(() => stack.disposeAsync())
+
+const signing = () => ({ now: Date.now() })
+const keyOf = ({ party }: OwnerClient) => party.keys.signing
+const namesIn = (client: OwnerClient) => client.keyring().clients.map(({ name }) => name)
+
+async function link(trusted: OwnerClient, name: string): Promise<OwnerClient> {
+  const client = await openClientOf(trusted.api, name)
+  await trusted.synchronize()
+  await linkWith(trusted, client, signing())
+  return client
+}
+
+async function review(client: OwnerClient, stolen: OwnerClient): Promise<RemovalPlan> {
+  await client.synchronize()
+  const devices = client.keyring().clients.filter((one) => one.signing === keyOf(stolen))
+  return await planRemoval(client, devices, {})
+}
+
+const revoke = (client: OwnerClient, plan: RemovalPlan) => revokeAccess(client, plan, { kept: new Set() }, signing())
+
+function turnIntoFile(client: OwnerClient, file: OwnerClient) {
+  return client.amend((keyring) => ({
+    ...keyring,
+    clients: keyring.clients.map((one) => (one.signing === keyOf(file) ? { ...one, kind: 'file' as const } : one)),
+  }))
+}
+
+/** A cluster that runs in two clouds, and a browser that its owner's CLI has linked. */
+async function deployCluster(login: string) {
+  const { api } = await signUp(coordinator.url, login)
+  const cli = stack.use(createCommandLine(coordinator.url))
+  const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  const muster = async (...args: readonly string[]) => {
+    const { code, stdout, stderr } = await cli.run(args, { env: { MUSTER_TOKEN: token }, clock: hurriedClock })
+    expect(code, stderr).toBe(0)
+    return stdout.trim()
+  }
+  for (const name of ['north', 'south'])
+    stack.use(await startFakeAgent(coordinator.url, await muster('cloud', 'add', name)))
+  await muster('up', cli.file('lab.yaml', DEFINITION), '--yes')
+  const browser = await openClientOf(api, 'browser')
+  await muster('device', 'link', `#client=${browser.link()}`, '--yes')
+  await browser.synchronize()
+  const [cluster] = (await api.clusters.list()).items
+  assert(cluster !== undefined)
+  const read = async () => {
+    const { deployment, active } = await readCluster(browser, cluster, {})
+    assert(deployment !== undefined && active !== undefined)
+    const { seed } = await openBundle(browser.party.identity, deployment.bundle)
+    return { ...deployment, seed, definition: active.definition }
+  }
+  return { muster, browser, cluster, read }
+}
+
+test("only her own devices stay without a question, and neither an unused file nor a thief's late device does", async () => {
+  const laptop = await openClientOf((await signUp(coordinator.url, 'ada')).api)
+  const [stolen, file] = [await link(laptop, 'stolen'), await link(laptop, 'file'), await link(laptop, 'phone')]
+  await turnIntoFile(laptop, file)
+  await link(stolen, 'backdoor')
+  const plan = await review(laptop, stolen)
+  expect(plan.suspects).toMatchObject([{ name: 'backdoor' }])
+  await link(stolen, 'late')
+  await revoke(laptop, plan)
+  expect(namesIn(laptop)).toEqual(['laptop', 'phone'])
+})
+
+test('using a linking file unlinks that file, and nothing else', async () => {
+  const laptop = await openClientOf((await signUp(coordinator.url, 'bea')).api)
+  const [used, unused, phone] = [await link(laptop, 'used'), await link(laptop, 'unused'), await link(laptop, 'phone')]
+  for (const file of [used, unused]) await turnIntoFile(laptop, file)
+  for (const client of [used, phone]) await retireLinkingFile(laptop, keyOf(client), signing())
+  expect(namesIn(laptop)).toEqual(['laptop', 'unused', 'phone'])
+})
+
+test('finishing one removal does not finish a later one', async () => {
+  const laptop = await openClientOf((await signUp(coordinator.url, 'cleo')).api)
+  const [phone, first, second] = [await link(laptop, 'phone'), await link(laptop, 'a'), await link(laptop, 'b')]
+  await revoke(laptop, await review(laptop, first))
+  await revoke(phone, await review(phone, second))
+  await finishRemoval(laptop, {})
+  expect(laptop.keyring().removal).toMatchObject({ names: ['b', 'a'], isFinished: false })
+  await finishRemoval(laptop, {})
+  expect(laptop.keyring().removal?.isFinished).toBe(true)
+})
+
+test('a recovery follows the keyring only from a version that an agent has pinned, and not across a reset', async () => {
+  const { api, password } = await signUp(coordinator.url, 'dana')
+  const laptop = await openClientOf(api)
+  await link(laptop, 'phone')
+  await api.accounts.confirm({ password })
+  await (await openClientOf(api, 'stranger')).reset(api)
+  const pins = (await fetchHistory(api, {})).slice(0, 1).map(({ value }) => keyringFingerprint(value))
+  expect((await followPins(api, pins, {}))?.clients).toEqual(laptop.keyring().clients)
+  expect(await followPins(api, ['unknown'], {})).toBeUndefined()
+})
+
+test('a cluster gets new secrets once for each removal, and again for an agent with new keys', async () => {
+  const { browser, read } = await deployCluster('emmy')
+  const seeds = [(await read()).seed]
+  const replace = async (...agents: Parameters<typeof replaceSecrets>[1]) => {
+    expect(await replaceSecrets(browser, agents, signing())).toMatchObject([{ error: undefined }])
+    seeds.push((await read()).seed)
+  }
+  for (const name of ['first', 'second']) {
+    const stolen = await link(browser, name)
+    const canOpen = async () => (await openBundle(stolen.party.identity, (await read()).bundle).catch(() => 0)) !== 0
+    expect(await canOpen()).toBe(true)
+    await revoke(browser, await review(browser, stolen))
+    await replace()
+    expect(await canOpen()).toBe(false)
+  }
+  await replace()
+  const [north, south] = (await read()).signed.agents
+  assert(north !== undefined && south !== undefined)
+  const { peer } = createIdentity(new Uint8Array(32).fill(7))
+  const successor = { cloudId: south.cloudId, peer, sealing: (await openClientOf(browser.api)).party.keys.sealing }
+  await replace(successor)
+  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 1, 2, 2, 4])
+  const { signed, definition } = await read()
+  expect(signed.agents).toMatchObject([north, successor])
+  expect(definition.clouds).toMatchObject([{ agents: [{ peer: north.peer }] }, { agents: [{ peer }] }])
+})
+
+test('a removal does not start a cluster that has ended', async () => {
+  const { muster, browser, cluster } = await deployCluster('fay')
+  const deployment = () => browser.api.clusters.deployment(cluster.id)
+  await muster('down', 'lab', '--yes', '--keep-definition')
+  const { revision } = await until('the end', () =>
+    deployment().then((one) => (one.state === 'ended' ? one : undefined)),
+  )
+  await revoke(browser, await review(browser, await link(browser, 'stolen')))
+  expect(await replaceSecrets(browser, [], signing())).toMatchObject([{ error: undefined }])
+  expect(await deployment()).toMatchObject({ state: 'ended', revision })
+})
