@@ -113,7 +113,9 @@ test('a guest whom she does not recognize goes, even if a device that stays has 
 test('the list of a device that was unlinked earlier is not made valid again', async () => {
   const { laptop, id, review, remove } = await createOwner('fiona')
   await laptop.amend((keyring) => ({ ...keyring, clients: keyring.clients.filter(({ name }) => name !== 'phone') }))
-  await remove(await review())
+  const plan = await review()
+  expect(plan.suspects).toEqual([])
+  await remove(plan)
   expect(await readCloudUsers(laptop, id)).toMatchObject({ staleReason: 'unknown-signer', users: [] })
 })
 

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
-import { gatewaysFolder, saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import { gatewaysFolder, readGatewayRecord, saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -141,5 +141,6 @@ test("a linking file overwrites no file and no other gateway's record, and its k
   expect((await busy.run(`import ${file}`)).stderr).toContain('already has another gateway in site')
   expect(await desktop.run(`import ${file}`)).toMatchObject({ code: 0 })
   expect(desktop.requests('authorize').map((line) => line.includes(fileKey))).toEqual([true, false])
+  expect(await readGatewayRecord(desktop.deps, GATEWAY)).toMatchObject({ cloudName: 'site' })
   expect(existsSync(join(gatewaysFolder(desktop.deps), 'imported-key'))).toBe(false)
 })

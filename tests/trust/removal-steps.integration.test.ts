@@ -11,7 +11,8 @@ import {
 import { linkWith, retireLinkingFile } from '@muster/clusters/devices/sync-clusters.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
-import { keyringFingerprint } from '@muster/protocol/orders/keyring.ts'
+import { keyringFingerprint, knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { chainHeadOf } from '@muster/protocol/orders/signed-definition.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, assert, beforeAll, expect, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
@@ -160,14 +161,21 @@ test('a cluster gets new secrets once for each removal, and again for an agent w
   expect(definition.clouds).toMatchObject([{ agents: [{ peer: north.peer }] }, { agents: [{ peer }] }])
 })
 
-test('a removal does not start a cluster that has ended', async () => {
+test('a cluster that has ended stops trusting a removed device, and does not start again', async () => {
   const { muster, browser, cluster } = await deployCluster('fay')
   const deployment = () => browser.api.clusters.deployment(cluster.id)
   await muster('down', 'lab', '--yes', '--keep-definition')
   const { revision } = await until('the end', () =>
     deployment().then((one) => (one.state === 'ended' ? one : undefined)),
   )
-  await revoke(browser, await review(browser, await link(browser, 'stolen')))
+  const stolen = await link(browser, 'stolen')
+  const isTrusted = async () => {
+    const { active } = await readCluster(browser, cluster, {})
+    return active !== undefined && knowsClient(chainHeadOf(active.signed), keyOf(stolen))
+  }
+  expect(await isTrusted()).toBe(true)
+  await revoke(browser, await review(browser, stolen))
   expect(await replaceSecrets(browser, [], signing())).toMatchObject([{ error: undefined }])
   expect(await deployment()).toMatchObject({ state: 'ended', revision })
+  expect(await isTrusted()).toBe(false)
 })

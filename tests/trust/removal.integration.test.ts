@@ -122,6 +122,16 @@ test('an ssh key that both laptops have is replaced', async () => {
   expect(await laptop.run('device', 'remove', '--yes', '--', await laptop.ownKey())).toMatchObject({ code: 64 })
 })
 
+test('a removal fails, and names the machine, while one has not applied its new secrets', async () => {
+  const world = await start()
+  const stolen = await (await link(world, 'stolen')).ownKey()
+  world.agent.outcome = 'failed'
+  expect(await world.laptop.run('device', 'remove', '--yes', '--', stolen)).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/not every machine has confirmed it.*head-0/s),
+  })
+})
+
 test('the command finishes a removal that was left after its first step, and replaces the secrets once', async () => {
   const { api, laptop, agent } = await start()
   const [browser, phone] = [await openClientOf(api, 'browser'), await openClientOf(api, 'phone')]
@@ -207,7 +217,9 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
   const world = await start()
   const { laptop } = world
   const thief = await link(world, 'stolen')
-  await laptop.json('cluster', 'user', 'add', 'lab', 'ada', '--key', sshKeyOf('stolen'), '--yes')
+  const desktop = await (await link(world, 'desktop')).ownKey()
+  for (const name of ['stolen', 'desktop'])
+    await laptop.json('cluster', 'user', 'add', 'lab', 'ada', '--key', sshKeyOf(name), '--yes')
   const stolen = await thief.ownKey()
   // What `down` leaves of a gateway's coordinator: its keyring, without a sign-in.
   using down = createCommandLine()
@@ -217,11 +229,17 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
     mode: 0o600,
   })
   copyFileSync(join(laptop.cli.folder, 'lab.yaml'), join(down.folder, 'lab.yaml'))
-  const hasKey = () => readFileSync(join(down.folder, 'lab.yaml'), 'utf8').includes(sshKeyOf('stolen'))
+  const hasKey = (name = 'stolen') => readFileSync(join(down.folder, 'lab.yaml'), 'utf8').includes(sshKeyOf(name))
   expect([hasKey(), (await down.run(['device', 'list'])).stdout]).toEqual([
     true,
     expect.stringContaining('before "muster down"'),
   ])
-  expect(await down.run(['device', 'remove', '--yes', '--', stolen])).toMatchObject({ code: 0 })
-  expect(hasKey()).toBe(false)
+  const remove = (...flags: readonly string[]) => down.run(['device', 'remove', ...flags, '--', stolen])
+  // Neither the review of her desktop nor the confirmation can be skipped.
+  for (const flags of [['--yes'], ['--keep', 'all']]) expect(await remove(...flags)).toMatchObject({ code: 64 })
+  expect(hasKey()).toBe(true)
+  expect(await remove('--keep', 'all', '--yes')).toMatchObject({ code: 0 })
+  expect([hasKey(), hasKey('desktop')]).toEqual([false, true])
+  const { stdout } = await down.run(['device', 'list'])
+  expect([stolen, desktop].map((key) => stdout.includes(key.slice(0, 8)))).toEqual([false, true])
 })
