@@ -21,6 +21,7 @@ import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-set
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { planGatewayRecord, readGatewaysByCloud, updateGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
+import { GatewayError } from '@muster/gateway/gateway-error.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -399,7 +400,7 @@ test('a failed up removes the gateway that it has created, but only after a yes,
   await fail('y', { yes: true })
   await fail('y', {}, new CliError('usage', 'The gateway is not at fault'))
   expect(project.server.machines()).toHaveLength(1)
-  await fail('y')
+  await fail('y', {}, new GatewayError('gateway-failed', 'The gateway did not start'))
   expect(project.server.machines()).toEqual([])
   expect(project.server.volumes.get(project.home)).toBeDefined()
 })
@@ -440,22 +441,33 @@ test('the gateway with the coordinator is removed last', async () => {
   expect([...new Set(stderr.match(/(north|site)(?=: Delet)/g))], stderr).toEqual(['north', 'site'])
 })
 
-test('with a live coordinator, the agent ends the cluster before its gateway and the sign-in are removed', async () => {
+/** A cluster with a stateful head in `site`, whose coordinator and agent respond. The gateway has no instance yet. */
+async function startLiveCluster() {
   const coordinator = await startCoordinatorHere()
   onTestFinished(() => coordinator.stop())
   const { api } = await signUp(coordinator.url, 'ada')
   const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
-  const { server, cli, laptop, muster, addGateway, addMachine, rememberGateway } = await startProject()
+  const project = await startProject()
+  const { cli, laptop, muster, addMachine, rememberGateway } = project
   await muster(`login --server ${coordinator.url} --token-stdin`, {}, { stdin: token })
-  await using agent = await startFakeAgent(coordinator.url, (await muster('cloud add site')).stdout.trim())
+  const agent = await startFakeAgent(coordinator.url, (await muster('cloud add site')).stdout.trim())
+  onTestFinished(() => agent[Symbol.asyncDispose]())
   agent.hasData = true
   const services = 'services: [{ name: head, type: fixed }]\nclouds: [{ agent: site }]'
   const file = cli.file('lab.yaml', `apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: lab }\n${services}\n`)
   expect(await muster(`up ${file} --yes`)).toMatchObject({ code: 0 })
   await rememberGateway(coordinator.url)
   await updateGatewayRecord(laptop, GATEWAY, { server: coordinator.url })
-  await addGateway()
   await addMachine('head', (await api.clusters.list()).items[0]?.id)
+  return { ...project, agent, token }
+}
+
+/** The step that deletes machines without shutting them down, which is safe only after a drain. */
+const WITHOUT_SHUTDOWN = 'Deleting the gateway and 1 machine'
+
+test('with a live coordinator, the agent ends the cluster before its gateway and the sign-in are removed', async () => {
+  const { server, cli, muster, addGateway, agent, token } = await startLiveCluster()
+  await addGateway()
   let runningAtEnd = 0
   agent.editReport = (report) => {
     runningAtEnd = server.machines().length
@@ -465,8 +477,21 @@ test('with a live coordinator, the agent ends the cluster before its gateway and
   expect((await muster('down lab --yes')).stderr).toContain('--delete-data')
   expect([agent.state?.isEnding, server.machines().length]).toEqual([false, 2])
   expect(cli.credentials()?.text).toContain(token)
-  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(WITHOUT_SHUTDOWN),
+  })
   expect(agent.state).toMatchObject({ isEnding: true, deleteData: [{ service: 'head' }] })
   expect([runningAtEnd, server.machines().length]).toEqual([2, 0])
   expect(cli.credentials()?.text ?? '').not.toContain(token)
+})
+
+test('the machines of a gateway that is not running are deleted without its agent, and do not count as drained', async () => {
+  const { server, muster, agent } = await startLiveCluster()
+  await agent[Symbol.asyncDispose]()
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({
+    code: 0,
+    stderr: expect.not.stringContaining(WITHOUT_SHUTDOWN),
+  })
+  expect(server.machines()).toEqual([])
 })
