@@ -82,7 +82,7 @@ async function createOwner(login: string) {
 
 test('a gateway keeps only the keys of the devices that stay, and the removal is open until it has new keys', async () => {
   const { laptop, link } = await createOwner('ada')
-  const [stolen] = [await link('stolen'), await link('desktop')]
+  const [stolen, desktop] = [await link('stolen'), await link('desktop')]
   await laptop.addGateway()
   for (const args of [`remove --yes -- ${stolen.signing}`, 'remove --yes'])
     expect(await laptop.json(args)).toMatchObject({ isFinished: false, failures: [expect.stringContaining('site')] })
@@ -91,14 +91,17 @@ test('a gateway keeps only the keys of the devices that stay, and the removal is
     [true, false],
     [true, false],
   ])
-  expect(await laptop.run('remove --yes')).toMatchObject({ code: 1 })
-  expect((await laptop.json('list')).removal).toMatchObject({ isFinished: false })
+  // Naming another device does not merely resume that removal.
+  expect(await laptop.run(`remove --yes -- ${desktop.signing}`)).toMatchObject({ code: 1 })
+  expect(await laptop.json('list')).toMatchObject({ clients: [{ isThis: true }], removal: { isFinished: false } })
 })
 
 test('after a finished removal, another device of the same name can be removed', async () => {
   const { laptop, link } = await createOwner('abby')
   const [first, second] = [await link('first'), await link('second')]
   await laptop.run(`remove --yes -- ${first.signing}`)
+  const [{ name }] = (await laptop.json('list')).clients
+  expect((await laptop.run(['remove', '--yes', name])).stderr).toContain('Multiple devices')
   expect(await laptop.run(['remove', '--yes', '--', second.signing])).toMatchObject({ code: 0 })
   expect((await laptop.json('list')).clients).toMatchObject([{ isThis: true }])
 })
