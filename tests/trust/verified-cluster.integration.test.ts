@@ -1,3 +1,6 @@
+import { addAdministrator, removeAdministrator } from '@muster/clusters/deploy/administrators.ts'
+import { openClient } from '@muster/protocol/orders/client.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import { hurriedClock } from '../cli/harness/in-process-cli.ts'
@@ -34,12 +37,13 @@ function run({ cli, token }: PersonAtTerminal, args: string, lie?: object) {
   return cli.run(args.split(' '), { env: { MUSTER_TOKEN: token }, clock: hurriedClock, fetch: lying })
 }
 
-async function deploy(person: PersonAtTerminal, name: string) {
-  const services = '[{ name: worker, type: scalable, min: 1, max: 9 }]'
+async function deploy(person: PersonAtTerminal, name: string, max = 9) {
+  const services = `[{ name: worker, type: scalable, min: 1, max: ${max} }]`
   const text = `{ apiVersion: muster/v1, kind: Cluster, metadata: { name: ${name} }, services: ${services}, clouds: [{ agent: site }] }`
   expect(await run(person, `up ${person.cli.file(`${name}.yaml`, text)} --yes`)).toMatchObject({ code: 0 })
   const id = (await person.api.clusters.list()).items.find((cluster) => cluster.name === name)?.id ?? ''
   return {
+    id,
     async signed() {
       const { definition, document, deployment, bundle } = await person.api.clusters.signed(id)
       return { definition, document, deployment, bundle }
@@ -58,6 +62,42 @@ test("a client signs nothing on top of an older revision, another cluster's, or 
     expect((await scale(3, lie)).stderr).toContain('does not verify')
   expect((await scale(3, { bundle: undefined })).stderr).toContain('does not verify')
   expect(await lab.signed()).toEqual(current)
+})
+
+test('a withheld revision cannot bring back an older definition, however high its number', async () => {
+  let withheld: object = await (await deploy(alice, 'withheld')).signed()
+  const withholding: typeof fetch = async (target, init) => {
+    if (!String(target).endsWith('/signed')) return await fetch(target, init)
+    if (init?.method !== 'PUT')
+      return Response.json({ ...((await (await fetch(target, init)).json()) as object), latestRevision: 10 })
+    withheld = { ...withheld, ...((await new Response(init.body).json()) as object) }
+    return new Response(null, { status: 400 })
+  }
+  const options = { env: { MUSTER_TOKEN: alice.token }, clock: hurriedClock, fetch: withholding }
+  await alice.cli.run(['cluster', 'scale', 'withheld', 'worker=2'], options)
+  // The first of these may get the same serial as the withheld definition.
+  for (const max of [8, 7]) await deploy(alice, 'withheld', max)
+  expect((await run(alice, 'cluster scale withheld worker=3', withheld)).stderr).toContain('outdated copy')
+})
+
+test('a new co-administrator is not given another cluster of the same name', async () => {
+  const [, own] = [await deploy(alice, 'twin'), await deploy(bob, 'twin')]
+  await alice.muster('share', 'cluster', 'twin', 'bob', '--right', 'administer', '--yes')
+  const { stderr } = await run(bob, 'cluster scale alice/twin worker=2', await own.signed())
+  expect(stderr.replaceAll(/\s+/g, ' ')).toContain('signed for another cluster')
+})
+
+test("a client refuses to change the co-administrators of somebody else's cluster", async () => {
+  const { id } = await deploy(alice, 'owned')
+  const { id: accountId } = (await bob.api.accounts.session()).account
+  const store = { load: async () => undefined, save: async () => undefined }
+  const now = () => new Date().toISOString()
+  const client = await openClient({ api: bob.api, accountId, name: 'laptop', store, random: systemRandom, now })
+  const cluster = { id, name: 'owned', owner: 'alice', isAdministered: true } as const
+  const options = { now: Date.now(), signal: new AbortController().signal }
+  const added = { accountId, login: 'bob', clients: [client.party.keys] }
+  await expect(addAdministrator(client, cluster, added, options)).rejects.toThrow('Only alice can change')
+  await expect(removeAdministrator(client, cluster, 'bob', options)).rejects.toThrow('Only alice can change')
 })
 
 test("a cluster that the coordinator lists under another name, or as somebody else's, is not changed", async () => {

@@ -80,7 +80,8 @@ export async function findFolder(path: string): Promise<string | undefined> {
   return exitCode === 0 && text !== '/' ? path : undefined
 }
 
-async function findDevice(
+/** Returns the state volume's device, or undefined if it has not appeared yet. */
+export async function findDevice(
   { serial, path }: DeviceAccess,
   sizeGiB: number,
   waitedMs: number,

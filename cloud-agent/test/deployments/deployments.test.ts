@@ -64,6 +64,7 @@ test('a running cluster accepts no revision of another account, and no older def
   expect(await codeOf({ revision: 5 })).toBeUndefined()
   const thief = { by: await drawClient(), owner: 'acc_01jd0000000000000000000009' }
   expect(await codeOf({ revision: 6, ...thief })).toBe('unknown-client')
+  expect(await codeOf({ revision: 6, owner: thief.owner })).toBe('unknown-client')
   expect(await codeOf({ revision: 6, now: 1000 })).toBe('replayed')
   expect(await codeOf({ revision: 4, now: 9000 })).toBe('replayed')
   expect(await codeOf({ revision: 6, now: 5000, isPaused: true })).toBeUndefined()

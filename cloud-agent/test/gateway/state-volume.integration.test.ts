@@ -53,6 +53,38 @@ describe('the state volume', { tags: ['debugfs'] }, () => {
     expect(readFileSync(device).some((byte) => byte !== 0)).toBe(false)
   })
 
+  test('is found by its serial number, or by its path if it is blank and has its size', {
+    tags: ['namespaces'],
+  }, () => {
+    const { stdout, stderr } = runWithOwnMounts(`
+      import { execFileSync } from 'node:child_process'
+      import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+      import { findDevice } from ${JSON.stringify(import.meta.resolve('../../src/gateway/state-volume.ts'))}
+      // Files stand in for the disks, so blockdev has to report a file's size.
+      execFileSync('mount', ['-t', 'tmpfs', 'none', '/dev'])
+      writeFileSync('/dev/null', '')
+      writeFileSync('/dev/blockdev', '#!/bin/sh\\nstat -c %s "$2"', { mode: 0o755 })
+      execFileSync('mount', ['--bind', '/dev/blockdev', '/sbin/blockdev'])
+      for (const [name, sizeMiB] of Object.entries({ blank: 2, small: 1, large: 3, used: 2, linked: 2, partition: 1 }))
+        writeFileSync('/dev/' + name, Buffer.alloc(sizeMiB * 2 ** 20))
+      execFileSync('/sbin/mkswap', ['/dev/used'])
+      mkdirSync('/dev/disk/by-id', { recursive: true })
+      for (const [link, name] of Object.entries({ 'ata-other': 'used', 'scsi-v1-part1': 'partition', 'virtio-v1': 'linked' }))
+        symlinkSync('/dev/' + name, '/dev/disk/by-id/' + link)
+      const find = async (serial, name, waitedMs = 0) =>
+        (await findDevice({ type: 'device', serial, path: '/dev/' + name }, 2 / 1024, waitedMs)) ?? 'none'
+      console.log(await find('v1', 'blank'), await find('v2', 'blank'), await find('v2', 'blank', Infinity))
+      for (const name of ['blank', 'small', 'large', 'used']) console.log(await find(undefined, name))`)
+    expect(stdout.split('\n'), stderr).toEqual([
+      '/dev/linked none /dev/blank',
+      '/dev/blank',
+      'none',
+      'none',
+      'none',
+      '',
+    ])
+  })
+
   test('is not formatted if it cannot be read', async () => {
     await expect(ensureFilesystem(`${blankDevice()}-missing`)).rejects.toThrow('dd failed')
   })

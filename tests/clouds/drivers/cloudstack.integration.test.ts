@@ -121,6 +121,16 @@ describe('the CloudStack driver', () => {
     expect(await cloud.create(order, signal)).not.toBe(first)
   })
 
+  test('does not give up expunging a machine because of an unrelated error', async () => {
+    const { server, cloud, order } = await start()
+    server.allowExpunge()
+    const first = await cloud.create(order, signal)
+    void server.failNext('web page', /destroyVirtualMachine/)
+    await expect(cloud.delete(first, signal)).rejects.toThrow()
+    await cloud.delete(first, signal)
+    expect(await cloud.create(order, signal)).not.toBe(first)
+  })
+
   test('reports a new machine as starting, although CloudStack shows it as stopped', async () => {
     const { server, cloud, order } = await start()
     const id = await cloud.create(order, signal)

@@ -139,6 +139,16 @@ describe('nothing is changed by an order', () => {
 })
 
 describe('the keyring', () => {
+  test('voids the tickets of a removed client for good, and keeps the others', () => {
+    const [kept, voided] = [house.plan(house.alice, 1), house.plan(house.bob, 2)]
+    const removed = withoutClient(house.state.authority.keyring, house.bob.keys.signing)
+    for (const keyring of [removed, withClient(removed, clientOf(house.bob, 'bob'))])
+      house.happen({ type: 'keyrings', statements: [decodeBase64url(signKeyring(keyring, house.alice.signer))] })
+    expect(house.responseTo(house.order(house.bob, { type: 'apply', ticket: voided }))).toEqual(refused('ticket-stale'))
+    const orderId = house.order(house.alice, { type: 'apply', ticket: kept })
+    expect(house.effects).toEqual([{ type: 'apply', orderId, proposal: proposalOf(1) }])
+  })
+
   test('signed by a stranger is rejected, and not requested again', () => {
     const keyring = withClient(house.state.authority.keyring, clientOf(house.eve, 'eve'))
     const statement = decodeBase64url(signKeyring({ ...keyring, version: 7 }, house.eve.signer))

@@ -1,6 +1,9 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { createKeyedMutex } from '@muster/runtime/async/mutex.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
@@ -11,9 +14,10 @@ import type { Host } from '../../../src/hypervisors/hypervisor.ts'
 
 const MACHINE = 'muster-abcdefghijklmnopqrst'
 const REQUEST = { tags: { name: volumeName('home'), agent: 'a1', label: 'home' }, sizeGiB: 1, flavor: '', image: '' }
+const RECORD = { tags: { name: MACHINE, agent: 'a1' }, createdAt: 0, cpus: 1, memoryMiB: 1, hubPort: 1, sshPort: 2 }
 const { signal } = new AbortController()
 
-test('a volume is created once, cannot be deleted while its machine exists, and outlives it', async () => {
+function openVolumes() {
   const folder = mkdtempSync(join(tmpdir(), 'muster-volumes-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const records = openRecords(folder)
@@ -25,17 +29,48 @@ test('a volume is created once, cannot be deleted while its machine exists, and 
     imagesFolder: folder,
     clock: systemClock,
   }
-  const volumes = fileVolumes(host, records, createKeyedMutex())
+  return { records, volumes: fileVolumes(host, records, createKeyedMutex()) }
+}
+
+/** Serves a machine's monitor. Like QEMU, it rejects adding what exists, and removing what is missing or in use. */
+async function startMonitor(folder: string) {
+  const [backends, devices] = [new Set(['root']), new Set(['scsi'])]
+  const sizes: number[] = []
+  const addNew = (names: Set<string>, name: string) => !names.has(name) && names.add(name).has(name)
+  const commands: Record<string, (args: { id: string; 'node-name': string; size: number }) => unknown> = {
+    qmp_capabilities: () => true,
+    'query-named-block-nodes': () => [...backends].map((name) => ({ 'node-name': name })),
+    'qom-list': () => [...devices].map((name) => ({ name })),
+    'blockdev-add': (args) => addNew(backends, args['node-name']),
+    'blockdev-del': (args) => !devices.has(args['node-name']) && backends.delete(args['node-name']),
+    device_add: ({ id }) => backends.has(id) && addNew(devices, id),
+    device_del: ({ id }) => devices.delete(id),
+    block_resize: ({ size }) => sizes.push(size),
+  }
+  const server = createServer((socket) => {
+    const lines = createInterface({ input: socket }).on('error', () => undefined)
+    lines.on('line', (line) => {
+      const request = JSON.parse(line)
+      const result = commands[request.execute]?.(request.arguments)
+      socket.write(`${JSON.stringify(result ? { return: result } : { error: { desc: 'not possible' } })}\n`)
+    })
+  })
+  // A socket's path has a length limit, which the machine's folder may exceed.
+  const shortFolder = mkdtempSync('/tmp/muster-monitor-')
+  onTestFinished(() => {
+    server.close()
+    rmSync(shortFolder, { recursive: true })
+  })
+  await once(server.listen(join(shortFolder, 'monitor')), 'listening')
+  symlinkSync(join(shortFolder, 'monitor'), join(folder, 'monitor'))
+  return { backends, devices, sizes }
+}
+
+test('a volume is created once, cannot be deleted while its machine exists, and outlives it', async () => {
+  const { records, volumes } = openVolumes()
   const id = await volumes.create(REQUEST, signal)
   await expect(volumes.attach(id, MACHINE, signal)).rejects.toMatchObject({ code: 'invalid' })
-  await records.machines.write(MACHINE, {
-    tags: { name: MACHINE, agent: 'a1' },
-    createdAt: 0,
-    cpus: 1,
-    memoryMiB: 1,
-    hubPort: 1,
-    sshPort: 2,
-  })
+  await records.machines.write(MACHINE, RECORD)
   await volumes.attach(id, MACHINE, signal)
   await volumes.create(REQUEST, signal)
   await expect(volumes.delete(id, signal)).rejects.toMatchObject({ code: 'conflict' })
@@ -43,4 +78,35 @@ test('a volume is created once, cannot be deleted while its machine exists, and 
   expect(await volumes.get(id, signal)).toMatchObject({ isShareable: false, attachments: [] })
   await volumes.delete(id, signal)
   expect([await volumes.get(id, signal), existsSync(records.volumes.folderOf(id))]).toEqual([undefined, false])
+})
+
+test('a running machine has its volume plugged in, grown and unplugged by QEMU, also after a crash midway', async () => {
+  const { records, volumes } = openVolumes()
+  const id = await volumes.create(REQUEST, signal)
+  await records.machines.write(MACHINE, RECORD)
+  const { backends, devices, sizes } = await startMonitor(records.machines.folderOf(MACHINE))
+  /** Runs a change twice, as after a crash before its record was written. */
+  const repeat = async (change: 'attach' | 'detach') => {
+    const before = await records.volumes.read(id)
+    await volumes[change](id, MACHINE, signal)
+    if (before !== undefined) await records.volumes.write(id, before)
+    await volumes[change](id, MACHINE, signal)
+  }
+  await repeat('attach')
+  expect([backends.size, devices.size]).toEqual([2, 2])
+  await volumes.grow(id, 2, signal)
+  expect(sizes).toEqual([2 * 2 ** 30])
+  await repeat('detach')
+  expect([...backends, ...devices]).toEqual(['root', 'scsi'])
+})
+
+test('the volume of a machine that is off is grown and detached without QEMU', async () => {
+  const { records, volumes } = openVolumes()
+  const id = await volumes.create(REQUEST, signal)
+  await records.machines.write(MACHINE, RECORD)
+  await volumes.attach(id, MACHINE, signal)
+  await volumes.grow(id, 2, signal)
+  await volumes.detach(id, MACHINE, signal)
+  await volumes.grow(id, 3, signal)
+  expect(await volumes.get(id, signal)).toMatchObject({ sizeGiB: 3, attachments: [] })
 })

@@ -1,3 +1,4 @@
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { expect, test } from 'vitest'
 import type { TestPerson } from '../../test-app.ts'
 import { createCloud, createCluster, sendReport, workers } from '../../test-cloud.ts'
@@ -73,4 +74,25 @@ test("a restarted coordinator does not pick up an editor's version", PATIENT, as
   const again = await startMeshedApp(app.folder)
   const headers = { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }
   expect((await again.call('GET', `${path}/mesh`, { headers })).json['definitionVersion']).toBe(1)
+})
+
+test("a machine's slot is not given to another until the machine is revoked", PATIENT, async () => {
+  const { app, alice, id, path, authorize } = await start()
+  await activate(alice, id)
+  expect((await authorize('head')).status).toBe(201)
+  await app.mesh.stop()
+  // The journal as it is after a machine has joined with the token.
+  const { peer } = createIdentity(new Uint8Array(32).fill(1))
+  const used = (await app.store.read.meshState.entries(id)).flatMap((entry) =>
+    entry.type === 'issued' ? [{ type: 'used', hash: entry.token.hash, peer, usedAt: Date.now() } as const] : [],
+  )
+  await app.store.write((tx) => tx.meshState.append(id, used))
+  await app.close()
+
+  const again = await startMeshedApp(app.folder)
+  const headers = { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }
+  const next = () => again.call('POST', `${path}/machines`, { headers, body: { service: 'head', cloud: 'north' } })
+  expect((await next()).json).toMatchObject({ slot: 1 })
+  await again.call('DELETE', `${path}/members/${peer}`, { headers })
+  expect((await next()).json).toMatchObject({ slot: 0, generation: 1 })
 })

@@ -1,5 +1,8 @@
 import { DAY_MS } from '@muster/protocol/time/units.ts'
+import type { FastifyRequest } from 'fastify'
 import { describe, expect, test } from 'vitest'
+import { accountOf, createGuards } from '../../../src/http/auth/guard.ts'
+import { DEFAULT_LIMITS } from '../../../src/limits.ts'
 import { bearer, createTestApp, listAt, pick, textAt } from '../../test-app.ts'
 
 describe('API tokens', () => {
@@ -46,6 +49,25 @@ describe('API tokens', () => {
       const response = await read(token)
       expect([response.status, response.json['code']], token).toEqual([401, 'not-signed-in'])
     }
+  })
+
+  test('an open stream loses its token when that is revoked, or the last single sign-on is too old', async () => {
+    const { signUp, store, clock } = await createTestApp()
+    const alice = await signUp('alice')
+    const limits = { ...DEFAULT_LIMITS, tokenProofMs: DAY_MS }
+    const guards = createGuards({ store, clock, limits, isMarketPublic: false })
+    const issued = await alice.call('POST', '/api/v2/tokens', { body: { name: 'a', scopes: ['contexts:read'] } })
+    const request = { headers: { authorization: `Bearer ${textAt(issued, 'token')}` } } as FastifyRequest
+    await guards.anyAccount(request)
+    const principal = accountOf(request)
+    const isSignedInAfterProof = async (ageMs: number) => {
+      await store.write((tx) => tx.accounts.prove(alice.id, clock.now() - ageMs))
+      return await guards.isStillSignedIn(principal)
+    }
+    expect(await guards.isStillSignedIn(principal)).toBe(true)
+    expect([await isSignedInAfterProof(DAY_MS + 1), await isSignedInAfterProof(DAY_MS)]).toEqual([false, true])
+    await alice.call('DELETE', `/api/v2/tokens/${principal.credential}`)
+    expect(await guards.isStillSignedIn(principal)).toBe(false)
   })
 
   test('signing out with a token revokes it', async () => {

@@ -45,6 +45,19 @@ describe('a signed change', () => {
     expect(await signed()).toEqual(stored)
   })
 
+  test('is refused from a client that a co-administrator has removed, although the owner still lists it', async () => {
+    const { testApp, alice, cluster } = await start()
+    const bob = await testApp.signUp('bob')
+    const [kept, lost] = [await newParty(2), await newParty(3)]
+    await publishKeyring(bob, 1, [kept, lost], kept)
+    const administrators = [{ accountId: bob.id, login: 'bob', clients: [kept.keys, lost.keys] }]
+    expect((await deploy(alice, cluster, { administrators })).status).toBe(200)
+    await publishKeyring(bob, 2, [kept], kept)
+    const refused = await deploy(bob, cluster, { by: lost, keepsDefinition: true, isPaused: true })
+    expect(refused.text).toContain('not signed by one of your current clients')
+    expect((await deploy(bob, cluster, { by: kept, keepsDefinition: true, isPaused: true })).status).toBe(200)
+  })
+
   test('wins only if it was made from the current state', async () => {
     const { alice, cluster } = await start()
     const one = await signChange(alice, cluster, { machines: [workers(3)] })

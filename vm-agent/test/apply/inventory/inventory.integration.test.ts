@@ -1,14 +1,25 @@
 import { appendFileSync, existsSync, lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { Resource } from '@muster/contexts/resources/resource.ts'
+import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { previewContext } from '../../../src/apply/apply-context.ts'
+import { resourcesToPrune } from '../../../src/apply/inventory/prune.ts'
+import { specDigestOf } from '../../../src/apply/inventory/record-change.ts'
 import { readApplyHistory } from '../../../src/apply/state/apply-history.ts'
 import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
 import { planProposal } from '../../../src/orders/plan-proposal.ts'
-import { applyAs, applyText, depsFor, ORIGIN, previewResources, requestFor, undoApply } from '../apply-fixture.ts'
+import {
+  applyAs,
+  applyText,
+  depsFor,
+  ORIGIN,
+  previewMachine,
+  previewResources,
+  requestFor,
+  undoApply,
+} from '../apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, readTree, snapshot } from '../tree-fixture.ts'
 
 const HASH = '$6$saltsalt$qFmFH.bQmmtXzyBY0s9v7Oicd2z4XSIecDlB5KiA2/jctKu9YterLp8wwnSq.qc.eoxqOmSuNp2xS0ktL3nh/'
@@ -63,6 +74,30 @@ describe('switching to another context', () => {
     expect(readTree(deps.root, 'etc/hostname')).toBe('before\n')
     expect(readTree(deps.root, 'etc/cernvm/environment.conf')).toBe('B=2\n')
     expect((await applyText(deps, SECOND)).summary.outcome).toBe('unchanged')
+  })
+
+  test('forgets the run of a script or command that it redefines, which a new version does not', async () => {
+    const deps = depsFor(makeTree())
+    await applyAs(deps, 'first', [])
+    const run = { name: 'setup', timeoutSeconds: 1, onFailure: 'continue', origin: ORIGIN } as const
+    const interpreter = { program: '/bin/sh', posix: false } as const
+    const programs = (text: string): Resource[] => [
+      { kind: 'script', phase: 'after', isOnce: true, text: new Secret(text), digest: text, interpreter, ...run },
+      { kind: 'command', argv: [text], completion: { oncePer: 'machine' }, ...run },
+    ]
+    const prunedBy = async (contextKey: string, text: string, contextDigest = 'next') => {
+      const machine = await previewMachine(deps, { contextKey })
+      // Running them would need root.
+      for (const program of programs('old')) {
+        const [address, specDigest] = [addressOf(program), specDigestOf(program, machine.inventory)]
+        machine.inventory.resources.set(address, { address, kind: program.kind, summary: '', specDigest, traces: [] })
+      }
+      return resourcesToPrune(machine, { contextDigest, resources: programs(text) }).map(({ address }) => address)
+    }
+    expect(await prunedBy('second', 'new')).toEqual(['command:setup', 'script:setup'])
+    expect(await prunedBy('second', 'old')).toEqual([])
+    expect(await prunedBy('second', 'new', digestText('first'))).toEqual([])
+    expect(await prunedBy('first', 'new')).toEqual([])
   })
 
   test('with errors removes nothing from the previous one, as shown in the plan, report and history', async () => {
