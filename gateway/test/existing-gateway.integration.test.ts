@@ -104,6 +104,17 @@ test.each(['Connection timed out', 'Host key verification failed.'])(
   },
 )
 
+test.each([
+  ['is still booting for the first time', 'launching', 'x64'],
+  ['has another architecture than its replacement would', 'ready', 'arm64'],
+])('a refused login does not replace an instance that %s', async (_, phase, architecture) => {
+  const { addVolume, remember, ensure } = createGateway()
+  const hostKey = { privateKey: '', publicKey: 'key' }
+  const launch = { id: 'vm', generation: 1, flavor: 'small', image: 'debian', architecture, hostKey }
+  await remember(await addVolume(), { launch, phase })
+  await expect(ensure(true)).rejects.toMatchObject({ code: expect.stringMatching(/^gateway-/) })
+})
+
 test('a rebuilt gateway requests the address that its sleeping head knows, and warns if it gets another', {
   tags: ['ssh'],
 }, async () => {

@@ -3,26 +3,38 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
+import { fetchHistory } from '@muster/clusters/devices/keyring-history.ts'
 import { gatewaysFolder, readGatewayRecord, saveGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import type { HereOptions } from '../cli/harness/in-process-cli.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
 import { signUp } from '../running/account.ts'
+import { openClientOf } from '../running/own.ts'
 
 /* What the device commands refuse, and what they request of a gateway. */
 
 const GATEWAY = 'gw0123456789'
-/** Stands for a gateway that logs its requests, and cannot replace its keys. */
+/** The pause between a recovery's checks of the agents. */
+const AGENT_POLL_MS = 2000
+/** Stands for a gateway that logs its requests. It responds with the file `ssh.METHOD`, without which `replaceKeys` fails. */
 const FAKE_SSH = `#!/bin/sh
 for command; do :; done
 case $command in
   'echo; cat') echo; exec cat ;;
   *'gateway serve') while read -r method request; do
     echo "$method $request" >>"$0.log"
+    [ ! -e "$0.$method" ] || { cat "$0.$method"; continue; }
     [ "$method" != replaceKeys ] || exit 1
     echo '{}'
   done ;;
@@ -37,7 +49,7 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync())
 
 async function createOwner(login: string) {
-  const { api } = await signUp(coordinator.url, login)
+  const { api, password } = await signUp(coordinator.url, login)
   /** A computer with an ssh key of this name. */
   async function createComputer(name: string) {
     const cli = stack.use(createCommandLine(coordinator.url))
@@ -52,6 +64,7 @@ async function createOwner(login: string) {
     const json = async (args: string) => JSON.parse((await run(args.replace(/^\S+/, '$& --json'))).stdout)
     const deps = { environment: { configFolder: join(cli.folder, 'config/muster') } } as Computer
     return {
+      api: api.withToken(new Secret(token)),
       cli,
       deps,
       run,
@@ -77,7 +90,21 @@ async function createOwner(login: string) {
     await other.run('remove nobody')
     return { ...other, signing: await other.key() }
   }
-  return { api, laptop, createComputer, link }
+  return { api, password, laptop, createComputer, link }
+}
+
+/** Adds the cloud `site`, with an agent that reports only when the test says so. */
+async function enrollAgent(api: ApiClient) {
+  const { token } = await api.clouds.create({ name: 'site' })
+  const { sealing } = (await openParty(await generateParty(systemRandom))).keys
+  const keys = { peer: createIdentity(systemRandom.bytes(32)).peer, sealing }
+  const enrolled = await api.withToken(new Secret(token)).clouds.enroll(keys)
+  const reportOwnerKeys = (ownerKeys: string) =>
+    api.withToken(new Secret(enrolled.token)).clouds.exchange({
+      report: { driver: 'played', program: 'played 1', addresses: [], machines: 0, problems: [], ownerKeys },
+      ...{ clusters: [], events: [], received: [], waitMs: 0 },
+    })
+  return { keys, reportOwnerKeys }
 }
 
 test('a gateway keeps only the keys of the devices that stay, and the removal is open until it has new keys', async () => {
@@ -104,6 +131,65 @@ test('after a finished removal, another device of the same name can be removed',
   expect((await laptop.run(['remove', '--yes', name])).stderr).toContain('Multiple devices')
   expect(await laptop.run(['remove', '--yes', '--', second.signing])).toMatchObject({ code: 0 })
   expect((await laptop.json('list')).clients).toMatchObject([{ isThis: true }])
+  // Only the latest removal can be repeated.
+  expect(await laptop.run(['remove', '--', second.signing])).toMatchObject({ code: 0 })
+  expect((await laptop.run(['remove', 'nobody'])).stderr).toContain('No browser or CLI is named')
+})
+
+test('the key of a device from an earlier removal does not stand for the latest one', async () => {
+  const { api, laptop, link } = await createOwner('alma')
+  const phone = await openClientOf(api, 'phone')
+  await laptop.run(`link #client=${phone.link()} --yes`)
+  const keys = [phone.party.keys.signing, (await link('desktop')).signing]
+  for (const key of keys) expect(await laptop.run(`remove --yes -- ${key}`)).toMatchObject({ code: 0 })
+  expect((await laptop.run(`remove --yes -- ${keys[0]}`)).stderr).toContain('No browser or CLI is named')
+})
+
+test.each([true, false])('a cloud credential that was not replaced is named (exposed: %s)', async (isExposed) => {
+  const { api, laptop, link } = await createOwner(`anna-${isExposed}`)
+  const { keys } = await enrollAgent(api)
+  const { signing } = await link('stolen')
+  await laptop.addGateway()
+  const enrollment = { coordinatorUrl: coordinator.url, cloudId: '', peer: keys.peer }
+  const status = { hasCoordinator: false, isRunning: true, isCredentialExpiring: isExposed, enrollment }
+  laptop.cli.file('ssh.replaceKeys', `${JSON.stringify({ status, successions: '' })}\n`)
+  laptop.cli.file('ssh.connect', `${JSON.stringify(keys)}\n`)
+  const { failures, open } = await laptop.json(`remove --yes -- ${signing}`)
+  expect(failures).toEqual([])
+  expect(open.join().includes('site still has a cloud credential')).toBe(isExposed)
+})
+
+test('after a reset, a recovery waits for the agent, removes the lost devices, and names the paired machines', async () => {
+  const { api, password, laptop, createComputer } = await createOwner('aria')
+  // This lists the laptop's ssh key.
+  await laptop.run('remove nobody')
+  const { reportOwnerKeys } = await enrollAgent(api)
+  const ownerId = (await api.accounts.session()).account.id
+  await coordinator.store.write((tx) =>
+    tx.machines.insert({
+      ...{ id: `mch_${'1'.repeat(26)}`, ownerId, name: 'bench', publicKey: 'A'.repeat(43), tokenHash: 'hash' },
+      ...{ revision: 1, pairedAt: 0, lastSeenAt: 0, keys: null, pinRequest: null },
+      status: { state: 'configured', hostname: 'bench', addresses: [], agentVersion: '0.1.0' },
+    }),
+  )
+  const replacement = await createComputer('replacement')
+  let polls = 0
+  const clock: Clock = {
+    ...systemClock,
+    async sleep(ms, signal) {
+      if (ms !== AGENT_POLL_MS) return await systemClock.sleep(ms, signal)
+      polls += 1
+      const { clients = [] } = (await fetchHistory(replacement.api, {})).at(-1)?.value ?? {}
+      await reportOwnerKeys(keysFingerprint(polls === 1 ? [] : clients))
+    },
+  }
+  const ended = await replacement.run('recover --yes --password-stdin', { stdin: password, clock })
+  expect(ended.code, ended.stderr).toBe(0)
+  expect(polls).toBe(2)
+  expect(ended.stdout + ended.stderr).toContain('muster-cloud-agent trust ')
+  expect(ended.stdout).toMatch(/Removed ".*paired machines still trust the lost devices, and not this one: bench/s)
+  const { value: keyring } = (await fetchHistory(replacement.api, {})).at(-1) ?? {}
+  expect(keyring).toMatchObject({ revokedSshKeys: [keyFingerprint(sshKeyOf('laptop'))], removal: { isFinished: true } })
 })
 
 test('a removal is not finished while a gateway that another computer manages has the old keys', async () => {

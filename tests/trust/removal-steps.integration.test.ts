@@ -1,5 +1,6 @@
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
+import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { fetchHistory, followPins } from '@muster/clusters/devices/keyring-history.ts'
 import {
   finishRemoval,
@@ -10,10 +11,13 @@ import {
 } from '@muster/clusters/devices/remove-device.ts'
 import { linkWith, retireLinkingFile } from '@muster/clusters/devices/sync-clusters.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { createApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { keyringFingerprint, knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { chainHeadOf } from '@muster/protocol/orders/signed-definition.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, assert, beforeAll, expect, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
@@ -75,8 +79,9 @@ async function deployCluster(login: string) {
     expect(code, stderr).toBe(0)
     return stdout.trim()
   }
+  const agents = stack.use(new AsyncDisposableStack())
   for (const name of ['north', 'south'])
-    stack.use(await startFakeAgent(coordinator.url, await muster('cloud', 'add', name)))
+    agents.use(await startFakeAgent(coordinator.url, await muster('cloud', 'add', name)))
   await muster('up', cli.file('lab.yaml', DEFINITION), '--yes')
   const browser = await openClientOf(api, 'browser')
   await muster('device', 'link', `#client=${browser.link()}`, '--yes')
@@ -89,7 +94,7 @@ async function deployCluster(login: string) {
     const { seed } = await openBundle(browser.party.identity, deployment.bundle)
     return { ...deployment, seed, definition: active.definition }
   }
-  return { muster, browser, cluster, read }
+  return { muster, browser, cluster, read, token, agents }
 }
 
 test("only her own devices stay without a question, and neither an unused file nor a thief's late device does", async () => {
@@ -159,6 +164,26 @@ test('a cluster gets new secrets once for each removal, and again for an agent w
   const { signed, definition } = await read()
   expect(signed.agents).toMatchObject([north, successor])
   expect(definition.clouds).toMatchObject([{ agents: [{ peer: north.peer }] }, { agents: [{ peer }] }])
+})
+
+test('a cluster gets new secrets when its coordinator has a new key', async () => {
+  const { browser, read, token } = await deployCluster('gwen')
+  const { seed } = await read()
+  const { url } = stack.adopt(await startCoordinatorHere(coordinator.store), (started) => started.stop())
+  const api = createApiClient({ baseUrl: url, fetch, random: systemRandom }).withToken(new Secret(token))
+  expect(await replaceSecrets({ ...browser, api }, [], signing())).toMatchObject([{ error: undefined }])
+  expect((await read()).seed).not.toBe(seed)
+})
+
+test("a cluster that is ending is signed for its agent's new keys, and gets no new secrets", async () => {
+  const { browser, cluster, read, agents } = await deployCluster('hana')
+  await agents.disposeAsync()
+  await endDeployment(browser, cluster, signing())
+  const { seed, signed } = await read()
+  const { peer } = createIdentity(new Uint8Array(32).fill(8))
+  const successors = signed.agents.slice(1).map((agent) => ({ ...agent, peer }))
+  expect(await replaceSecrets(browser, successors, signing())).toMatchObject([{ error: undefined }])
+  expect(await read()).toMatchObject({ seed, state: { isEnding: true }, signed: { agents: [{}, { peer }] } })
 })
 
 test('a cluster that has ended stops trusting a removed device, and does not start again', async () => {

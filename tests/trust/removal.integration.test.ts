@@ -186,7 +186,8 @@ test('the recovery key links a new computer, which removes the lost one and gets
     code: 64,
     stderr: expect.stringContaining('recovery: key'),
   })
-  await replacement.json(...recover, '--keep', 'recovery')
+  const { removed } = await replacement.json(...recover, '--keep', 'recovery')
+  expect(removed).not.toContain('recovery')
   expect(keysOf('ada')).toEqual([sshKeyOf('replacement')])
   expect(agent.bundles.at(-1)).toMatchObject({ secrets: { 'api-key': 'chosen-by-her' } })
   expect(agent.bundles.at(-1)?.seed).not.toBe(seed)

@@ -19,7 +19,12 @@ import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack
 import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
 import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
-import { planGatewayRecord, readGatewaysByCloud, updateGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
+import {
+  gatewaysFolder,
+  planGatewayRecord,
+  readGatewaysByCloud,
+  updateGatewayRecord,
+} from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
 import { GatewayError } from '@muster/gateway/gateway-error.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
@@ -358,6 +363,15 @@ test("a gateway's changed setting is in the plan, or refused", { tags: ['ssh'] }
   expect((await muster('up --dry-run --set config_drive=true')).stdout).toMatch(/config_drive .*instance is replaced/)
 })
 
+test("a recovery does not replace a gateway's machine without a yes", { tags: ['ssh'] }, async () => {
+  const { server, muster, addGateway } = await startProject()
+  await addGateway()
+  const before = server.machines().map(({ id }) => id)
+  const { stderr } = await muster(`device recover --cloud site --gateway ${GATEWAY}`, {}, { responses: ['n'] })
+  expect(stderr).toMatch(/Replace the machine of the gateway in site.*Nothing was changed/s)
+  expect(server.machines().map(({ id }) => id)).toEqual(before)
+})
+
 test('a linked computer finishes a down that has deleted the coordinator before the last worker', async () => {
   const { cli, laptop, muster, addMachine, rememberGateway } = await startProject()
   await addMachine('worker')
@@ -481,7 +495,7 @@ test('with a live coordinator, the agent ends the cluster before its gateway and
     code: 0,
     stderr: expect.stringContaining(WITHOUT_SHUTDOWN),
   })
-  expect(agent.state).toMatchObject({ isEnding: true, deleteData: [{ service: 'head' }] })
+  expect(agent.state).toMatchObject({ isEnding: true, cancelsJobs: true, deleteData: [{ service: 'head' }] })
   expect([runningAtEnd, server.machines().length]).toEqual([2, 0])
   expect(cli.credentials()?.text ?? '').not.toContain(token)
 })
@@ -494,4 +508,23 @@ test('the machines of a gateway that is not running are deleted without its agen
     stderr: expect.not.stringContaining(WITHOUT_SHUTDOWN),
   })
   expect(server.machines()).toEqual([])
+})
+
+test('machines do not count as drained while their coordinator stays', async () => {
+  const { server, laptop, muster, addGateway } = await startLiveCluster()
+  await addGateway()
+  await updateGatewayRecord(laptop, GATEWAY, { hasCoordinator: false })
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({
+    code: 0,
+    stderr: expect.not.stringContaining(WITHOUT_SHUTDOWN),
+  })
+  expect(server.machines()).toEqual([])
+})
+
+test('the jobs of a cluster that did not come from up are not canceled', async () => {
+  const { cli, laptop, muster, agent } = await startLiveCluster()
+  for (const path of [join(cli.folder, 'config/muster/clusters.json'), gatewaysFolder(laptop)])
+    rmSync(path, { recursive: true })
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect([agent.state?.isEnding, agent.state?.cancelsJobs]).toEqual([true, undefined])
 })

@@ -31,10 +31,12 @@ export interface CoordinatorHere {
 /**
  * Starts a coordinator with cheap password hashing and a mesh on a free loopback port. All other settings are the
  * defaults.
+ *
+ * @param shared - the store of another coordinator, which this one serves with a key of its own
  */
-export async function startCoordinatorHere(): Promise<CoordinatorHere> {
+export async function startCoordinatorHere(shared?: Store): Promise<CoordinatorHere> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-coordinator-'))
-  const store = await openStore({ kind: 'sqlite', folder })
+  const store = shared ?? (await openStore({ kind: 'sqlite', folder }))
   await store.migrate()
   const passwordHasher = createArgon2Hasher(systemRandom, { memoryKiB: 64, passes: 1, parallelism: 1 })
   const deps = { store, clock: systemClock, random: systemRandom, log: silentLog }
@@ -64,7 +66,7 @@ export async function startCoordinatorHere(): Promise<CoordinatorHere> {
       await app.close()
       stopper.abort()
       await meshEnded
-      await store.close()
+      if (shared === undefined) await store.close()
       rmSync(folder, { recursive: true, force: true })
     },
   }
