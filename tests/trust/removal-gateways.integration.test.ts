@@ -203,7 +203,7 @@ test('a removal is not finished while a gateway that another computer manages ha
 })
 
 test('no device is removed, and no list of devices is replaced, without a yes and a name that fits only one', async () => {
-  const { laptop, createComputer, link } = await createOwner('cleo')
+  const { password, laptop, createComputer, link } = await createOwner('cleo')
   const { signing } = await link('desktop')
   const { clients } = await laptop.json('list')
   await laptop.run(`remove -- ${signing}`, { responses: ['n'] })
@@ -211,6 +211,9 @@ test('no device is removed, and no list of devices is replaced, without a yes an
   expect((await laptop.run(['remove', '--yes', ''])).stderr).toContain('No browser or CLI is named ""')
   expect((await laptop.run(['remove', '--yes', clients[1].name])).stderr).toContain('Multiple devices')
   const stranger = await createComputer('stranger')
+  const history = await fetchHistory(laptop.api, {})
+  expect(await stranger.run('recover --password-stdin', { stdin: password })).toMatchObject({ code: 64 })
+  expect(await fetchHistory(laptop.api, {})).toEqual(history)
   expect((await stranger.run('recover', { responses: ['n'] })).stderr).toMatch(/Replace the list.*Nothing was changed/s)
   expect((await laptop.json('list')).clients).toEqual(clients)
 })
