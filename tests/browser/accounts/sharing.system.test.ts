@@ -111,6 +111,8 @@ describe('sharing', { tags: ['chromium'] }, () => {
     await here.getByRole('checkbox', { name: 'bob' }).check()
     await here.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
     await here.getByText('The device is removed.').waitFor()
+    await expect(phone.synchronize()).rejects.toMatchObject({ status: 401 })
+    await owner.api.accounts.signIn({ login: owner.login, password: owner.password })
     await phone.synchronize()
     expect(await readCloudUsers(phone, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
   })

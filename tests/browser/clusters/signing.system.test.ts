@@ -55,7 +55,7 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
   })
   afterAll(() => stack.disposeAsync())
 
-  test('a recovery key links the browser, which then creates a key and removes another', async () => {
+  test('a recovery key links the browser, which then creates a key', async () => {
     const key = (await alice.muster('device', 'export', '--new-key', 'paper')).trim()
     await page.goto('/settings')
     await page.getByLabel('Recovery key', { exact: true }).fill(key)
@@ -66,13 +66,6 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
     expect(await dialog.getByLabel('Client key', { exact: true }).textContent()).toMatch(/^mck_/)
     await page.keyboard.press('Escape')
     await dialog.waitFor({ state: 'detached' })
-    await button(page, 'Remove paper').click()
-    await dialog.getByLabel('Replace the secrets of my running clusters').check()
-    expect(await findViolations(page)).toEqual([])
-    await button(page, 'Remove').click()
-    await button(page, 'Remove paper').waitFor({ state: 'detached' })
-    await until('new secrets', () => agent.bundles.at(-1)?.seed !== agent.bundles[0]?.seed || undefined)
-    expect(await alice.muster('device', 'list')).not.toContain('paper')
   })
 
   test('a co-administrator is added, sees the status, learns of a concurrent change, and is removed', async () => {
@@ -173,5 +166,18 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
     const { definition = '', deployment = '' } = await alice.api.clusters.signed(id)
     const { state } = verifyDeployment(openTrustedDefinition(definition), deployment)
     expect(state.deleteData).toMatchObject([{ service: 'head', slot: 0 }])
+  })
+
+  test("removing a key replaces the cluster's secrets, and signs her CLI out", async () => {
+    const seed = agent.bundles.at(-1)?.seed
+    await page.goto('/settings')
+    await button(page, 'Remove paper').click()
+    await page.getByText('These devices stay').waitFor()
+    expect(await findViolations(page)).toEqual([])
+    await button(page, 'Remove').click()
+    await page.getByText('The device is removed.').waitFor()
+    await button(page, 'Remove paper').waitFor({ state: 'detached' })
+    await until('new secrets', () => agent.bundles.at(-1)?.seed !== seed || undefined)
+    expect((await alice.attempt('device', 'list')).code).not.toBe(0)
   })
 })
