@@ -166,6 +166,7 @@ export const STEPS: Steps<ClusterRig> = {
         laptop.run(`muster cluster user add lab ada --key ${thief.home}/.ssh/shared.pub --yes`),
       ).rejects.toThrow('was revoked')
       await desktop.run('muster cluster user remove lab emmy --yes')
+      await laptop.run(`muster machine delete ${machine.id} --yes; muster context delete note --yes`)
     },
   },
   'take-over': {
