@@ -18,6 +18,7 @@ import { mayExist } from '../lifecycle/instance-record.ts'
 import { createClusterController } from '../provisioning/cluster-controller.ts'
 import { createRemoteDependents } from '../provisioning/remote-dependents.ts'
 import { createRemoteReadinessPoller } from '../provisioning/remote-readiness-poller.ts'
+import { createVacuumPeers } from '../scaling/vacuum-peers.ts'
 import { type AgentComponents, type AgentDeps, createAgentComponents } from './agent-components.ts'
 
 /** Shutdown timeout for each service. Cloud calls that are cut short are recovered on the next start. */
@@ -43,6 +44,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
   const pollerDeps = { ...components, clock, deployments: components.deployments.all }
   const remoteReadinessPoller = createRemoteReadinessPoller(pollerDeps)
   const remoteDependents = createRemoteDependents(pollerDeps)
+  const vacuumPeers = createVacuumPeers(pollerDeps)
   const services: readonly Service[] = [
     createAgentControl({
       ...deps,
@@ -69,11 +71,19 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     components.upkeep.service,
     remoteReadinessPoller.service,
     remoteDependents.service,
+    vacuumPeers.service,
     components.singletonFence.service,
     components.budgets.service,
     components.allowances.service,
     components.occupancy.service,
-    createClusterController({ ...components, journal: deps.journal, clock, remoteReadinessPoller, remoteDependents }),
+    createClusterController({
+      ...components,
+      journal: deps.journal,
+      clock,
+      remoteReadinessPoller,
+      remoteDependents,
+      vacuumPeers,
+    }),
     ...createSyncServices(deps, components, connection),
     createNotifyService({
       clock,

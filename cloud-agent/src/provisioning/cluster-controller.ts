@@ -31,6 +31,7 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { type ScalingTargets, scaleDesiredState } from '../scaling/scaling-targets.ts'
 import { scaleVacuumServices } from '../scaling/vacuum-controller.ts'
+import type { VacuumPeers } from '../scaling/vacuum-peers.ts'
 import type { MachineVersions } from '../upkeep/machine-versions.ts'
 import { syncEarlyWorker } from './early-worker-controller.ts'
 import type { RemoteDependents } from './remote-dependents.ts'
@@ -55,6 +56,7 @@ export interface ClusterControllerDeps {
   readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests' | 'workers' | 'earlyWorkers'>
   readonly remoteReadinessPoller: Pick<RemoteReadinessPoller, 'readyCount'>
   readonly remoteDependents: Pick<RemoteDependents, 'neededElsewhere'>
+  readonly vacuumPeers: Pick<VacuumPeers, 'usageOf'>
   readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
   readonly deploymentListeners: Set<(cluster: string) => void>
 }

@@ -70,6 +70,12 @@ export interface ScaleContext extends CountInputs {
   onRejected(code: RejectionReason, peer: PeerId): void
 }
 
+/** The part of a `ScaleContext` that does not depend on the request. */
+type CloudSnapshot = Omit<
+  ScaleContext,
+  'number' | 'specHashes' | 'members' | 'bootTimeoutMs' | 'onTargets' | 'onRejected'
+>
+
 /** Dependencies of `createScaleRequestHandler`. */
 export interface ScaleHandlerDeps {
   readonly clock: Clock
@@ -101,7 +107,7 @@ const MAX_INITIAL_SEQUENCE = 2 ** 32
 
 /** Creates the scale request handler for the cluster of this mesh node. */
 export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps): ScaleRequestHandler {
-  const { clock, reconciler, deployments, scaling, catalogPoller, launchPolicy, events, changeNotifier } = deps
+  const { clock, reconciler, deployments, scaling, events, changeNotifier } = deps
   const { cluster } = node.mesh
   let number = deps.random.integer(MAX_INITIAL_SEQUENCE)
   let specHashes: ScaleContext['specHashes']
@@ -113,31 +119,15 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
     const inPhase = deploymentInPhase(deployment, scaling.of(cluster))
     const now = clock.now()
     const state = reconciler.state()
-    const limits = launchPolicy.limits()
-    const usage = lazyUsage(state, now, limits)
     const readQueue = () => ({ ...scaling.of(cluster)?.queue, at: 0 })
     const knownQueue = readQueue()
     const response = handleScaleRequest(request, peer, {
-      deployment,
+      ...observeCloud(deployment, deps),
       number,
       specHashes,
       members: node.mesh.members(),
-      targets: scaling,
-      records: recordsOf(state, cluster),
-      catalog: catalogPoller.current(),
-      userQuota: quotaOfUser(limits.userOf(cluster), usage),
       isReady: clusterReadiness(inPhase, node, { ...deps, state }).areFixedServicesReady(),
-      isLost: reconciler.isLost,
       bootTimeoutMs: reconciler.bootTimeoutMs(),
-      whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
-      whySuspended: (service, price, record) =>
-        limits.suspensionOf(cluster, service, price, record) ?? limits.whyNotInCatalog(cluster, service),
-      backoffOf(service) {
-        if (state.backoffs.size === 0) return undefined
-        const flavor = machinesHere(deployment, service)?.flavor ?? ''
-        return serviceBackoffOf({ cluster, service, flavor }, state.backoffs, usage(), { limits, now })
-      },
-      now,
       onRejected,
       onTargets(text, isProblem) {
         // The head of a deleted cluster stops its queue on purpose.
@@ -155,6 +145,44 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       ?.statusesOf(deployment)
       .map(({ slot, state, capacity }) => ({ slot, state, ...(capacity && { capacity }) }))
     return hosts === undefined ? response : { ...response, hosts }
+  }
+}
+
+/** What `whyCloudRefuses` reads. */
+export type CloudSources = Pick<ScaleHandlerDeps, 'clock' | 'reconciler' | 'scaling' | 'catalogPoller' | 'launchPolicy'>
+
+/** Explains why this cloud cannot launch more of a service, if so. A head gets the same reason, and overflows on it. */
+export function whyCloudRefuses(
+  service: ClusterService,
+  deployment: Deployment,
+  sources: CloudSources,
+): string | undefined {
+  const snapshot = observeCloud(deployment, sources)
+  const serviceRecords = snapshot.records.filter(({ slot }) => slot.service === service.name)
+  // Readiness affects only the counts.
+  return stateOf(service, serviceRecords, { ...snapshot, isReady: true }).refusal
+}
+
+function observeCloud(deployment: Deployment, sources: CloudSources): Omit<CloudSnapshot, 'isReady'> {
+  const { cluster } = deployment
+  const [state, now, limits] = [sources.reconciler.state(), sources.clock.now(), sources.launchPolicy.limits()]
+  const usage = lazyUsage(state, now, limits)
+  return {
+    deployment,
+    targets: sources.scaling,
+    records: recordsOf(state, cluster),
+    catalog: sources.catalogPoller.current(),
+    userQuota: quotaOfUser(limits.userOf(cluster), usage),
+    isLost: sources.reconciler.isLost,
+    whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
+    whySuspended: (service, price, record) =>
+      limits.suspensionOf(cluster, service, price, record) ?? limits.whyNotInCatalog(cluster, service),
+    backoffOf(service) {
+      if (state.backoffs.size === 0) return undefined
+      const flavor = machinesHere(deployment, service)?.flavor ?? ''
+      return serviceBackoffOf({ cluster, service, flavor }, state.backoffs, usage(), { limits, now })
+    },
+    now,
   }
 }
 
@@ -287,7 +315,7 @@ function responseOf(context: ScaleContext): ScaleResponse {
 function stateOf(
   serviceDefinition: ClusterService,
   serviceRecords: readonly InstanceRecord[],
-  context: ScaleContext,
+  context: CloudSnapshot,
 ): ScaleState {
   const { deployment, targets, catalog, userQuota, isLost, now } = context
   const { name: service, spot } = serviceDefinition
@@ -344,7 +372,7 @@ function stateOf(
 function findTrial(
   service: string,
   serviceRecords: readonly InstanceRecord[],
-  { deployment, targets, backoffOf, now }: ScaleContext,
+  { deployment, targets, backoffOf, now }: CloudSnapshot,
 ): InstanceRecord | undefined {
   const backoff = backoffOf(service)
   const isBlocked = (record?: string) =>

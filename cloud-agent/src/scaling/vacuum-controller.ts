@@ -1,6 +1,8 @@
-import { maxSurge } from '@muster/clusters/definition/surge.ts'
-import { type CloudCount, spreadMachines } from '@muster/clusters/planning/spread-machines.ts'
+import { maxSurge, workerLimit } from '@muster/clusters/definition/surge.ts'
+import { type CloudCount, spreadMachines, sumOf } from '@muster/clusters/planning/spread-machines.ts'
+import { formatFirst } from '@muster/protocol/format/count.ts'
 import type { ClusterCloud, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { VacuumUsage } from '@muster/protocol/wire/clusters/peer-agents.ts'
 import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -13,6 +15,7 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
 import { fizzleMsOf } from './fizzles.ts'
 import type { ScalingTargets } from './scaling-targets.ts'
 import { decideVacuum } from './vacuum.ts'
+import type { VacuumPeers } from './vacuum-peers.ts'
 
 /** Dependencies of `scaleVacuumServices`. */
 export interface VacuumControllerDeps {
@@ -20,12 +23,15 @@ export interface VacuumControllerDeps {
   readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'workers'>
   readonly catalogPoller: Pick<CatalogPoller, 'current'>
+  readonly vacuumPeers: Pick<VacuumPeers, 'usageOf'>
   readonly events: Pick<EventLog, 'add'>
 }
 
+const MAX_NAMED_CLOUDS = 2
+
 /**
- * Sets the desired count of a cluster's vacuum services. They have no visible queue, so each agent decides alone for
- * its own cloud.
+ * Sets the desired count of a cluster's vacuum services. They have no visible queue, so each agent decides for its
+ * own cloud, within what the other clouds leave of `max`.
  */
 export function scaleVacuumServices(deployment: Deployment, deps: VacuumControllerDeps): void {
   const { cluster, definition } = deployment
@@ -65,7 +71,7 @@ function terminateStoppedMachines(
 
 function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumControllerDeps): ScaleTarget {
   const { cluster, cloud, definition, evacuatingClouds } = deployment
-  const { name } = service
+  const { name, max = 0 } = service
   if (evacuatingClouds.includes(cloud))
     return { service: name, count: 0, idle: [], why: ['the owner is moving workers out of this cloud'] }
   const now = deps.clock.now()
@@ -82,25 +88,35 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
       record.phase !== 'pending' || whyBlocked(cluster, name, now, record.name) === undefined
     return { service: name, count: records.filter(isActive).filter(mayRun).length, idle: [], why: [blockedReason] }
   }
-  const share = shareOf(service, deployment)
+  const peers = deps.vacuumPeers.usageOf(cluster, name)
+  const share = shareOf(service, deployment, peers)
+  const countElsewhere = sumOf([...peers.values()])
+  const launchLimit = Math.max(0, Math.min(share.count, max - countElsewhere))
+  // Machines above the share may have overflowed. They have jobs, so they stay until they finish, unless all clouds have too many.
+  const launchedCount = records.filter((record) => isActive(record) && record.phase !== 'pending').length
+  const keptCount = Math.min(launchedCount, max, Math.max(share.count, workerLimit(max) - countElsewhere))
   const { count, why } = decideVacuum({
     records,
-    maxCount: Math.max(0, Math.min(remainingCapacity, share.count)),
+    maxCount: Math.max(0, Math.min(remainingCapacity, Math.max(launchLimit, keptCount))),
     quota: deps.catalogPoller.current()?.quota.instances,
     fizzleMs: fizzleMsOf(service),
     fizzle: deps.scaling.fizzles.of(cluster, name),
     now,
   })
-  return { service: name, count, limit: share.count + share.surge, idle: [], why: [why] }
+  const isOverflow = share.count > shareOf(service, deployment).count
+  const blockedClouds = [...peers].flatMap(([peerCloud, { isBlocked }]) => (isBlocked ? peerCloud : []))
+  const overflow = isOverflow ? [`full or failing: ${formatFirst(blockedClouds, MAX_NAMED_CLOUDS)}`] : []
+  return { service: name, count, limit: launchLimit + share.surge, idle: [], why: [why, ...overflow] }
 }
 
 /**
- * This cloud's share of a service's `max`, and of its surge. No agent knows the state of another cloud, so a cloud counts as
- * full only at its own `max`. The shares of all clouds never add up to more than the whole.
+ * This cloud's share of a service's `max`, and of its surge. Another cloud counts as full at its own `max`, or at its
+ * current count while it reports that it is blocked. This cloud keeps its own share then, so that it tries again.
  */
 export function shareOf(
   { max = 0 }: Pick<ClusterService, 'max'>,
   { definition, cloud, evacuatingClouds }: Pick<Deployment, 'definition' | 'cloud' | 'evacuatingClouds'>,
+  peers: ReadonlyMap<string, VacuumUsage> = new Map(),
 ): { readonly count: number; readonly surge: number } {
   const divide = (total: number, clouds: readonly ClusterCloud[]) => {
     const shares = clouds.map(({ name }) => ({ cloud: name, count: 0 }))
@@ -108,10 +124,11 @@ export function shareOf(
     spreadMachines({ kind: 'scalable', total, maxIn }, shares, clouds, () => true)
     return shares
   }
-  const counts = divide(
-    max,
-    definition.clouds.filter(({ name }) => !evacuatingClouds.includes(name)),
-  )
+  const withCapacity = (one: ClusterCloud) => {
+    const usage = peers.get(one.name)
+    return usage?.isBlocked === true ? { ...one, max: Math.min(one.max ?? Infinity, usage.count) } : one
+  }
+  const counts = divide(max, definition.clouds.filter(({ name }) => !evacuatingClouds.includes(name)).map(withCapacity))
   const surges = divide(
     maxSurge(max),
     counts.map((share) => ({ name: share.cloud, weight: share.count })),

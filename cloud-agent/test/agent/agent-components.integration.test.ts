@@ -22,6 +22,7 @@ import { openHost } from '../../src/mesh/open-host.ts'
 import { createClusterController } from '../../src/provisioning/cluster-controller.ts'
 import { createRemoteDependents } from '../../src/provisioning/remote-dependents.ts'
 import { createRemoteReadinessPoller } from '../../src/provisioning/remote-readiness-poller.ts'
+import { createVacuumPeers } from '../../src/scaling/vacuum-peers.ts'
 import {
   CLUSTER,
   drawClient,
@@ -146,7 +147,8 @@ test('without any coordinator, new machines get a fallback flavor and the succes
   ]
   for (const { service } of [components.clusterNodes, components.reconciler, components.catalogPoller])
     await start(service)
-  await start(createClusterController({ ...deps, remoteReadinessPoller, remoteDependents }))
+  const vacuumPeers = createVacuumPeers(pollerDeps)
+  await start(createClusterController({ ...deps, remoteReadinessPoller, remoteDependents, vacuumPeers }))
   await expect.poll(() => launches, { timeout: 30_000 }).toEqual(['sold-out debian', 'small debian'])
 })
 

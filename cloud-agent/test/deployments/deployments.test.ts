@@ -346,6 +346,7 @@ test('only a peer agent can forward a revision, and only one that the owner has 
     deployments,
     state: () => EMPTY_STATE,
     costsOf: () => [],
+    vacuumUsageOf: () => [],
     buildClusterReport: ({ cluster, revision }) => ({ cluster, revision, machines: [] }),
   })
   const order = await signOrder(parties, { peerAgent, revision: 2 })

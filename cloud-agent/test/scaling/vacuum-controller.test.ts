@@ -1,10 +1,14 @@
 import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
+import type { VacuumUsage } from '@muster/protocol/wire/clusters/peer-agents.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { type AgentState, EMPTY_STATE, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
+import { vacuumUsageOf } from '../../src/scaling/vacuum-peers.ts'
+import { machines } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
@@ -22,7 +26,11 @@ function createCloud(journal = createMemoryEntries()) {
     reported,
     events,
     /** Runs one scaling decision. @returns the target count */
-    fill(records: readonly InstanceRecord[], change: Parameters<typeof sampleDeployment>[0] = {}) {
+    fill(
+      records: readonly InstanceRecord[],
+      change: Parameters<typeof sampleDeployment>[0] = {},
+      peers: ReadonlyMap<string, VacuumUsage> = new Map(),
+    ) {
       state = { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
       const definition = { services: [PILOT], clouds: [{ name: 'here' }] }
       scaleVacuumServices(sampleDeployment({ definition, ...change }), {
@@ -30,6 +38,7 @@ function createCloud(journal = createMemoryEntries()) {
         scaling,
         reconciler: { state: () => state, isLost: () => false, dispatch: (event) => void reported.push(event) },
         catalogPoller: { current: () => undefined },
+        vacuumPeers: { usageOf: () => peers },
         events: { add: ({ text }) => void events.push(text) },
       })
       return scaling.of(CLUSTER)?.targets[0]?.count
@@ -68,6 +77,32 @@ test('a machine that powered off is deleted immediately', () => {
 
 test('a cloud that is being evacuated has a target of zero', () => {
   expect(createCloud().fill([worker()], { evacuatingClouds: ['here'] })).toBe(0)
+})
+
+test('machines above the share stay, unless the clouds together exceed "max" and its surge', () => {
+  const definition = { services: [PILOT], clouds: [{ name: 'first' }, { name: 'here' }] }
+  const records = Array.from({ length: 8 }, (_, index) => worker({ name: `worker-${index}` }))
+  const countBeside = (count: number) =>
+    createCloud().fill(records, { definition }, new Map([['first', { service: 'worker', count, isBlocked: false }]]))
+  expect([0, 14, 20].map(countBeside)).toEqual([8, 8, 2])
+})
+
+test('a cloud without quota reports that it is blocked, although no launch has failed', () => {
+  const deployment = sampleDeployment({
+    definition: { services: [PILOT], clouds: [{ name: 'here' }] },
+    machines: [machines('worker', 0)],
+  })
+  const isBlockedWith = (instances: number) =>
+    vacuumUsageOf(deployment, {
+      clock: createVirtualClock(),
+      scaling: openScalingTargets(createMemoryEntries()),
+      reconciler: { state: () => EMPTY_STATE, isLost: () => false, bootTimeoutMs: () => 0, dispatch: () => undefined },
+      catalogPoller: {
+        current: () => ({ flavors: [], images: [], quota: { instances, cpus: undefined, memoryMiB: undefined } }),
+      },
+      launchPolicy: { limits: () => DEFAULT_LIMITS },
+    })[0]?.isBlocked
+  expect([0, 1].map(isBlockedWith)).toEqual([true, false])
 })
 
 test('the maximum is divided among the clouds by weight and never exceeded', () => {

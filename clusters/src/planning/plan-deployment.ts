@@ -338,9 +338,7 @@ function formatOrder(
   const before = cloudsBefore(clouds, cloud, service)
   if (before.length === 0) return undefined
   const { min = 0 } = clouds.find(({ name }) => name === cloud) ?? {}
-  // Without a queue, no agent knows the state of another cloud.
-  const state = service?.vacuum === true ? 'at "max"' : 'full'
-  const condition = `only when ${before.join(' and ')} ${before.length === 1 ? 'is' : 'are'} ${state}`
+  const condition = `only when ${before.join(' and ')} ${before.length === 1 ? 'is' : 'are'} full`
   return min > 0 ? `beyond its "min", ${condition}` : condition
 }
 
