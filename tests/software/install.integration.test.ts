@@ -60,8 +60,10 @@ describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'opens
   })
 
   test("activation scripts and variables apply, and the user's own win", async () => {
-    const files = { 'environment.yml': 'dependencies: [hello]\nvariables: {A: "it\'s $x", B: file}' }
-    const job = account.submit(files, 'conda activate x; conda run -n x echo $GREETING $A $B', {}, { B: 'flag' })
+    const files = { 'environment.yml': 'dependencies: [hello]\nvariables: {A: "it\'s $x", B: 1, C: unnamed}' }
+    const namedVariables = new Map([['A', 'unset']] as const)
+    const command = 'conda activate x; conda run -n x echo $GREETING $A $B $C'
+    const job = account.submit(files, command, { namedVariables }, { B: 'flag' })
     expect(await outputOf(job.start())).toBe("hi it's $x flag\n")
   })
 

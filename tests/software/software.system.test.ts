@@ -182,7 +182,9 @@ environments = { work = ["fit"] }
 [feature.fit]
 pypi-dependencies = { alpha = "<2" }
 tasks = { fit = { cmd = "python -m alpha", depends-on = ["first"] } }`
-    const job = account.submit({ 'pixi.toml': manifest }, ['pixi', 'run', 'fit'])
+    const job = account.submit({ 'pixi.toml': manifest }, ['pixi', 'run', 'fit'], {
+      namedVariables: new Map([['OUT', 'unset']]),
+    })
     expect(await outputOf(job.start())).toBe('alpha 1\n')
     expect(readdirSync(join(job.run, 'files'))).toEqual(['out.txt', 'pixi.toml'])
     expect(readFileSync(join(job.run, 'files/pixi.toml'), 'utf8')).toBe(manifest)

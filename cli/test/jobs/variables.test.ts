@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import {
   inheritVariables,
   readVariables,
@@ -6,6 +6,7 @@ import {
   requireUnrecorded,
   warnAboutAssignments,
 } from '../../src/jobs/laptop/variables.ts'
+import { planJob, type SubmitFlags } from '../../src/jobs/submit/plan-job.ts'
 import { createLaptop } from './laptop.ts'
 
 const SHELL = { SEED: '7', CODE: '1234', NOTE: 'text' }
@@ -55,4 +56,64 @@ test('each variable that is inherited is printed', async () => {
   const terminal = { ...deps.terminal, note: (text: string) => void notes.push(text) }
   inheritVariables({ ...deps, terminal }, await read({}), ['echo $SEED'], new Map())
   expect(notes).toEqual(['The job gets SEED=7 from this computer.'])
+})
+
+/** Plans a job in a project of one file. `sent` is all that Muster makes of that file for the worker. */
+async function planProject(name: string, text: string, flags: SubmitFlags = {}, shell: NodeJS.ProcessEnv = {}) {
+  const { deps, write } = createLaptop(shell)
+  write({ [`local/${name}`]: text })
+  const lines: string[] = []
+  const print = (line: string) => void lines.push(line)
+  const terminal = { ...deps.terminal, note: print, warn: print }
+  const { software, variables } = await planJob({ ...deps, terminal }, 'lab', { argv: ['true'], flags })
+  return { sent: [...software.files.values()].join('\n'), printed: lines.join('\n'), variables }
+}
+
+const TABLE = '{ OMP_NUM_THREADS = "4", DB = "hunter2", DB_PASSWORD = "975318642" }'
+const PIXI = 'workspace = { channels = [], platforms = ["linux-64"] }\n'
+
+describe.each([
+  ['environment.yml', 'variables', `dependencies: []\nvariables: ${TABLE.replaceAll(' =', ':')}`],
+  ['pixi.toml', 'activation', `${PIXI}activation.env = ${TABLE}`],
+  ['pixi.toml', 'target', `${PIXI}target.linux-64.activation.env = ${TABLE}`],
+  ['pixi.toml', 'feature', `${PIXI}environments.default = ["a"]\nfeature.a.activation.env = ${TABLE}`],
+  ['pixi.toml', 'task', `${PIXI}tasks.fit = { cmd = "true", env = ${TABLE} }`],
+  ['pixi.toml', 'task without a command', `${PIXI}target.unix.tasks.all = { depends-on = [], env = ${TABLE} }`],
+  ['pyproject.toml', 'activation', `[tool.pixi]\n${PIXI}activation.env = ${TABLE}`],
+])('%s, %s', (name, _part, text) => {
+  test('only numbers and switches are sent unnamed, and are printed', async () => {
+    const { sent, printed } = await planProject(name, text)
+    expect(sent).toMatch(/OMP_NUM_THREADS\W+4/)
+    expect(sent + printed).not.toMatch(/hunter2|975318642/)
+    expect(printed).toMatch(new RegExp(`gets OMP_NUM_THREADS=4 from .*${name}`))
+    expect(printed).toContain('add: --env DB --env DB_PASSWORD')
+  })
+
+  test("--env NAME sends the file's value", async () => {
+    const { sent, printed } = await planProject(name, text, { env: ['DB'] })
+    expect(sent).toContain('hunter2')
+    expect(sent).not.toContain('975318642')
+    expect(printed).toContain('add: --env DB_PASSWORD')
+  })
+
+  test.each<[SubmitFlags, NodeJS.ProcessEnv]>([
+    [{ env: ['DB=mine'] }, {}],
+    [{ env: ['DB'] }, { DB: 'mine' }],
+    [{ secret: ['DB'] }, { DB: 'mine' }],
+  ])("the user's own value replaces it: %j", async (flags, shell) => {
+    const { sent, variables } = await planProject(name, text, flags, shell)
+    expect([sent.includes('hunter2'), variables.secrets.get('DB')?.reveal()]).toEqual([false, 'mine'])
+  })
+})
+
+test("a named value that refers to other variables is expanded on the worker, and is not this computer's", async () => {
+  const text = `${PIXI}activation.env = { PYTHONHOME = "$PIXI_PROJECT_ROOT/python" }`
+  const { sent, variables } = await planProject('pixi.toml', text, { env: ['PYTHONHOME'] }, { PYTHONHOME: '/laptop' })
+  expect(sent).toContain('PYTHONHOME="$PIXI_PROJECT_ROOT/python"')
+  expect(variables.secrets.size).toBe(0)
+})
+
+test('a text that poses as the name of a variable is not sent', async () => {
+  const { sent } = await planProject('environment.yml', 'dependencies: []\nvariables: { "DB=hunter2 X": 1 }')
+  expect(sent).not.toContain('hunter2')
 })

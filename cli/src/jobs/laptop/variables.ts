@@ -6,8 +6,8 @@ import type { CliDeps } from '../../deps.ts'
 import type { Environment } from '../../environment.ts'
 
 /*
- * The gate for variables, whether they come from the shell or from an environment. A job gets those that the user names,
- * and otherwise only numbers and switches. No other value is recorded, because no name tells whether it is a secret.
+ * The gate for variables, whether they come from the shell, an environment or a project's file. A job gets those that the
+ * user names, and otherwise only numbers and switches. No other value is recorded, because no name tells whether it is a secret.
  */
 
 /** A job's variables, by name. */
@@ -22,6 +22,19 @@ export interface JobVariables {
 type VariableFlags = Partial<Readonly<Record<'env' | 'secret', readonly string[]>>>
 /** The variables that the user's environment sets. Without a value, the job would only have the shell's. */
 type StoredVariables = ReadonlyMap<string, string | undefined>
+
+/** The variables that the user has named, and where she has a value for each: given for this job, in her shell, or nowhere. */
+export type NamedVariables = ReadonlyMap<string, 'given' | 'shell' | 'unset'>
+
+/** A variable that a project's file sets. */
+export interface DeclaredVariable {
+  readonly name: string
+  readonly value: string
+  /** The file, or the part of it. */
+  readonly source: string
+  /** Whether the value refers to other variables, as in `bin:$PATH`, which the worker expands. */
+  readonly isExpanded: boolean
+}
 
 const PYTHON_VARIABLES = [
   ...['PATH', 'VIRTUAL_ENV', 'PYTHONPATH', 'PYTHONNOUSERSITE', 'PYENV_VERSION'],
@@ -46,11 +59,60 @@ export function selectPythonVariables({ variables }: Environment): PythonVariabl
   return Object.fromEntries(PYTHON_VARIABLES.map((name) => [name, variables[name]])) as PythonVariables
 }
 
-/** Looks up the values that the user has named. A secret that is not set is prompted for. @throws {CliError} usage */
+/** Lists the names of --env and --secret, without their values. @throws {CliError} usage */
+export function listNamedVariables(
+  { variables }: Environment,
+  { env = [], secret = [] }: VariableFlags,
+): NamedVariables {
+  const inShell = (name: string) => (variables[name] === undefined ? 'unset' : 'shell')
+  return new Map([
+    ...Array.from(
+      parseAssignments(env),
+      ([name, typed]) => [name, typed === undefined ? inShell(name) : 'given'] as const,
+    ),
+    ...Array.from(parseAssignments(secret).keys(), (name) => [name, 'given'] as const),
+  ])
+}
+
+/**
+ * Whether a job gets the value that a project's file has for a variable. The user's own value replaces it, except that her
+ * shell's does not replace one that is expanded: that would put this computer's paths into the job.
+ */
+export function maySendDeclared(named: NamedVariables, { name, value, isExpanded }: DeclaredVariable): boolean {
+  const own = named.get(name)
+  if (own === undefined) return NAME.test(name) && isHarmless(name, value)
+  return own === 'unset' || (own === 'shell' && isExpanded)
+}
+
+/** Prints the declared variables that a job gets without being named, and names those that it does not get. */
+export function reportDeclared(
+  { terminal }: CliDeps,
+  named: NamedVariables,
+  declared: readonly DeclaredVariable[],
+): void {
+  const unnamed = declared.filter(({ name }) => NAME.test(name) && !named.has(name))
+  for (const [source, variables] of Map.groupBy(unnamed, (one) => printable(one.source))) {
+    const { sent, withheld } = Object.groupBy(variables, (one) => (maySendDeclared(named, one) ? 'sent' : 'withheld'))
+    if (sent !== undefined)
+      terminal.note(`The job gets ${sent.map(({ name, value }) => `${name}=${value}`).join(', ')} from ${source}.`)
+    if (withheld === undefined) continue
+    const names = withheld.map(({ name }) => name).join(', ')
+    const options = withheld.map(({ name }) => `--env ${name}`).join(' ')
+    terminal.warn(`The job does not get ${names} from ${source}. If it should, add: ${options}`)
+  }
+}
+
+/**
+ * Looks up the values that the user has named. A secret that is not set is prompted for.
+ *
+ * @param declared - those that the job gets from a project's file need no value here
+ * @throws {CliError} usage
+ */
 export async function readVariables(
   { environment, terminal, signal }: CliDeps,
   { env = [], secret = [] }: VariableFlags,
   stored: StoredVariables,
+  declared: readonly DeclaredVariable[] = [],
 ): Promise<JobVariables> {
   const find = (name: string) => environment.variables[name] ?? stored.get(name)
   const valueOfVariable = (name: string) => {
@@ -69,8 +131,10 @@ export async function readVariables(
     const isPrompted = find(name) === undefined && terminal.isInteractive
     secrets.set(name, isPrompted ? await terminal.promptHidden(`${name}: `, signal) : new Secret(valueOfVariable(name)))
   }
+  const named = listNamedVariables(environment, { env, secret })
+  const fromFiles = new Set(declared.filter((one) => maySendDeclared(named, one)).map(({ name }) => name))
   for (const [name, typed] of parseAssignments(env)) {
-    if (hidden.has(name)) continue
+    if (hidden.has(name) || fromFiles.has(name)) continue
     const value = typed ?? valueOfVariable(name)
     if (isHarmless(name, value)) plain.set(name, value)
     else secrets.set(name, new Secret(value))

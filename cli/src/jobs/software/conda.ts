@@ -1,7 +1,17 @@
 import { posix } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { usualPythons } from './python-project.ts'
-import { badFile, listOf, noteRepair, type Project, parseTable, type Recipe, stringsOf, tableAt } from './recipe.ts'
+import {
+  admitVariables,
+  badFile,
+  listOf,
+  noteRepair,
+  type Project,
+  parseTable,
+  type Recipe,
+  stringsOf,
+  tableAt,
+} from './recipe.ts'
 import { addRequirements, NOT_FOR_LINUX, packageName } from './requirements.ts'
 
 /** Anaconda's own channels. They need a license at most institutions, and do not mix with conda-forge. */
@@ -35,15 +45,10 @@ export function readCondaFile(project: Project, recipe: Recipe, path: string, te
   recipe.settings.root = project.paths?.has(path) ? posix.dirname(path) : '.'
   addRequirements(project, recipe, below(/^pip/).join('\n'), path)
   addSpecs(recipe, [...stringsOf(file['dependencies']), ...below(/^sel\((linux|unix)/)], stringsOf(file['channels']))
-  const variables = Object.entries(tableAt(file, 'variables'))
-  noteRepair(
-    recipe,
-    `Setting the variables in ${path}`,
-    variables.map(([name]) => name),
-  )
+  const variables = admitVariables(project, recipe, tableAt(file, 'variables'), { source: path, expands: false })
   recipe.files.set(
     'variables.sh',
-    variables.map(([name, value]) => `export ${quoteShell(`${name}=${value}`)}\n`).join(''),
+    variables.map(({ name, value }) => `export ${quoteShell(`${name}=${value}`)}\n`).join(''),
   )
 }
 

@@ -4,6 +4,7 @@ import { CONDA_PLATFORMS } from '@muster/contexts/distributions/pinned-tools.ts'
 import { stringify } from 'smol-toml'
 import { addLockedVersions, tableRequirements } from './python-project.ts'
 import {
+  admitVariables,
   badFile,
   listOf,
   noteRepair,
@@ -67,7 +68,8 @@ export function readPixi(project: Project, recipe: Recipe, path: string, file: T
     }),
   )
   addLock(project, recipe, posix.join(posix.dirname(path), 'pixi.lock'))
-  recipe.files.set('tasks.toml', renderTasks(merge('tasks'), environment))
+  const variables = admitVariables(project, recipe, merge('activation', 'env'), { source: path, expands: true })
+  recipe.files.set('tasks.toml', renderTasks(admitTaskVariables(project, recipe, merge('tasks'), path), environment))
   const scripts = layers.flatMap((one) => stringsOf(tableAt(one, 'activation')['scripts']))
   recipe.files.set(
     'variables.sh',
@@ -77,9 +79,7 @@ export function readPixi(project: Project, recipe: Recipe, path: string, file: T
         .filter((one) => !/\.(bat|ps1)$/.test(one))
         .map((one) => `source "$PIXI_PROJECT_ROOT"/${quoteShell(one)}`),
       // Pixi expands variables in these values too.
-      ...Object.entries(merge('activation', 'env')).map(
-        ([name, value]) => `export ${quoteShell(name)}=${JSON.stringify(value)}`,
-      ),
+      ...variables.map(({ name, value }) => `export ${name}=${JSON.stringify(value)}`),
     ].join('\n'),
   )
 }
@@ -149,6 +149,18 @@ function addLock(project: Project, recipe: Recipe, path: string): void {
       .map((one) => tableAt(one))
       .filter((one) => isFromIndex(String(one['pypi'] ?? one['url']))),
   )
+}
+
+/** Leaves in each task's `env` only what passes the gate. */
+function admitTaskVariables(project: Project, recipe: Recipe, tasks: Table, path: string): Table {
+  const admitted = Object.entries(tasks).map(([taskName, task]) => {
+    const table = tableAt(task)
+    if (!('env' in table)) return [taskName, task]
+    const source = `the task "${taskName}" in ${path}`
+    const variables = admitVariables(project, recipe, tableAt(table, 'env'), { source, expands: true })
+    return [taskName, { ...table, env: Object.fromEntries(variables.map(({ name, value }) => [name, value])) }]
+  })
+  return Object.fromEntries(admitted)
 }
 
 /** Returns the manifest with which the job runs `pixi run`. */

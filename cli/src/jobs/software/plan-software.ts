@@ -58,7 +58,9 @@ export interface SoftwareRequest extends Project {
 }
 
 /** How a job gets its software. */
-export interface SoftwarePlan extends Redirections, Pick<Recipe, 'outside' | 'readOutside' | 'storedVariables'> {
+export interface SoftwarePlan
+  extends Redirections,
+    Pick<Recipe, 'outside' | 'readOutside' | 'storedVariables' | 'declaredVariables'> {
   /** What was chosen and repaired, for the user. */
   readonly notes: string[]
   /** The contents of the run's folder `software/`. */
@@ -118,6 +120,7 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
     outside,
     readOutside,
     storedVariables: recipe.storedVariables,
+    declaredVariables: recipe.declaredVariables,
     sentPackages,
   }
 }

@@ -12,7 +12,12 @@ import type { OutsidePath } from '../laptop/consent.ts'
 import { type Admitted, readAdmitted, type UploadGate } from '../laptop/gate.ts'
 import type { Repository } from '../laptop/repository.ts'
 import type { Script } from '../laptop/scripts.ts'
-import type { PythonVariables } from '../laptop/variables.ts'
+import {
+  type DeclaredVariable,
+  maySendDeclared,
+  type NamedVariables,
+  type PythonVariables,
+} from '../laptop/variables.ts'
 
 /** The largest environment file that is read. Lock files for many platforms have a few megabytes. */
 const MAX_BYTES = 16 * 2 ** 20
@@ -33,6 +38,8 @@ export interface Project extends Admitted {
   readonly repository?: Repository | undefined
   /** Without it, only the project's files count. */
   readonly laptop?: Laptop
+  /** @default none */
+  readonly namedVariables?: NamedVariables
 }
 
 /** A project whose job gets the user's installed packages. */
@@ -57,6 +64,8 @@ export interface Recipe {
   readonly readOutside: OutsidePath[]
   /** What activating the user's environment would set. The gate for variables decides which of them the job gets. */
   readonly storedVariables: Map<string, string | undefined>
+  /** What the project's files set, whether or not the job gets it. */
+  readonly declaredVariables: DeclaredVariable[]
   /** The files in a site-packages folder that the job gets as they are. */
   sentPackages?: { readonly real: string; readonly only: string[] }
   readonly settings: RecipeSettings
@@ -154,6 +163,7 @@ export function emptyRecipe(): Recipe {
     outside: [],
     readOutside: [],
     storedVariables: new Map(),
+    declaredVariables: [],
     settings,
   }
 }
@@ -249,6 +259,25 @@ export function parseTable(format: 'TOML' | 'YAML', text: string, path: string):
 /** Adds a note that names a few of the packages that were repaired in one way. */
 export function noteRepair(recipe: Recipe, what: string, names: readonly string[]): void {
   if (names.length > 0) recipe.notes.push(`${what}: ${formatFirst(names, 6)}.`)
+}
+
+/**
+ * Passes a table of variables through the gate, and returns those that the job gets.
+ *
+ * @param expands - whether the file's format expands `$NAME`
+ */
+export function admitVariables(
+  { namedVariables = new Map() }: Project,
+  recipe: Recipe,
+  table: Table,
+  { source, expands }: { readonly source: string; readonly expands: boolean },
+): readonly DeclaredVariable[] {
+  const declared = Object.entries(table).map(([name, written]) => {
+    const value = String(written)
+    return { name, value, source, isExpanded: expands && value.includes('$') }
+  })
+  for (const one of declared) recipe.declaredVariables.push(one)
+  return declared.filter((one) => maySendDeclared(namedVariables, one))
 }
 
 /** Returns the options of `PROGRAM run` in a command, as `--name` or `--name=value`. */

@@ -10,7 +10,7 @@ import { projectOnCluster } from '../laptop/local-state.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
 import { readRepository } from '../laptop/repository.ts'
 import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
-import { selectPythonVariables } from '../laptop/variables.ts'
+import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { attach, type JobInput, listInput, pathInJob } from './data.ts'
 import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
@@ -63,6 +63,7 @@ export async function planInput(
     scripts,
     repository,
     laptop: { ...environment, variables: selectPythonVariables(environment), gate },
+    namedVariables: listNamedVariables(environment, flags),
     choice: flags.software,
     image,
     isNotebook: request.isNotebook,

@@ -11,7 +11,14 @@ import { readDirectives } from '../cluster/slurm.ts'
 import { readAdmittedStart, type UploadGate } from '../laptop/gate.ts'
 import { IGNORE_HINT } from '../laptop/project-files.ts'
 import { warnAboutHistory } from '../laptop/repository.ts'
-import { inheritVariables, type JobVariables, readVariables, warnAboutAssignments } from '../laptop/variables.ts'
+import {
+  inheritVariables,
+  type JobVariables,
+  listNamedVariables,
+  readVariables,
+  reportDeclared,
+  warnAboutAssignments,
+} from '../laptop/variables.ts'
 import { type JobInput, pathInJob } from './data.ts'
 import { isLocalTarget, warnAboutAbsolutePaths } from './outside-paths.ts'
 import { type InputPlan, planInput } from './plan-input.ts'
@@ -63,7 +70,7 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   const { flags, isNotebook = false } = request
   const planned = await planInput(deps, { host, argv: request.argv, flags, isNotebook })
   const { gate, input, software } = planned
-  const given = await readVariables(deps, flags, software.storedVariables)
+  const given = await readVariables(deps, flags, software.storedVariables, software.declaredVariables)
   const script = input === undefined ? '' : readScript(gate, input, planned.argv)
   const directives = readDirectives(script, flags.sbatch)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
@@ -80,6 +87,7 @@ export async function planJob(deps: CliDeps, host: string, request: JobRequest):
   const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
   // A retry has the values of its first attempt.
   const variables = request.retry ? given : inheritVariables(deps, given, texts, software.storedVariables)
+  reportDeclared(deps, listNamedVariables(deps.environment, flags), software.declaredVariables)
   if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
   if (hasRanks && !hasSrun && !MPI_LAUNCHER.test(source))
     terminal.note('The command starts once, on the first worker. To use all of them, it must call mpirun or srun.')
