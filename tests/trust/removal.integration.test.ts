@@ -233,6 +233,23 @@ test('a linking file works once', async () => {
   expect((await laptop.json('device', 'list')).clients).toHaveLength(2)
 })
 
+test('a computer that is linked in another way is told that its linking file has been used', async () => {
+  const { laptop, computer } = await start()
+  await laptop.json('down', '--yes')
+  const [desktop, thief] = [await computer(), await computer()]
+  const [stolen, other] = [join(laptop.cli.folder, 'stolen.muster'), join(laptop.cli.folder, 'other.muster')]
+  for (const file of [stolen, other]) await laptop.json('device', 'export', file)
+  await thief.json('device', 'import', stolen)
+  expect(await desktop.run('device', 'import', other)).toMatchObject({
+    code: 0,
+    stderr: expect.not.stringContaining('used already'),
+  })
+  expect(await desktop.run('device', 'import', stolen)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('has been used already'),
+  })
+})
+
 test('a computer that imports a linking file adds its ssh key to her user, and to no other', async () => {
   const { laptop, computer, keysOf } = await start()
   await laptop.json('cluster', 'user', 'add', 'lab', 'emmy', '--admin', '--key', sshKeyOf('emmy'))

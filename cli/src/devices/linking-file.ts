@@ -61,6 +61,7 @@ const AccessFile = Type.Object({
 type AccessFile = Static<typeof AccessFile>
 
 const MAX_FILE_BYTES = 256 * 1024
+const STOLEN_HINT = 'If somebody else has used it, find that computer with "muster device list", and remove it.'
 
 /** `muster device export`. @throws {CliError} bad-file; {GatewayError}; {OrderError} unknown-client */
 export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCode> {
@@ -118,11 +119,14 @@ export async function importAccess(outer: CliDeps, file: string): Promise<ExitCo
     if (coordinator.state === 'ready' && (await openOwnerClient(deps, coordinator.api)).isLinked()) return
     throw new CliError('not-allowed', `${file} has been used already, or was revoked`, {
       cause: error,
-      hint: 'Write a new one with "muster device export FILE". If somebody else has used it, find that computer with "muster device list", and remove it.',
+      hint: `Write a new one with "muster device export FILE". ${STOLEN_HINT}`,
     })
   })
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
+  // An ordinary sign-in or an earlier import may have linked this computer. She must still learn if a thief was first.
+  if (!client.keyring().clients.some((one) => one.signing === signing))
+    terminal.warn(`${file} has been used already, or was revoked, so this computer did not use it now. ${STOLEN_HINT}`)
   reportSync(deps, await retireLinkingFile(client, signing, signingOptions(deps)))
   for (const gateway of access.gateways) await authorizeClients(deps, gateway, client)
   const { hosts, isComplete } = await setUpLogins(deps, api)
