@@ -107,6 +107,7 @@ export function specDigestOf(resource: Resource, inventory: InventoryDraft): str
       return inventory.digestBytes(JSON.stringify([password.form, password.secret.reveal(), isLocked, isExpired]))
     }
     case 'user': {
+      // `updates` tells when a shell or a comment is dropped. A new value is set in place, without undoing the rest first.
       const { updates, groups, groupsWhenCreated, group, leaves } = resource
       return updates === undefined
         ? ''

@@ -138,6 +138,28 @@ test('an account that was there before loses what the next context no longer giv
   expect(readTree(root, 'etc/group')).not.toContain('bob')
 })
 
+test('an account that was there before follows a changed shell and name, and gets its own back', {
+  tags: ['root'],
+}, async () => {
+  const passwdWith = (name: string, shell: string) =>
+    `${MINIMAL['etc/passwd']}bob:x:1000:100:${name}:/home/bob:${shell}\n`
+  const root = makeTree({ ...MINIMAL, 'etc/passwd': passwdWith('Bob', '/usr/sbin/nologin') })
+  const deps = depsFor(root)
+  const bob = {
+    kind: 'user',
+    name: 'bob',
+    whenPresent: 'keep',
+    groups: [],
+    groupsWhenCreated: [],
+    origin: ORIGIN,
+  } as const
+  await applyAs(deps, 'first', [{ ...bob, updates: ['shell', 'gecos'], shell: '/bin/bash', comment: 'Admin' }])
+  await applyAs(deps, 'second', [{ ...bob, updates: ['shell', 'gecos'], shell: '/bin/sh', comment: 'Tutor' }])
+  expect(readTree(root, 'etc/passwd')).toBe(passwdWith('Tutor', '/bin/sh'))
+  await applyAs(deps, 'third', [{ ...bob, updates: [] }])
+  expect(readTree(root, 'etc/passwd')).toBe(passwdWith('Bob', '/usr/sbin/nologin'))
+})
+
 test.each(['/etc/sudoers.d/lab', '/etc/cron.d/lab', '/etc/ssh/sshd_config.d/lab.conf', '/etc/pam.d/lab', `/${KEYS}`])(
   'an edit does not make %s permanent',
   async (path) => {
