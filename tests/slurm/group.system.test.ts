@@ -69,6 +69,47 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     await untilTrue(head, '! pgrep --uid ada python3 && systemctl is-active slurmctld && scontrol ping')
   })
 
+  test('caps the time of a job, also when its user changes it, but not when an admin does', async () => {
+    const submitted = await as('ada', 'sbatch --parsable --hold --time=UNLIMITED --time-min=9-0 --wrap true 2>&1')
+    expect(submitted).toContain('lowered to 168 h')
+    const job = submitted.split('\n').at(-1)
+    const [extend, show] = [`scontrol update JobId=${job} TimeLimit=30-0`, `squeue -h -j ${job} -o %l`]
+    expect(await as('ada', `${extend}; ${show}`)).toBe('7-00:00:00')
+    expect(await head.must(`${extend}; ${show}`)).toBe('30-00:00:00')
+    await head.must('scontrol update PartitionName=short MaxTime=20-0')
+    expect(await as('ada', `${extend}; ${show}`)).toBe('20-00:00:00')
+    await head.must(`scancel ${job}; scontrol update PartitionName=short MaxTime=60`)
+  })
+
+  test("keeps one user's scripts and environments from filling the disk, while others still submit", async () => {
+    await apply('ada', 'max')
+    // Each job stores 3 MiB of script and 1 MiB of environment, once for all of its tasks.
+    const submit = (count: number) => `{ echo "#!/bin/sh"; yes "#" | head -c 3M; } >big.sh
+      for n in $(seq 16); do export FILL$n=$(printf %65000s x); done
+      for n in $(seq ${count}); do sbatch -Q --hold --array=1-2 big.sh || exit; done`
+    await as('max', submit(60))
+    await expect(as('max', submit(200))).rejects.toThrow('more than 256 MiB')
+    const mib = Number.parseInt(await head.must('du -cm /var/lib/slurm/slurmctld/hash.* | tail -n 1'), 10)
+    expect(mib).toBeGreaterThanOrEqual(256)
+    await head.must('systemctl restart slurmctld')
+    // The list of jobs that Slurm gives its filter lags by a second.
+    expect(await as('max', 'timeout 30 sh -c "while sbatch -Q --hold --wrap true; do :; done" 2>&1')).toContain(
+      '256 MiB',
+    )
+    await as('ada', 'sbatch --hold --wrap true')
+    await head.must('scancel --user=ada; scancel --user=max')
+  })
+
+  test("keeps the last of the head's memory for the jobs of admins", async () => {
+    await head.must(`echo 'MemAvailable: 100000 kB' >/run/meminfo; mount --bind /run/meminfo /proc/meminfo`)
+    try {
+      await expect(as('ada', 'sbatch --hold --wrap true')).rejects.toThrow('no memory for more jobs')
+      await head.must('scancel $(sbatch --parsable --hold --wrap true)')
+    } finally {
+      await head.must('umount /proc/meminfo')
+    }
+  })
+
   test('takes the partitions from its configuration again once they have changed there', async () => {
     await head.must(`cp /etc/slurm/slurm.conf /root/; echo PartitionName=long Nodes=ALL >>/etc/slurm/slurm.conf
       systemctl restart slurmctld`)

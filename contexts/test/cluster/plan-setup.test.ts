@@ -93,6 +93,14 @@ describe('a user who is no admin', () => {
     expect(plan(SLURM, {}).file('/etc/slurm/muster/register-users')).toContain("limited='max'\n")
   })
 
+  test("is known by his uid to Slurm's filter, which limits his jobs' time and their space on the head", () => {
+    const { file } = plan(SLURM, { users: [ada, max] })
+    expect(file('/etc/slurm/muster/limited-users')).toBe(`${max.uid}\n`)
+    const [, onSubmit, onModify] = String(file('/etc/slurm/job_submit.lua')).split(/^function /m)
+    expect(onSubmit).toMatch(/count_stored\(\).*not check_stored\(job\).*cap_time\(job, partitions, job.user_id\)/s)
+    expect(onModify).toMatch(/count_stored\(\).*cap_time\(request, partitions, uid\)/s)
+  })
+
   test('is the only reason for a firewall', () => {
     expect(
       plan('[amiconfig]\n', { users: [ada] })

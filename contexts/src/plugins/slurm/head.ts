@@ -29,6 +29,7 @@ import { MUNGE_KEY } from './munge.ts'
 import { DECLARE_GPUS, detectOnDemand, IS_ON_DEMAND_ENABLED, isControllerParameters } from './on-demand.ts'
 import { dropReplaced, setsAny } from './own-lines.ts'
 import type { SlurmSettings } from './settings.ts'
+import { limitedUsersFile } from './user-limits.ts'
 
 /** Default memory per CPU until the agent has seen a worker or its flavor, and on a head outside a cluster. */
 const FALLBACK_MEMORY_PER_CPU_MIB = 500
@@ -84,12 +85,12 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     textFile(dropInOf('slurmctld'), dropIn),
     ...(setsAny(ownLines, 'JobSubmitPlugins')
       ? []
-      : [textFile(JOB_SUBMIT_SCRIPT, [jobSubmitScript(`${state}/muster-`, setsMemory)])]),
+      : [textFile(JOB_SUBMIT_SCRIPT, [jobSubmitScript(state, setsMemory)])]),
   ]
   const local: Resource = { kind: 'directory', path: state, mode: 0o700, owner: ownedBy('slurm'), origin: ORIGIN }
   return [
     ...(onVolume === undefined ? [local] : []),
-    ...(users === undefined ? [] : [groupDefaultsFile(users)]),
+    ...(users === undefined ? [] : [groupDefaultsFile(users), limitedUsersFile(users)]),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
     ...planSecretCleanup('slurm', facts.cluster?.cluster),

@@ -1,4 +1,5 @@
 import { REPORT_DEFAULT_TIME } from './default-time.ts'
+import { userLimitsScript } from './user-limits.ts'
 
 /** Where Slurm's `job_submit/lua` plugin reads its script. */
 export const JOB_SUBMIT_SCRIPT = '/etc/slurm/job_submit.lua'
@@ -6,16 +7,20 @@ export const JOB_SUBMIT_SCRIPT = '/etc/slurm/job_submit.lua'
 /**
  * Returns the script that completes each job as it is submitted.
  *
- * @param prefix - the path of the files that the agent keeps through `DEFAULTS_SCRIPT`, up to their names
+ * @param state - Slurm's `StateSaveLocation`, which also has the lists that the agent keeps through `DEFAULTS_SCRIPT`
  * @param setsMemory - false if the owner has set a default memory
  */
-export function jobSubmitScript(prefix: string, setsMemory: boolean): string {
-  return `local function read_words(name)
-  local words, file = {}, io.open("${prefix}" .. name)
+export function jobSubmitScript(state: string, setsMemory: boolean): string {
+  return `local function read_words(path)
+  local words, file = {}, io.open(path)
   if file == nil then return words end
   for word in file:read("*a"):gmatch("%S+") do words[#words + 1] = word end
   file:close()
   return words
+end
+
+local function read_list(name)
+  return read_words("${state}/muster-" .. name)
 end
 
 local function set_of(features)
@@ -27,6 +32,8 @@ end
 local function is_several(count, unset)
   return count ~= nil and count > 1 and count < (unset or slurm.NO_VAL)
 end
+
+${userLimitsScript(state)}
 
 ${CHECK_TEXT}
 
@@ -47,13 +54,15 @@ ${REPORT_DEFAULT_TIME}
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
 function slurm_job_submit(job, partitions, uid)
+  count_stored()
   if not check_text(job) then return slurm.ERROR end
   drop_foreign_names(job)
-  if not check_memory() then return slurm.ERROR end
+  if not check_memory(job) or not check_stored(job) then return slurm.ERROR end
   -- Clients print the code's text after the message. Older releases have only some of these codes.
   if not check_size(job) then return slurm.ESLURM_REQUESTED_NODE_CONFIG_UNAVAILABLE or slurm.ERROR end
   if not check_time(job, partitions) then return slurm.ESLURM_INVALID_TIME_LIMIT or slurm.ERROR end
   if not check_options(job) then return slurm.ESLURM_NOT_SUPPORTED or slurm.ERROR end
+  cap_time(job, partitions, job.user_id)
   await_first_worker(job)
   keep_in_one_cloud(job)
   set_memory(job)
@@ -62,7 +71,11 @@ function slurm_job_submit(job, partitions, uid)
 end
 
 function slurm_job_modify(request, job, partitions, uid)
-  return check_text(request) and slurm.SUCCESS or slurm.ERROR
+  count_stored()
+  if not check_text(request) then return slurm.ERROR end
+  -- Slurm lets a user raise the time limit of his pending job.
+  cap_time(request, partitions, uid)
+  return slurm.SUCCESS
 end`
 }
 
@@ -90,13 +103,16 @@ local function check_text(job)
     and check_fields(job, "req_nodes exc_nodes", 65536, "\\27")
 end`
 
-/** The queue is in the head's memory, where the limits on users do not apply. A loop of `sbatch` must not fill it. */
-const CHECK_MEMORY = `local function check_memory()
+/**
+ * The queue is in the head's memory, where the limits on users do not apply. A loop of `sbatch` must not fill it. Users who
+ * are no admins are refused earlier, which leaves a reserve for the admins' jobs.
+ */
+const CHECK_MEMORY = `local function check_memory(job)
   local file = io.open("/proc/meminfo")
   if file == nil then return true end
   local kib = tonumber(file:read("*a"):match("MemAvailable:%s*(%d+)"))
   file:close()
-  if kib == nil or kib > 64 * 1024 then return true end
+  if kib == nil or kib > (is_limited(job.user_id) and 128 or 64) * 1024 then return true end
   slurm.log_user("The head has no memory for more jobs. Wait for some to end, and submit many jobs as one array.")
   return false
 end`
@@ -106,7 +122,7 @@ end`
  * Slurm would let it wait, or not say what would fit. Its own `EnforcePartLimits` counts only the workers that are running.
  */
 const CHECK_SIZE = `local function check_size(job)
-  local limits = read_words("limits")
+  local limits = read_list("limits")
   if #limits < 2 then return true end
   local cpus, nodes = tonumber(limits[1]), tonumber(limits[2])
   local per_task = is_several(job.cpus_per_task, slurm.NO_VAL16) and job.cpus_per_task or 1
@@ -217,7 +233,7 @@ end`
  * them wait in the queue. `SchedulerParameters=defer` would too, but would also delay them beside idle workers.
  */
 const AWAIT_FIRST_WORKER = `local function await_first_worker(job)
-  if job.script == nil and job.begin_time <= os.time() and #read_words("on-demand") > 0 then
+  if job.script == nil and job.begin_time <= os.time() and #read_list("on-demand") > 0 then
     job.begin_time = os.time() + 2
   end
 end`
@@ -243,7 +259,7 @@ local function keep_in_one_cloud(job)
   end
   -- Slurm cannot combine a matching OR with other brackets or with node counts.
   if not may_span_nodes(job) or (job.req_nodes or "") ~= "" or features:find("[%[*]") then return end
-  local clouds = read_words("clouds")
+  local clouds = read_list("clouds")
   if #clouds < 2 then return end
   for _, cloud in ipairs(clouds) do
     if named[cloud] then return end
@@ -290,7 +306,7 @@ local function set_memory(job)
   local needs_gpus, needed_model = tres:find("gpu") ~= nil, tres:match("gpu:(%a[%w-]*)")
   local needed_gpus = tonumber((job.tres_per_node or ""):match("gpu[^,]*[:=](%d+)$")) or 1
   local default, least = math.huge, math.huge
-  for _, worker in ipairs(read_words("workers")) do
+  for _, worker in ipairs(read_list("workers")) do
     local prefix, cpus, share, gpus, model, features = worker:match("^(.-):(%d+):(%d+):(%d+):(.-):(.*)$")
     gpus, share = tonumber(gpus), tonumber(share)
     default = math.min(default, share)
