@@ -20,6 +20,7 @@ import {
   CONDOR_MACHINES,
 } from '@muster/vm-agent/batch/htcondor/parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '@muster/vm-agent/batch/htcondor/queue-report.ts'
+import { createCondorTestJobs } from '@muster/vm-agent/batch/htcondor/test-job.ts'
 import { readCondorUsage } from '@muster/vm-agent/batch/htcondor/usage.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { decodeProcess } from '@muster/vm-agent/machine/running-programs.ts'
@@ -31,6 +32,8 @@ import { until } from '../until.ts'
 import { type CondorMachine, type CondorMachineParts, QUEUE_FOLDER, startCondorMachine } from './condor-machine.ts'
 
 const SECRET = '0f'.repeat(32)
+/** That of `games`. */
+const PERSON_UID = 5
 const EVERY = { everyMs: 500 }
 /**
  * Keeps negotiation cycles 5 s apart, as they are in a cluster. A cycle that comes before a worker's update matches its
@@ -189,6 +192,20 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
       })(new AbortController().signal)
     expect(await checkAs('near')).toEqual({ state: 'usable' })
     expect(await checkAs('far')).toMatchObject({ state: 'pending' })
+  })
+
+  test('a test job runs only on its worker, and is no demand while it waits', async () => {
+    const { signal } = new AbortController()
+    const jobs = createCondorTestJobs(async (argv, _, options) => (await head.output(argv, options?.input)) ?? '')
+    const submit = async (worker: string) =>
+      (await jobs.submit({ worker, needsGpu: false, user: { uid: PERSON_UID } }, signal)) ?? ''
+    const [absent, present] = [await submit('far'), await submit('near')]
+    const status = (id: string) => () => jobs.status(id, signal)
+    await expect.poll(status(present), { timeout: 60_000 }).toEqual({ phase: 'completed', worker: 'near' })
+    expect(await status(absent)()).toMatchObject({ phase: 'pending' })
+    expect(await read()).toMatchObject({ waiting: [] })
+    await jobs.cancel(absent, signal)
+    expect(await status(absent)()).toEqual({ phase: 'failed', detail: expect.stringContaining('condor_rm') })
   })
 
   test('a draining worker finishes its job, gets no new one and can be resumed', async () => {

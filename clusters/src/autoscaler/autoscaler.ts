@@ -3,6 +3,7 @@ import type { Stretchable } from '@muster/protocol/time/timeout-factor.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
+import type { WorkerTest } from '@muster/protocol/wire/clusters/jobs.ts'
 import { MAX_QUEUE_NOTICES, type QueueNotice } from '@muster/protocol/wire/clusters/jobs.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import {
@@ -70,6 +71,8 @@ export interface QueueWorker extends WorkerId {
   readonly failed?: number | undefined
   /** When a job of `muster run` last ended on this worker, in epoch milliseconds. */
   readonly lastRunAt?: number | undefined
+  /** It is only displayed. */
+  readonly test?: WorkerTest | undefined
 }
 
 /** A cluster member that accepts no jobs. */

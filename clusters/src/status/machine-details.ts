@@ -2,7 +2,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { MachineJobs } from '@muster/protocol/wire/clusters/jobs.ts'
+import type { MachineJobs, WorkerTest } from '@muster/protocol/wire/clusters/jobs.ts'
 import type { MachineDetails } from '@muster/protocol/wire/clusters/machine-details.ts'
 import type { MachineActivity } from '@muster/protocol/wire/clusters/overview.ts'
 import type { State } from '@muster/protocol/wire/clusters/status.ts'
@@ -25,7 +25,7 @@ export function findUnresponsiveHead(
   return heads.some(({ state }) => RESPONSIVE.includes(state)) ? undefined : heads[0]
 }
 
-/** Adds each worker's jobs from the current queue reports, and drops the last load of a machine that no longer runs. */
+/** Adds each worker's jobs and test from the current queue reports, and drops the last load of a machine that no longer runs. */
 export function withCurrentWork(
   machines: readonly ClusterMachine[],
   services: readonly ClusterService[],
@@ -34,6 +34,7 @@ export function withCurrentWork(
   const current =
     findUnresponsiveHead(services, machines) === undefined ? clouds.filter(({ isOnline }) => isOnline) : []
   const jobsByPlacement = new Map(current.flatMap(indexJobs))
+  const tests = new Map(current.flatMap(indexTests))
   return machines.map((machine) => {
     const { service, cloud, slot, state } = machine
     const isRunning = RESPONSIVE.includes(state)
@@ -43,7 +44,11 @@ export function withCurrentWork(
     const jobs = running ?? (busy !== undefined && state === 'ready' ? { count: 0, ids: [] } : undefined)
     if (machine.details === undefined && jobs === undefined) return machine
     const { load, ...launched } = machine.details ?? {}
-    return { ...machine, details: { ...launched, ...withoutUndefined({ jobs, load: isRunning ? load : undefined }) } }
+    const test = isRunning ? tests.get(`${service} ${cloud} ${slot}`) : undefined
+    return {
+      ...machine,
+      details: { ...launched, ...withoutUndefined({ jobs, test, load: isRunning ? load : undefined }) },
+    }
   })
 }
 
@@ -56,6 +61,13 @@ function indexJobs({ name, queue }: DeployedCloud): (readonly [string, ReadonlyM
   })
 }
 
+/** The tests of a cloud's workers, by `SERVICE CLOUD SLOT`. */
+function indexTests({ name, queue }: DeployedCloud): (readonly [string, WorkerTest])[] {
+  return (queue?.workers ?? []).flatMap(({ service, tests = [] }) =>
+    tests.map(({ slot, ...test }) => [`${service} ${name} ${slot}`, test] as const),
+  )
+}
+
 /** A machine's state, except that a ready worker is busy or idle while its queue reports. */
 export function machineActivity(state: State, { jobs }: MachineDetails = {}): MachineActivity {
   if (state !== 'ready' || jobs === undefined) return state
@@ -66,9 +78,10 @@ export function machineActivity(state: State, { jobs }: MachineDetails = {}): Ma
 export function formatMachineDetails(
   details: MachineDetails = {},
 ): readonly { readonly label: string; readonly value: string | undefined }[] {
-  const { flavor, size, image, price, isSpot, jobs } = details
+  const { flavor, size, image, price, isSpot, jobs, test } = details
   return [
     { label: 'Jobs', value: jobs && formatMachineJobs(jobs) },
+    { label: 'Test job', value: test?.problem === undefined ? test?.state : `${test.state}: ${test.problem}` },
     { label: 'Load', value: formatLoad(details) },
     { label: 'Flavor', value: flavor && (isSpot === true ? `${flavor} (spot)` : flavor) },
     { label: 'Size', value: size && formatSize(size) },

@@ -230,7 +230,11 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     storageWarnings: homeUpkeep.warnings,
   })
   // Start order matters: replanning may need the secrets of the assignment.
-  const demand = createDemandService({ clock, log, root, batchCommands, membership, isApplying: gate.isApplying })
+  const demand = createDemandService({
+    ...{ clock, log, root, batchCommands, membership },
+    isApplying: gate.isApplying,
+    users: () => setup()?.users,
+  })
   const sleep = createSleepService(
     { ...batchDeps, setup, isApplying: gate.isApplying, stuckJobs: demand.stuckJobs },
     membership,

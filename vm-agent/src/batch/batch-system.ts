@@ -11,6 +11,7 @@ import type { BatchJobs } from './drain-service.ts'
 import type { DrainingFile } from './draining-file.ts'
 import type { DescribeJobs } from './job-details.ts'
 import type { RunQueueProgram } from './queue-program.ts'
+import type { TestJobs } from './test-job.ts'
 
 /**
  * Everything that the agent needs to know about one batch system. Each implementation has its own folder and one line
@@ -63,6 +64,8 @@ export interface BatchQueue {
   read(demand: Demand, signal: AbortSignal, unserved?: ReadonlySet<string>): Promise<QueuePoll>
   /** Without it, the Overview shows only how many jobs there are. */
   readonly describe?: DescribeJobs
+  /** Without them, pairing ends as soon as an own worker accepts jobs. */
+  readonly testJobs?: TestJobs
   /**
    * Removes deleted machines, so that their jobs are requeued immediately. Omit it if the batch system notices lost
    * machines quickly enough by itself.

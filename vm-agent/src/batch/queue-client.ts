@@ -3,6 +3,7 @@ import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { BatchQueue, QueueDeps, QueuePoll } from './batch-system.ts'
 import type { DescribedJobs } from './job-details.ts'
 import { batchSystemFor } from './registry.ts'
+import type { TestJobs } from './test-job.ts'
 
 /** Forwards each call to the `BatchQueue` of the batch system that `demand` names. Unsupported calls do nothing. */
 export interface QueueClient {
@@ -10,6 +11,8 @@ export interface QueueClient {
   readQueue(demand: Demand, signal: AbortSignal, unserved?: ReadonlySet<string>): Promise<QueuePoll>
   /** See `BatchQueue.describe`. */
   describeJobs(demand: Demand, totals: QueuePoll['totals'], signal: AbortSignal): Promise<DescribedJobs | undefined>
+  /** See `BatchQueue.testJobs`. */
+  openTestJobs(demand: Demand): Promise<TestJobs | undefined>
   /** See `BatchQueue.removeMachines`. */
   removeMachines(demand: Demand, addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
   /** See `BatchQueue.reconcilePlaceholders`. */
@@ -27,6 +30,7 @@ export function createQueueClient(deps: QueueDeps): QueueClient {
   return {
     readQueue: async (demand, signal, unserved) => (await queueFor(demand)).read(demand, signal, unserved),
     describeJobs: async (demand, totals, signal) => (await queueFor(demand)).describe?.(totals, signal),
+    openTestJobs: async (demand) => (await queueFor(demand)).testJobs,
     removeMachines: async (demand, addresses, signal) => (await queueFor(demand)).removeMachines?.(addresses, signal),
     reconcilePlaceholders: async (demand, shapes, signal) =>
       (await queueFor(demand)).reconcilePlaceholders?.(shapes, signal),

@@ -16,6 +16,8 @@ export interface QueueProgramOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** Text for its standard input. */
   readonly input?: string
+  /** The beginning of its error message. By default, that says that the queue cannot be read. */
+  readonly failure?: string
   /** Maximum output in bytes. @default OUTPUT_LIMIT */
   readonly outputLimit?: number
   /**
@@ -51,7 +53,7 @@ export function createQueueProgramRunner(clock: Clock, batchCommands?: string): 
   return async (argv, signal, options = {}) => {
     const framed = frameFields(argv, randomUUID().slice(0, 8))
     const [program = '', ...args] = framed.argv
-    const { environment = {}, input = '', onPartial } = options
+    const { environment = {}, input = '', failure = `${program} cannot read the queue`, onPartial } = options
     const outputLimit = (options.outputLimit ?? OUTPUT_LIMIT) * framed.growth
     const env = {
       ...environmentFor(ROOT_ACCOUNT),
@@ -75,6 +77,6 @@ export function createQueueProgramRunner(clock: Clock, batchCommands?: string): 
       ? `it printed more than ${outputLimit / 2 ** 20} MiB`
       : text.trim().split('\n').at(-1)?.slice(-300)
     const why = ended.isTimedOut ? 'it timed out' : (ended.startError ?? lastLine)
-    throw new QueueError('no-queue', `${program} cannot read the queue: ${why || `exit code ${ended.exitCode}`}`)
+    throw new QueueError('no-queue', `${failure}: ${why || `exit code ${ended.exitCode}`}`)
   }
 }

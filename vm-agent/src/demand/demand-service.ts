@@ -1,17 +1,16 @@
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
 import { BATCH_SYSTEMS } from '../batch/registry.ts'
 import type { Membership } from '../cluster/membership.ts'
 import type { FollowQueue } from './queue-follower.ts'
+import type { WorkerTestDeps } from './worker-tests.ts'
 
 /** This machine's mesh and node. */
 export type ClusterSession = NonNullable<ReturnType<Membership['session']>>
 
 /** Dependencies of `createDemandService`. */
-export interface DemandDeps {
-  readonly clock: Clock
+export interface DemandDeps extends WorkerTestDeps {
   readonly log: Log
   readonly root: string
   /** See `AgentSettings`. */
@@ -41,6 +40,7 @@ export function createDemandService({
   batchCommands,
   membership,
   isApplying,
+  users = () => undefined,
 }: DemandDeps): DemandService {
   let stuckJobs = 0
   const onStuckJobs = (count: number) => {
@@ -48,7 +48,7 @@ export function createDemandService({
   }
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
-    return openQueueFollower({ clock, log, isApplying, onStuckJobs }, batchCommands)
+    return openQueueFollower({ clock, log, isApplying, onStuckJobs, users }, batchCommands)
   }
   let pollUnscaled: ReturnType<typeof import('./open-queue-follower.ts').openUnscaledQueue> | undefined
   const pollOwnQueues = async (signal: AbortSignal) => {

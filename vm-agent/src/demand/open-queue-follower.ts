@@ -8,7 +8,7 @@ import { createDefinitionReader } from './read-definition.ts'
 
 /** Creates the queue follower that uses this machine's batch system and mesh. */
 export function openQueueFollower(
-  deps: Pick<QueueFollowerDeps, 'clock' | 'log' | 'isApplying' | 'onStuckJobs'>,
+  deps: Pick<QueueFollowerDeps, 'clock' | 'log' | 'isApplying' | 'onStuckJobs' | 'users'>,
   batchCommands?: string,
 ): FollowQueue {
   const { clock, log } = deps

@@ -12,11 +12,10 @@ import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterDefinition, Demand } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_STALLED, type ScaleRequest, type ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { DescribedJobs } from '../batch/job-details.ts'
 import type { QueueClient } from '../batch/queue-client.ts'
 import { QueueError } from '../batch/queue-program.ts'
@@ -30,10 +29,10 @@ import {
   withClusterAddresses,
 } from './queue-workers.ts'
 import type { ReadDefinition } from './read-definition.ts'
+import { createWorkerTests, type WorkerTestDeps } from './worker-tests.ts'
 
 /** Dependencies of `createQueueFollower`. */
-export interface QueueFollowerDeps {
-  readonly clock: Clock
+export interface QueueFollowerDeps extends WorkerTestDeps {
   readonly log: Log
   readonly readDefinition: ReadDefinition
   readonly sendScaleRequest: SendScaleRequest
@@ -42,6 +41,7 @@ export interface QueueFollowerDeps {
   /** Omitted in simulations. */
   readonly reconcilePlaceholders?: QueueClient['reconcilePlaceholders']
   readonly describeJobs?: QueueClient['describeJobs']
+  readonly openTestJobs?: QueueClient['openTestJobs']
   /** Whether a context is being applied, which may be installing the batch system. */
   readonly isApplying?: () => boolean
   /** Receives `stuckJobs` of each decision. */
@@ -76,6 +76,8 @@ const POLL_PAUSE_FACTOR = 5
 const STARTUP_GRACE_MS = 180_000
 /** Retry delay while the definition or a cloud's first response is missing. */
 const RETRY_MS = 1_000
+/** How long decisions wait for test jobs to end. A job that is pending only behind one must not launch a worker. */
+const TEST_JOB_WAIT_MS = 10_000
 /** How long a new head waits for all clouds to respond before deciding. They may already have the machines it needs. */
 const FIRST_RESPONSES_TIMEOUT_MS = 60_000
 
@@ -99,6 +101,18 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let decideAt = startedMs
   /** Set while all cloud agents have acknowledged the current decision. */
   let settled: SettledClouds | undefined
+
+  const testWorkers = createWorkerTests(deps)
+  /** Since when test jobs have used a job slot in every poll. */
+  let slotUsedSince: number | undefined
+
+  const withTests = async (demand: Demand, reading: QueueSnapshot, signal: AbortSignal): Promise<QueueSnapshot> => {
+    const jobs = await deps.openTestJobs?.(demand)
+    if (jobs === undefined) return reading
+    const { workers, isSlotUsed } = await testWorkers(jobs, reading.workers, signal)
+    slotUsedSince = isSlotUsed ? (slotUsedSince ?? clock.monotonic()) : undefined
+    return { ...reading, workers }
+  }
 
   const adopt = (decision: ScalingDecision) => {
     memory = decision.state
@@ -134,7 +148,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       if (problem !== '') log.info({}, 'the queue is readable again')
       problem = ''
       hasResponded = true
-      return reading
+      return await withTests(demand, reading, signal)
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
       if (deps.isApplying?.() === true) graceEndsMs = clock.monotonic() + stretched(clock, STARTUP_GRACE_MS)
@@ -247,6 +261,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const now = clock.monotonic()
     // A poll hangs while the batch system starts, which says nothing about the length of its queue.
     const restMs = wasReadable ? pauseAfterPoll(now - pollStartedAt) : POLL_INTERVAL_MS
+    const isBehindTest = slotUsedSince !== undefined && now - slotUsedSince < stretched(clock, TEST_JOB_WAIT_MS)
+    if (isBehindTest && reading?.waiting.length !== 0) return { pollMs: POLL_INTERVAL_MS, decideMs: 0 }
     const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.queue, reading)
     if (isDecided) return nextPoll(restMs, decideAt - now)
     basis = { definition, queue: reading }
@@ -339,6 +355,7 @@ function decisionKeyOf(
     onSpot,
     reading?.workers.length,
     reading?.unlisted,
+    reading?.workers.flatMap(({ test }) => test ?? []),
   ]
 }
 

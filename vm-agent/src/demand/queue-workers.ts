@@ -160,6 +160,10 @@ export function queueActivityIn(
     listed
       .filter(({ worker }) => worker.service === service)
       .map(({ worker, ids }) => ({ slot: worker.slot, count: ids.length, ids: ids.slice(0, idsPerMachine) }))
+  const testsOf = (service: string) =>
+    workers.flatMap(({ slot, test, ...worker }) =>
+      test !== undefined && worker.cloud === cloud && worker.service === service ? { slot, ...test } : [],
+    )
   return {
     jobs:
       totals === undefined
@@ -169,6 +173,7 @@ export function queueActivityIn(
       service,
       busy: members.flatMap(({ slot, usedSlots }) => (usedSlots > 0 ? slot : [])).sort((left, right) => left - right),
       ...(byMachine && { jobs: jobsOf(service) }),
+      ...(testsOf(service).length > 0 && { tests: testsOf(service) }),
     })),
   }
 }

@@ -9,6 +9,7 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { QueueError } from '../../src/batch/queue-program.ts'
+import { createSlurmTestJobs } from '../../src/batch/slurm/test-job.ts'
 import type { ClusterSession } from '../../src/demand/demand-service.ts'
 import { createScaleRequestSender } from '../../src/demand/peer-requests.ts'
 import { createQueueFollower } from '../../src/demand/queue-follower.ts'
@@ -23,10 +24,12 @@ const DEFINITION: ClusterDefinition = {
 }
 const MINUTE = 60_000
 
-/** A head without workers, whose queue and agent are controlled by the test. */
-function startHead(definition = DEFINITION) {
+const OWN_WORKER = { role: 'worker', status: 'alive', slot: { service: 'worker', cloud: 'own', slot: 0 } }
+
+/** A head without rented workers, whose queue and agent are controlled by the test. */
+function startHead(definition = DEFINITION, hasOwnWorker = false) {
   const clock = createVirtualClock()
-  const queue = { pollMs: 0, jobs: 0, fault: undefined as QueueError | undefined }
+  const queue = { pollMs: 0, jobs: 0, testJob: 'PENDING||None', fault: undefined as QueueError | undefined }
   const agent = { isAway: false, isReady: true, requests: [] as ScaleRequest[], provisioning: 0 }
   const placeholders: string[] = []
   const document = JSON.stringify(definition)
@@ -45,7 +48,7 @@ function startHead(definition = DEFINITION) {
   })
   const session = {
     mesh: {
-      members: () => [],
+      members: () => (hasOwnWorker ? [OWN_WORKER] : []),
       membership: () => undefined,
       definition: () => ({ document: digestText(document), coordinator: 'coordinator', clouds: [] }),
     },
@@ -73,10 +76,13 @@ function startHead(definition = DEFINITION) {
         shapes.map(({ service, cloud, memoryMiB }) => `${source} ${service.name} ${cloud} ${memoryMiB}`).join(),
       )
     },
+    openTestJobs: async () => createSlurmTestJobs(async ([program]) => (program === 'squeue' ? queue.testJob : '1')),
     readQueue: async () => {
       await clock.advance(queue.pollMs)
       if (queue.fault !== undefined) throw queue.fault
-      return { waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }
+      const usedSlots = queue.testJob.startsWith('RUNNING') ? 1 : 0
+      const machines = hasOwnWorker ? [{ name: 'worker-own-0', slots: 1, usedSlots }] : []
+      return { waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines }
     },
   })
   /** @returns what the agent received in that time */
@@ -197,4 +203,24 @@ test('those three minutes begin once a slow installation has ended', async () =>
   context.isApplying = false
   expect([...early, ...(await run(2 * MINUTE))].filter(({ problem }) => problem !== undefined)).toEqual([])
   expect(messagesIn(await run(2 * MINUTE)).at(-1)?.problem).toBe(SILENT.message)
+})
+
+test('a job that waits only behind a test job launches no worker, unless that hangs', async () => {
+  const { queue, agent, run } = startHead(DEFINITION, true)
+  await run(10_000)
+  Object.assign(queue, { jobs: 1, testJob: 'RUNNING|worker-own-0|None' })
+  await run(5_000)
+  expect(agent.provisioning).toBe(0)
+  await run(10_000)
+  expect(agent.provisioning).toBe(1)
+})
+
+test("the result of a worker's test is reported at the next poll, even after a quiet period", async () => {
+  const { queue, run } = startHead(
+    { ...DEFINITION, clouds: DEFINITION.clouds.map((one) => ({ ...one, name: 'own' })) },
+    true,
+  )
+  await run(10_000)
+  queue.testJob = 'COMPLETED|worker-own-0|None'
+  expect((await run(1_000)).at(-1)?.activity?.workers).toMatchObject([{ tests: [{ slot: 0, state: 'passed' }] }])
 })

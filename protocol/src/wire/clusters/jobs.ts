@@ -44,6 +44,14 @@ export const MachineJobs = Type.Object({
 })
 export type MachineJobs = Static<typeof MachineJobs>
 
+/** Whether a job has run on an own worker, as its head has found out. A failed test is repeated. */
+export const WorkerTest = Type.Object({
+  state: Type.Enum(['running', 'passed', 'failed']),
+  /** Why it has failed. */
+  problem: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
+})
+export type WorkerTest = Static<typeof WorkerTest>
+
 /** The cores that each person's jobs have occupied in one month (UTC), highest first. */
 export const UsageByPerson = Type.Object({
   month: Type.String({ pattern: '^\\d{4}-\\d\\d$' }),

@@ -1,6 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { CatalogFlavor, Price } from './clouds.ts'
-import { MachineJobs } from './jobs.ts'
+import { MachineJobs, WorkerTest } from './jobs.ts'
 
 /** Maximum length of a flavor's or an image's name. */
 export const MAX_CATALOG_NAME = 255
@@ -20,5 +20,6 @@ export const MachineDetails = Type.Object({
   isSpot: Type.Optional(Type.Boolean()),
   load: Type.Optional(MachineLoad),
   jobs: Type.Optional(MachineJobs),
+  test: Type.Optional(WorkerTest),
 })
 export type MachineDetails = Static<typeof MachineDetails>

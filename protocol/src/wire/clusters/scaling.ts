@@ -2,7 +2,7 @@ import { type Static, Type } from 'typebox'
 import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { ClusterLabel } from './clusters.ts'
 import { Gpus } from './gpus.ts'
-import { JobDetails, MAX_CLOUD_JOBS, MachineJobs } from './jobs.ts'
+import { JobDetails, MAX_CLOUD_JOBS, MachineJobs, WorkerTest } from './jobs.ts'
 import { HostStatus, MAX_OWN_MACHINES } from './own-machines.ts'
 
 /*
@@ -114,6 +114,10 @@ export const QueueActivity = Type.Object({
       /** Absent if the queue does not list its jobs. */
       jobs: Type.Optional(
         Type.Array(Type.Object({ slot: Count, ...MachineJobs.properties }), { maxItems: MAX_CLOUD_JOBS }),
+      ),
+      /** Only own workers are tested. */
+      tests: Type.Optional(
+        Type.Array(Type.Object({ slot: Count, ...WorkerTest.properties }), { maxItems: MAX_OWN_MACHINES }),
       ),
     }),
     { maxItems: 64 },

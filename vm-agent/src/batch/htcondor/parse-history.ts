@@ -35,4 +35,7 @@ export function decodeCondorRun(line: string): EndedRun {
   return { machine: machineOf(host), endedAt: Number(end) * 1000, hasGpus: true }
 }
 
-const machineOf = (slot: string) => slot.slice(slot.lastIndexOf('@') + 1).split('.')[0] ?? ''
+/** The machine of a job slot such as `slot1_2@worker-north-3.lab.internal`. */
+export function machineOf(slot: string): string {
+  return slot.slice(slot.lastIndexOf('@') + 1).split('.')[0] ?? ''
+}

@@ -33,12 +33,17 @@ const JOB_COLUMNS = [
   asText('LastRejMatchReason ?: "-"', 64),
 ]
 
+/** The attribute that is true for a test job. */
+export const TEST_JOB_ATTRIBUTE = 'MusterTest'
+/** A pending test job is left out, because no new worker could run it. */
+const COUNTED = `${CONDOR_ACTIVE} && (JobStatus != 1 || ${TEST_JOB_ATTRIBUTE} isnt true)`
+
 function condorJobs(constraint: string, columns: readonly string[]): readonly string[] {
   return ['condor_q', '-allusers', '-constraint', constraint, '-autoformat', ...columns]
 }
 
 /** Command that lists idle and running jobs, one per line. Each column has a bounded length. */
-export const CONDOR_JOBS = condorJobs(CONDOR_ACTIVE, JOB_COLUMNS)
+export const CONDOR_JOBS = condorJobs(COUNTED, JOB_COLUMNS)
 /** Command that lists the jobs for `parseListedJob`. It omits `HoldReason`, which often has the job's command. */
 export const CONDOR_LISTED_JOBS = [
   ...['condor_q', '-allusers', '-constraint', `${CONDOR_ACTIVE} || JobStatus == 5`, '-autoformat:t'],
@@ -55,7 +60,7 @@ export const CONDOR_LISTED_JOBS = [
 export const CONDOR_JOB_COMMANDS: JobCommands = {
   all: CONDOR_JOBS,
   users: condorJobs(CONDOR_ACTIVE, ['Owner']),
-  ofUser: (user) => condorJobs(`${CONDOR_ACTIVE} && Owner =?= "${user}"`, JOB_COLUMNS),
+  ofUser: (user) => condorJobs(`${COUNTED} && Owner =?= "${user}"`, JOB_COLUMNS),
 }
 /**
  * Command that lists the machines. Dynamic slots are excluded, because their partitionable parent reports what is free.

@@ -7,7 +7,7 @@ import { createJobLister } from '../job-lister.ts'
 import type { RunQueueProgram } from '../queue-program.ts'
 import { withSkipped } from '../waiting-jobs.ts'
 import { createWorkerProbes, withProbeResults } from '../worker-probes.ts'
-import { condorEnded, decodeCondorEnded, decodeCondorRun } from './parse-history.ts'
+import { condorEnded, decodeCondorEnded, decodeCondorRun, machineOf } from './parse-history.ts'
 import {
   CONDOR_JOB_COMMANDS,
   CONDOR_LISTED_JOBS,
@@ -16,6 +16,7 @@ import {
   condorTargets,
 } from './parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './queue-report.ts'
+import { createCondorTestJobs } from './test-job.ts'
 import { readCondorUsage } from './usage.ts'
 
 /**
@@ -52,9 +53,12 @@ export function createCondorQueue(deps: QueueDeps): BatchQueue {
       )
       return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: condorAddresses(machines, jobs) }
     },
-    describe: createJobDescriber(deps, { command: CONDOR_LISTED_JOBS, machinesOf }, (signal) =>
-      readCondorUsage(deps, signal),
+    describe: createJobDescriber(
+      deps,
+      { command: CONDOR_LISTED_JOBS, machinesOf: (slot) => [machineOf(slot)] },
+      (signal) => readCondorUsage(deps, signal),
     ),
+    testJobs: createCondorTestJobs(run),
     removeMachines: (addresses, signal) => removeCondorMachines(run, addresses, signal),
     async reconcilePlaceholders(shapes, signal) {
       const input = shapes
@@ -98,9 +102,4 @@ async function removeCondorMachines(
 /** Escapes text for a regular expression without backslashes, which HTCondor would interpret itself. */
 function literal(text: string): string {
   return text.replaceAll('.', '[.]')
-}
-
-/** The machine of a job slot such as `slot1_2@worker-north-3.lab.internal`. */
-function machinesOf(remoteHost: string): readonly string[] {
-  return remoteHost.replace(/^.*@/, '').split('.', 1)
 }

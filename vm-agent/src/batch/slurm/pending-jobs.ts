@@ -53,7 +53,10 @@ export function decodePendingJobs(
   )
   const [admit, requestOf] = [createAdmission(started, context), createRequestDecoder(started, context)]
   // All reasons that are not recognized get one worker together.
-  const trial = pending.find(({ reason, nodes }) => parsePendingReason(reason) === undefined && nodes === '1')
+  const trial = pending.find(
+    ({ reason, nodes, requiredNodes }) =>
+      parsePendingReason(reason) === undefined && nodes === '1' && requiredNodes === '',
+  )
   const waiting: WaitingJobs[] = []
   const blocked: BlockedJobs[] = []
   for (const [kind, group] of Map.groupBy(pending, kindOf)) {

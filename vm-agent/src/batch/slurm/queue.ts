@@ -20,6 +20,7 @@ import { parseSweepDemands, SLURM_SWEEPS } from './parse-sweeps.ts'
 import { createCloudNodeReconciler, createPlaceholderReconciler } from './placeholders.ts'
 import { createPolicyReader } from './policy.ts'
 import { createStuckJobFinder } from './stuck-jobs.ts'
+import { createSlurmTestJobs } from './test-job.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 import { readSlurmUsage } from './usage.ts'
 
@@ -75,6 +76,7 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
     describe: createJobDescriber(deps, { command: LIST_JOBS, machinesOf: decodeHostlist }, (signal) =>
       readSlurmUsage(deps, signal),
     ),
+    testJobs: createSlurmTestJobs(run),
     removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
     async reconcilePlaceholders(shapes, signal) {
       workers = { ...workers, shapes }

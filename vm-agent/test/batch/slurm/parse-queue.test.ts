@@ -101,7 +101,9 @@ test('the parts of a heterogeneous job need different workers', () => {
 })
 
 test('no new worker helps a job that is bound to existing ones', () => {
-  expect(jobsOf({ requiredNodes: 'w1' }, { reservation: 'course' })).toEqual([])
+  expect(
+    jobsOf({ requiredNodes: 'w1' }, { requiredNodes: 'w1', reason: 'NewReason' }, { reservation: 'course' }),
+  ).toEqual([])
 })
 
 test("jobs keep off reserved workers and off another user's exclusive ones, and within their partition", () => {
