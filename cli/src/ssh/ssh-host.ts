@@ -42,14 +42,21 @@ export function loginHint({ host, user, port }: SshHost): string {
   return `Check that "ssh ${options}${user === undefined ? '' : `${user}@`}${host}" works.`
 }
 
+/** Returns the settings with which ssh would connect to a host, by lower-case keyword. Empty if ssh fails. */
+export async function readSshSettings(
+  { environment, signal }: CliDeps,
+  host: string,
+  options: readonly string[] = [],
+): Promise<ReadonlyMap<string, string>> {
+  const printing = promisify(execFile)('ssh', [...options, '-G', '--', host], { env: environment.childEnv, signal })
+  const { stdout } = await printing.catch(() => ({ stdout: '' }))
+  return new Map(Array.from(stdout.matchAll(/^(\S+) (.*)$/gm), ([, keyword = '', value = '']) => [keyword, value]))
+}
+
 /** Returns the IPv4 address to which ssh connects for a machine, or undefined if this computer cannot resolve it. */
-export async function resolveSshHost({ environment, signal }: CliDeps, { host }: SshHost): Promise<string | undefined> {
-  try {
-    const { stdout } = await promisify(execFile)('ssh', ['-G', '--', host], { env: environment.childEnv, signal })
-    return (await lookup(/^hostname (\S+)/m.exec(stdout)?.[1] ?? host, 4)).address
-  } catch {
-    return undefined
-  }
+export async function resolveSshHost(deps: CliDeps, { host }: SshHost): Promise<string | undefined> {
+  const name = (await readSshSettings(deps, host)).get('hostname') ?? host
+  return (await lookup(name, 4).catch(() => undefined))?.address
 }
 
 /** The command that runs a shell script on a machine. Plain `ssh://localhost` needs no ssh server. */

@@ -6,6 +6,7 @@ import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../../deps.ts'
+import { readSshSettings } from '../../ssh/ssh-host.ts'
 import { start } from './transport.ts'
 
 /** An ssh login that later commands reuse. */
@@ -35,14 +36,13 @@ export async function keepLogin(
 ): Promise<KeptLogin> {
   const { home } = deps.environment
   const persist = `-oControlPersist=${IDLE_SECONDS[isForeign ? 'foreign' : 'own']}`
-  const settings: string[] = []
-  if (isForeign) await start(deps, 'ssh', [...options, '-G', host], { onLine: (line) => settings.push(line) })
+  const settings = isForeign ? await readSshSettings(deps, host, options) : new Map<string, string>()
   // The user shares her connections already, and may be logged in.
-  const own = settings.find((line) => line.startsWith('controlpath '))?.slice('controlpath '.length)
+  const own = settings.get('controlpath')
   if (own !== undefined)
     return {
       socket: own,
-      options: ['-oControlMaster=auto', ...(settings.includes('controlpersist no') ? [persist] : [])],
+      options: ['-oControlMaster=auto', ...(settings.get('controlpersist') === 'no' ? [persist] : [])],
     }
 
   const uid = process.getuid?.()
@@ -53,7 +53,7 @@ export async function keepLogin(
     return { socket: undefined, options: [] }
   const { hosts, knownHosts } = sshFilesOf(join(home, '.ssh', 'config'), host)
   const route = isForeign
-    ? settings.filter((line) => /^(user|hostname|port|proxyjump|proxycommand) /.test(line))
+    ? ['user', 'hostname', 'port', 'proxyjump', 'proxycommand'].map((keyword) => settings.get(keyword))
     : [host, await readIfPresent(hosts), await readIfPresent(knownHosts)]
   const socket = join(folder, createHash('sha256').update(`${home} ${route}`).digest('hex').slice(0, 16))
   return { socket, options: ['-oControlMaster=auto', `-oControlPath=${socket}`, persist] }
