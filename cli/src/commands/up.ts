@@ -88,7 +88,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
     .optionsGroup('Confirmations that --yes does not cover:')
     .option('--delete-data', 'Destroy the disks of stateful machines: those in the plan, and all at endsAt')
-    .option('--revoke-access', 'Remove the users, keys and sudo rights that the file no longer lists')
+    .option('--revoke-access', 'Remove the users, keys, sudo rights and own machines that the file no longer lists')
     .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
     .option('--accept-agent <cloud-or-key>', 'Trust a cloud agent whose key has changed (repeatable)', collect, [])
     .option('--accept-context <name@version>', 'Deploy a version whose text has changed (repeatable)', collect, [])

@@ -45,7 +45,7 @@ export async function approvePlan(
   if (revoked.length > 0 && flags.revokeAccess !== true) {
     await requireConsent(deps, flags, `This removes ${revoked.join(', ')}`, {
       prompt: 'Revoke this access?',
-      hint: 'If you mean it, add --revoke-access. Otherwise update "users" in the file.',
+      hint: `If you mean it, add --revoke-access. Otherwise update "users" in the file. "muster pair NAME --cluster ${name}" adds an own machine to it.`,
     })
   }
   const former = draft.current?.deployment?.state.roster?.former ?? []

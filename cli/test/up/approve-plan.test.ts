@@ -59,7 +59,7 @@ describe('a plan', () => {
 
   /** Runs `up --yes` with further flags, and returns the approval or the message of the refusal. */
   async function approveDraft(change: object, flags: Flags = {}, isUnsigned = false) {
-    const draft = { name: 'lab', agentChanges: [], dataLoss: [], definition: {}, users: {}, ...change }
+    const draft = { name: 'lab', agentChanges: [], dataLoss: [], definition: { clouds: [] }, users: {}, ...change }
     const proposal = { definition: { isUnsigned }, coordinator: { state: 'ready' } } as unknown as Proposal
     const plan = { draft, hasChanges: true } as unknown as Parameters<typeof approvePlan>[2]
     const deps = {
@@ -79,7 +79,14 @@ describe('a plan', () => {
     expect(await approveDraft(withUsers({ former: [bob] }, [ada]))).toMatchObject({ deleteData: [] })
   })
 
-  test.each([undefined, {}])(
+  test('drops no own machine without --revoke-access, because the pages may have added it', async () => {
+    const running = { clouds: [{ name: 'own', machines: [{ name: 'ws1', slot: 0, key: 'key' }] }] }
+    expect(await approveDraft({ running })).toBe('This removes the own machine ws1')
+    expect(await approveDraft({ running }, { revokeAccess: true })).toMatchObject({ deleteData: [] })
+    expect(await approveDraft({ running, definition: running })).toMatchObject({ deleteData: [] })
+  })
+
+  test.each([undefined, { clouds: [] }])(
     'is applied only after a yes, and --yes confirms no loss of data (running: %j)',
     async (running) => {
       expect(await approveDraft({ running }, { yes: false })).toBe('Nothing was changed')
@@ -104,7 +111,7 @@ describe('a plan', () => {
   })
 
   test('deletes data at the end time only with --delete-data', async () => {
-    const ending = { definition: { endsAt: '2027-01-01T00:00:00Z' } }
+    const ending = { definition: { clouds: [], endsAt: '2027-01-01T00:00:00Z' } }
     const approvals = [
       await approveDraft(ending),
       await approveDraft({}, { deleteData: true }),

@@ -43,8 +43,13 @@ export function formatAccessReview({
 }
 
 /** Lists the access that a deployment takes away, as phrases such as `the user emmy`. */
-export function findRevokedAccess({ users, current }: Pick<DeploymentDraft, 'users' | 'current'>): readonly string[] {
-  return (current?.deployment?.state.roster?.users ?? []).flatMap(({ name, admin, keys }) => {
+export function findRevokedAccess({
+  users,
+  current,
+  running,
+  definition,
+}: Pick<DeploymentDraft, 'users' | 'current' | 'running' | 'definition'>): readonly string[] {
+  const ofUsers = (current?.deployment?.state.roster?.users ?? []).flatMap(({ name, admin, keys }) => {
     const after = users.roster?.users.find((one) => one.name === name)
     if (after === undefined) return `the user ${name}`
     const kept = after.keys.map(keyFingerprint)
@@ -53,4 +58,5 @@ export function findRevokedAccess({ users, current }: Pick<DeploymentDraft, 'use
       ...(admin && !after.admin ? [`sudo for ${name}`] : []),
     ]
   })
+  return [...ofUsers, ...ownMachinesMissingFrom(definition, running).map(({ name }) => `the own machine ${name}`)]
 }
