@@ -1,6 +1,16 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { PassThrough, Readable } from 'node:stream'
+import { openLinkedClient } from '@muster/cli/auth/owner-client.ts'
+import { openServer } from '@muster/cli/auth/server.ts'
+import { findCluster } from '@muster/cli/clusters/find-cluster.ts'
+import type { CliDeps } from '@muster/cli/deps.ts'
+import { readEnvironment } from '@muster/cli/environment.ts'
+import { setUpAndLend } from '@muster/cli/own/pair-with-cluster.ts'
+import { createTerminal } from '@muster/cli/terminal/terminal.ts'
 import { identifyProcess } from '@muster/runtime/process/process-identity.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { runMuster } from '../program.ts'
 import { type Machine, startMachine } from '../running/agent.ts'
@@ -90,20 +100,48 @@ describe('own machines, each step building on the last', () => {
   const runningWorker = async ({ workers }: Workstation) =>
     await until('a running worker', async () => Object.entries(await workers()).find(([, pid]) => pid), LONG)
 
+  async function startCloud(name: string, cloud: CloudHere): Promise<void> {
+    await cloud.enroll(coordinator.url, (await person.muster('cloud', 'add', name)).trim())
+    cloud.start()
+    const isOnline = async () => (await person.api.clouds.list()).items.every((one) => one.isOnline) || undefined
+    await until(`the agent of ${name}`, isOnline)
+  }
+
+  /** Runs `muster pair` as it does with a gateway that has no agent for own machines yet. @returns what it has shown */
+  async function pairBeforeSetup(target: string, response: boolean): Promise<string> {
+    const { folder } = person.cli
+    const screen = new PassThrough()
+    const terminal = createTerminal(
+      { input: Readable.from([]), output: screen, errors: screen },
+      { isJson: false, isQuiet: false },
+    )
+    const variables = { XDG_CONFIG_HOME: join(folder, 'config'), MUSTER_TOKEN: person.token }
+    const confirm = async (prompt: string) => {
+      screen.write(`${prompt} [y/n]\n`)
+      return response
+    }
+    const deps: CliDeps = {
+      ...{ fetch, clock: systemClock, random: systemRandom, signal: new AbortController().signal },
+      environment: readEnvironment(variables, { home: folder, hostname: 'here' }),
+      terminal: { ...terminal, confirm },
+      server: coordinator.url,
+    }
+    const api = await openServer(deps)
+    const setup = { lines: ['Open the gateway'], apply: () => startCloud('own', own) }
+    const request = { target, cluster: await findCluster(deps, api, 'lab'), yes: false }
+    await setUpAndLend(deps, await openLinkedClient(deps, api), setup, request).catch((error) =>
+      screen.write(`${error}`),
+    )
+    return String(screen.read())
+  }
+
   beforeAll(async () => {
     coordinator = await startCoordinator()
     stack.defer(() => coordinator.stop())
     person = await createPersonAtTerminal(stack, coordinator.url)
     const north = stack.use(await createCloudHere())
     own = stack.use(await createCloudHere(['driver = own', 'vm_agent = off']))
-    for (const [name, cloud] of Object.entries({ north, own })) {
-      await cloud.enroll(coordinator.url, (await person.muster('cloud', 'add', name)).trim())
-      cloud.start()
-    }
-    await until(
-      'both agents',
-      async () => (await person.api.clouds.list()).items.every(({ isOnline }) => isOnline) || undefined,
-    )
+    await startCloud('north', north)
     file = person.cli.file('lab.yaml', DEFINITION)
     await person.muster('up', file, '--yes')
     ;[one, two] = [startWorkstation('ws1'), startWorkstation('ws2')]
@@ -116,11 +154,17 @@ describe('own machines, each step building on the last', () => {
     process.stderr.write([status.stdout, ...logs].join('\n\n'))
   })
 
-  test('a PIN leads to a node, which the definition file then lists', async () => {
-    const { code, stdout, stderr } = await person.attempt('pair', await one.agent.pin(), '--cluster', 'lab', '--yes')
-    expect(code, stderr).toBe(0)
-    expect(stderr).toContain('Lending is root in both directions')
-    expect(stdout).toContain('ws1 is the node worker-own-0 of lab')
+  test('the plan for a machine that cannot be reached yet has all steps, and nothing changes without a yes', async () => {
+    expect(await pairBeforeSetup('ssh://ws9', false)).toMatch(
+      /Open the gateway.*On ws9:.*agent.*Debian 13.*worker-own-0.*Add ws9.*root in both.*\[y\/n\].*Nothing was changed/s,
+    )
+    expect((await person.api.clouds.list()).items).toMatchObject([{ name: 'north' }])
+  })
+
+  test('a PIN and one confirmation lead to a node, which the definition file then lists', async () => {
+    const shown = await pairBeforeSetup(await one.agent.pin(), true)
+    expect(shown).toMatch(/Open the gateway.*On ws1:.*root in both.*\[y\/n\].*ws1 is the node worker-own-0 of lab/s)
+    expect(shown.match(/\[y\/n\]/g)).toHaveLength(1)
     expect(readFileSync(file, 'utf8')).toMatch(/# rented[\s\S]*name: ws1/)
     await one.agent.shows(/Lent to +\S+'s cluster lab/)
     expect((await one.command('status')).stdout).toMatch(
@@ -132,6 +176,16 @@ describe('own machines, each step building on the last', () => {
     expect((await person.attempt('pair', await two.agent.pin(), '--cluster', 'lab')).code).not.toBe(0)
     expect((await two.command('pause')).stderr).toContain('not lent')
     expect(await person.muster('pair', 'ws2', '--cluster', 'lab', '--yes')).toContain('worker-own-1')
+  })
+
+  test('"muster up --yes" does not drop the machines that its file lacks', async () => {
+    const { code, stderr } = await person.attempt(
+      'up',
+      person.cli.file('old.yaml', DEFINITION.replace('# rented', '\n  - { agent: own }')),
+      '--yes',
+    )
+    expect(stderr).toContain('removes the own machine ws1, the own machine ws2')
+    expect(code).not.toBe(0)
   })
 
   test('repeating the command, or "muster up", replaces no worker', async () => {

@@ -90,6 +90,9 @@ describe('a newcomer', {
     await saveScreenshot(page, 'lend', 900)
     await button('Lend this machine').click()
     await page.getByText('muster-vm is a node of demo').waitFor({ timeout: LONG.timeoutMs })
+    await page.getByText('worker-own-0 has run a job').waitFor()
+    const jobs = await run('squeue --noheader --states=all --name=muster-test --format=%T,%N')
+    expect(jobs.trim()).toBe('COMPLETED,worker-own-0')
     expect(await run('srun printenv SLURMD_NODENAME')).toContain('worker-own-0')
     await run('muster-agent leave && muster machine delete demo/muster-vm --yes')
 

@@ -15,22 +15,15 @@ import type { Check } from '../terminal/checks.ts'
 const PROMPT = 'Run a test job? It may start a worker, which then stays for about 15 minutes.'
 const CANCEL_TIMEOUT_MS = 20_000
 
-/** Runs a test job, if the user agrees. @throws {CliError} */
-export async function checkJob(deps: CliDeps, host: string, yes: boolean): Promise<Omit<Check, 'name'>> {
-  const { terminal, signal } = deps
-  if (!yes && !(terminal.isInteractive && (await terminal.confirm(PROMPT, signal))))
-    return { status: 'info', message: 'Not tested, because it may start a worker. To allow that, add --yes.' }
-  return await runTestJob(deps, host)
-}
-
 /**
- * Sends a file to a worker as `muster run` does, and checks that its copy comes back.
+ * If the user agrees, sends a file to a worker as `muster run` does, and checks that its copy comes back.
  *
- * @param worker - its name. By default, any worker
  * @throws {CliError}
  */
-export async function runTestJob(outer: CliDeps, host: string, worker?: string): Promise<Omit<Check, 'name'>> {
-  const { environment } = outer
+export async function checkJob(outer: CliDeps, host: string, yes: boolean): Promise<Omit<Check, 'name'>> {
+  const { environment, terminal, signal } = outer
+  if (!yes && !(terminal.isInteractive && (await terminal.confirm(PROMPT, signal))))
+    return { status: 'info', message: 'Not tested, because it may start a worker. To allow that, add --yes.' }
   // Always the same folder, because the cluster keeps an upload for each one. Muster's own folders are never uploaded.
   const folder = join(environment.home, '.cache', 'muster-doctor')
   const content = Buffer.from(outer.random.bytes(8)).toString('hex')
@@ -39,7 +32,7 @@ export async function runTestJob(outer: CliDeps, host: string, worker?: string):
   await writeFile(join(folder, 'input.txt'), content)
   const deps = asStep({ ...outer, environment: { ...environment, workingFolder: folder } })
   await using connection = await openConnection(deps, host)
-  const request = { argv: ['cp', 'input.txt', 'result.txt'], flags: { software: 'none', worker } }
+  const request = { argv: ['cp', 'input.txt', 'result.txt'], flags: { software: 'none' } }
   const run = await submitJob(deps, connection, await planJob(deps, host, request))
   const status = await followJob(deps, connection, run).catch(async (error: unknown) => {
     const limit = AbortSignal.timeout(stretched(deps.clock, CANCEL_TIMEOUT_MS))
@@ -47,9 +40,6 @@ export async function runTestJob(outer: CliDeps, host: string, worker?: string):
     throw error
   })
   await finishJob(deps, connection, run, status, {})
-  // Slurm 24.11 ignores a dynamic node in --nodelist if it has not registered.
-  if (worker !== undefined && status.node !== '' && status.node !== worker)
-    return { status: 'failed', message: `Job ${run.job} ran on ${status.node} instead of ${worker}` }
   if ((await readIfPresent(join(folder, 'result.txt'))) === content)
     return { status: 'ok', message: `Job ${run.job} ran on ${status.node}, and its result came back` }
   const { message, hint } = endOf(status) ?? {}

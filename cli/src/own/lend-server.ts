@@ -10,7 +10,7 @@ import { entryOf, loadUpState, updateSavedCluster } from '../files/up-state.ts'
 import { pairMachine } from '../machines/pair-machine.ts'
 import { logInToServer } from '../ssh/open-server.ts'
 import { lendMachine } from './lend.ts'
-import { installCommand } from './own-cloud.ts'
+import { newPinScript } from './pair-over-ssh.ts'
 
 /**
  * Makes a server a node of its cluster, as `muster pair ssh://` would. The plan of `muster up` has covered that.
@@ -20,7 +20,7 @@ import { installCommand } from './own-cloud.ts'
 export async function lendServer(deps: CliDeps, url: string, name: string): Promise<void> {
   const api = await openServer(deps)
   const client = await openLinkedClient(deps, api)
-  const output = await (await logInToServer(deps, url)).shell.run(await installCommand(deps, api, 'sh -s new-pin'))
+  const output = await (await logInToServer(deps, url)).shell.run(await newPinScript(deps, api))
   const pin = lastPin(output)
   if (pin === undefined) {
     throw new CliError(

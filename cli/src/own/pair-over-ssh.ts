@@ -9,6 +9,11 @@ import { installCommand } from './own-cloud.ts'
 /** By itself, curl waits for over two minutes if its packets are dropped. */
 const CURL_WITH_TIMEOUT = 'curl() { command curl --connect-timeout 20 "$@"; }'
 
+/** The script that installs the agent on a machine, and prints a new PIN. @param asRoot - a prefix such as `AS_ROOT` */
+export async function newPinScript(deps: CliDeps, api: Pick<ApiClient, 'meta'>, asRoot = ''): Promise<string> {
+  return `${CURL_WITH_TIMEOUT}; ${await installCommand(deps, api, `${asRoot} sh -s new-pin`.trimStart())}`
+}
+
 /**
  * Runs the installer on a machine, and reads its PIN. A machine that is paired here already shows one that only its owner
  * can use.
@@ -22,8 +27,7 @@ export async function readPinOverSsh(
   target: string,
 ): Promise<Pin> {
   const machine = parseSshUrl(target)
-  const command = await installCommand(deps, api, `${AS_ROOT} sh -s new-pin`)
-  const pin = lastPin(await runInTerminal(deps, machine, `${CURL_WITH_TIMEOUT}; ${command}`))
+  const pin = lastPin(await runInTerminal(deps, machine, await newPinScript(deps, api, AS_ROOT)))
   if (pin !== undefined) return parsePin(pin)
   // The shell succeeds if curl gives it nothing to run.
   throw new CliError('not-ready', `${machine.host} could not download the installer`, {

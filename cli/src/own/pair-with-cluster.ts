@@ -1,7 +1,5 @@
-import type { MachineToLend } from '@muster/clusters/deploy/lend-machine.ts'
+import { type MachineToLend, previewLending } from '@muster/clusters/deploy/lend-machine.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -12,9 +10,9 @@ import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findMachine, listMachines } from '../machines/find-machine.ts'
 import { pairMachine, readPin } from '../machines/pair-machine.ts'
-import { isSshUrl } from '../ssh/ssh-host.ts'
-import { lendMachine } from './lend.ts'
-import { installCommand, planOwnCloud } from './own-cloud.ts'
+import { isSshUrl, parseSshUrl } from '../ssh/ssh-host.ts'
+import { confirmLending, formatGatewayChanges, lendMachine } from './lend.ts'
+import { installCommand, type OwnCloudPlan, planOwnCloud } from './own-cloud.ts'
 import { readPinOverSsh } from './pair-over-ssh.ts'
 
 const WARNING =
@@ -30,13 +28,18 @@ export async function pairWithCluster(
   target: string | undefined,
   { cluster: reference, yes = false }: { readonly cluster: string; readonly yes?: boolean | undefined },
 ): Promise<ExitCode> {
-  const { terminal } = deps
+  const { terminal, signal } = deps
   const api = await openServer(deps)
   const cluster = await findCluster(deps, api, reference)
   const client = await openLinkedClient(deps, api)
-  await ensureOwnCloud(deps, api, cluster, yes)
-  if (target !== undefined)
-    return await lendMachine(deps, client, { cluster, machine: await openMachine(deps, client, target, cluster), yes })
+  const setup = await planOwnCloud(deps, api, cluster)
+  if (target !== undefined) return await setUpAndLend(deps, client, setup, { target, cluster, yes })
+  if (setup.lines.length > 0) {
+    terminal.note(formatGatewayChanges(cluster.name, setup.lines))
+    if (!yes && !(await terminal.confirm('Make these changes?', signal)))
+      throw new CliError('declined', 'Nothing was changed')
+    await setup.apply()
+  }
   const command = await installCommand(deps, api)
   terminal.note('Run this on the machine. It installs the agent, and shows a PIN:\n')
   terminal.print(command)
@@ -48,17 +51,28 @@ export async function pairWithCluster(
   return EXIT.done
 }
 
-/** This has a prompt of its own, because no machine can even show a PIN before the gateway is open. */
-async function ensureOwnCloud(deps: CliDeps, api: ApiClient, cluster: Cluster, yes: boolean): Promise<void> {
-  const { terminal, signal } = deps
-  const { lines, apply } = await planOwnCloud(deps, api, cluster)
-  if (lines.length === 0) return
-  terminal.note(
-    [`Before your own machines can join ${cluster.name}:`, ...lines.map((line) => `  + ${printable(line)}`)].join('\n'),
-  )
-  if (!yes && !(await terminal.confirm('Make these changes?', signal)))
-    throw new CliError('declined', 'Nothing was changed')
-  await apply()
+/**
+ * Lends a machine with one plan and one confirmation, which also cover what the gateways need first.
+ *
+ * @throws as `lendMachine`
+ */
+export async function setUpAndLend(
+  deps: CliDeps,
+  client: OwnerClient,
+  setup: OwnCloudPlan,
+  { target, cluster, yes }: { readonly target: string; readonly cluster: Cluster; readonly yes: boolean },
+): Promise<ExitCode> {
+  const open = () => openMachine(deps, client, target, cluster)
+  if (setup.lines.length === 0) return await lendMachine(deps, client, { cluster, machine: await open(), yes })
+  // A machine with a PIN or a name reaches the coordinator already. Any other needs the gateway to install its agent.
+  const paired = isSshUrl(target) ? undefined : await open()
+  const options = { signal: deps.signal, now: deps.clock.now() }
+  const confirmed = await previewLending(client, cluster, paired ?? { name: parseSshUrl(target).host }, options)
+  const ifDeclined =
+    paired === undefined ? 'Nothing was changed' : `${paired.name} is paired, and nothing else was changed`
+  await confirmLending(deps, confirmed, { yes, ifDeclined, onGateways: setup.lines })
+  await setup.apply()
+  return await lendMachine(deps, client, { cluster, machine: paired ?? (await open()), yes, confirmed })
 }
 
 /** Pairs a machine, unless it is paired already. */

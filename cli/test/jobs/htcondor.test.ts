@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { htcondor } from '../../src/jobs/cluster/htcondor.ts'
-import { readDirectives, slurm } from '../../src/jobs/cluster/slurm.ts'
+import { readDirectives } from '../../src/jobs/cluster/slurm.ts'
 
 test.each(['a\nqueue 1000', '$ENV(HOME)', 'a\\'])('the account %j does not reach a submit file', (account) => {
   expect(() => htcondor.submitOptions({ name: 'a', account }, readDirectives(''))).toThrow('--account')
@@ -12,10 +12,4 @@ test('all options that only Slurm has are named at once, but MPI on one worker i
     '--nodes, --partition, #SBATCH --qos, #SBATCH --output',
   )
   expect(htcondor.submitOptions({ name: 'a', nodes: 1, cpus: 4 }, readDirectives(''))).toContain('request_cpus = 4')
-})
-
-test('both batch systems can send a job to one worker', () => {
-  const request = { name: 'a', worker: 'worker-own-1' }
-  expect(htcondor.submitOptions(request, readDirectives(''))).toContain('requirements = Machine == "worker-own-1"')
-  expect(slurm.submitOptions(request, readDirectives(''))).toContain('--nodelist=worker-own-1')
 })

@@ -18,8 +18,6 @@ export interface BatchRequest extends Resources {
   readonly account?: string | undefined
   readonly partition?: string | undefined
   readonly isInteractive?: boolean
-  /** The name of the only worker that may run it. */
-  readonly worker?: string | undefined
 }
 
 /** The laptop's half of a batch system. The other is in `cli/cluster/muster/batch/`. */

@@ -10,7 +10,7 @@ export const htcondor: BatchSystem = {
   statusCommand: 'condor_q',
   submitOptions(request, directives) {
     refuseSlurmOptions(request, directives)
-    const { name, cpus = 1, memory, gpus, time, account, isInteractive, worker } = request
+    const { name, cpus = 1, memory, gpus, time, account, isInteractive } = request
     // The only free text. It could add lines, or expand macros.
     if (!/^[\w.-]{0,200}$/.test(account ?? ''))
       throw new CliError('usage', '--account is not the name of an accounting group', {
@@ -26,7 +26,6 @@ export const htcondor: BatchSystem = {
       // Without file transfer, HTCondor 23 never enforces allowed_execute_duration.
       allowed_job_duration: time && time * 60,
       accounting_group: account,
-      requirements: worker && `Machine == "${worker}"`,
       run_once: isInteractive,
     }
     return Object.entries(commands).flatMap(([command, value]) => (value ? `${command} = ${value}` : []))

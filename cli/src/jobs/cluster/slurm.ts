@@ -53,7 +53,7 @@ function splitLine(line: string): string[] {
 
 /** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
 function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
-  const { name, cpus, memory, gpus, time, nodes, account, partition, worker } = request
+  const { name, cpus, memory, gpus, time, nodes, account, partition } = request
   const options = new Map([['job-name', name], ...directives.options])
   const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {
     if (value === undefined) return
@@ -65,7 +65,7 @@ function submitOptions(request: BatchRequest, directives: Directives): readonly 
   else set('ntasks-per-node', cpus, 'ntasks', 'cpus-per-task')
   set('mem', memory && `${memory}M`, 'mem-per-cpu', 'mem-per-gpu')
   set('gres', gpus && `gpu:${gpus}`, 'gpus', 'gpus-per-node', 'gpus-per-task')
-  for (const [option, value] of Object.entries({ time, account, partition, nodelist: worker })) set(option, value)
+  for (const [option, value] of Object.entries({ time, account, partition })) set(option, value)
   if (request.isInteractive === true) options.set('no-requeue', undefined)
   return Array.from(options, ([option, value]) => (value === undefined ? `--${option}` : `--${option}=${value}`))
 }

@@ -25,8 +25,6 @@ export interface SubmitFlags extends JobOptions, SweepFlags {
   readonly yes?: boolean
   readonly allow?: readonly string[]
   readonly clean?: boolean
-  /** See `BatchRequest`. Only test jobs set it. */
-  readonly worker?: string | undefined
 }
 
 /** What the user wants to run. */

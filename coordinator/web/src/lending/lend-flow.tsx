@@ -1,5 +1,6 @@
 import { Alert, Button, Code, List, Paper, Stack, Text, Title } from '@mantine/core'
 import {
+  connectionHint,
   LENDING_NOTICE,
   type LendingPlan,
   type LendingProgress,
@@ -120,7 +121,13 @@ function Changes({ title, lines }: { readonly title: string; readonly lines: rea
 }
 
 const PHASES = { unreachable: 'started', working: 'started', ready: 'done', failed: 'failed' } as const
-const FIRST_PROGRESS: LendingProgress = { state: 'working', message: 'starting', worker: undefined }
+const TITLES = {
+  unreachable: 'is joining',
+  working: 'is joining',
+  ready: 'is a node of',
+  failed: 'is not ready for',
+} as const
+const FIRST_PROGRESS: LendingProgress = { state: 'working', message: 'starting', hasRunJob: false }
 
 function Progress({ plan, cluster }: { readonly plan: LendingPlan; readonly cluster: Cluster }) {
   const { data: { state, message } = FIRST_PROGRESS } = useQuery({
@@ -132,13 +139,13 @@ function Progress({ plan, cluster }: { readonly plan: LendingPlan; readonly clus
   const { name } = plan.machine
   return (
     <>
-      <StepTitle>
-        {state === 'ready' ? `${name} is a node of ${cluster.name}` : `${name} is joining ${cluster.name}`}
-      </StepTitle>
+      <StepTitle>{`${name} ${TITLES[state]} ${cluster.name}`}</StepTitle>
       <div role="status">
         <StepLine phase={PHASES[state]} text={`${name}: ${message}`} />
       </div>
       <Text size="sm" c="dimmed">
+        {state === 'unreachable' && `Does this take more than a minute? ${connectionHint(plan.loan)} `}
+        {state === 'failed' && 'Muster keeps trying. '}
         {state === 'ready'
           ? 'Whoever sits at the machine takes it back with '
           : 'You can close this page. On the machine, the progress is shown by '}
