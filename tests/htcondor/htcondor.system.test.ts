@@ -194,20 +194,6 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     expect(await checkAs('far')).toMatchObject({ state: 'pending' })
   })
 
-  test('a test job runs only on its worker, and is no demand while it waits', async () => {
-    const { signal } = new AbortController()
-    const jobs = createCondorTestJobs(async (argv, _, options) => (await head.output(argv, options?.input)) ?? '')
-    const submit = async (worker: string) =>
-      (await jobs.submit({ worker, needsGpu: false, user: { uid: PERSON_UID } }, signal)) ?? ''
-    const [absent, present] = [await submit('far'), await submit('near')]
-    const status = (id: string) => () => jobs.status(id, signal)
-    await expect.poll(status(present), { timeout: 60_000 }).toEqual({ phase: 'completed', worker: 'near' })
-    expect(await status(absent)()).toMatchObject({ phase: 'pending' })
-    expect(await read()).toMatchObject({ waiting: [] })
-    await jobs.cancel(absent, signal)
-    expect(await status(absent)()).toEqual({ phase: 'failed', detail: expect.stringContaining('condor_rm') })
-  })
-
   test('a draining worker finishes its job, gets no new one and can be resumed', async () => {
     let isDraining = false
     const changed = createNotifier()
@@ -468,6 +454,20 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     await late.output(['condor_reconfig'])
     await untilRunning('resumed')
     await removeJobs()
+  })
+
+  test('a test job runs only on its worker, and is no demand while it waits', async () => {
+    const { signal } = new AbortController()
+    const jobs = createCondorTestJobs(async (argv, _, options) => (await head.output(argv, options?.input)) ?? '')
+    const submit = async (worker: string) =>
+      (await jobs.submit({ worker, needsGpu: false, user: { uid: PERSON_UID } }, signal)) ?? ''
+    const [absent, present] = [await submit('absent'), await submit('near')]
+    const status = (id: string) => () => jobs.status(id, signal)
+    await expect.poll(status(present), { timeout: 60_000 }).toEqual({ phase: 'completed', worker: 'near' })
+    expect(await status(absent)()).toMatchObject({ phase: 'pending' })
+    expect(await read()).toMatchObject({ waiting: [] })
+    await jobs.cancel(absent, signal)
+    expect(await status(absent)()).toEqual({ phase: 'failed', detail: expect.stringContaining('condor_rm') })
   })
 
   test('the end of a cluster cancels all jobs, except for those on a schedule', async () => {
