@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { runTool } from '../image/run-tool.ts'
 import { openQmp } from '../machines/open-qmp.ts'
 import { copyDisk, writeIntoDisk } from '../machines/qemu-machine.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
+import { ip } from '../rig/namespaces.ts'
 import { freePort } from '../running/free-port.ts'
 
 /** The address at which a guest reaches this host's loopback interface. */
@@ -53,12 +55,16 @@ export interface GuestParts {
     readonly files: Readonly<Record<string, string>>
     readonly copies: Readonly<Record<string, string>>
   }
+  /** Makes that computer a server: larger still, and in a network of a lab, whose gateway's address ends in 1. */
+  readonly server?: { readonly gatewayNamespace: string; readonly address: string }
 }
 
 export const SHELL_PORT = 2323
-const WORKSTATION_DISK = '8G'
-/** Two cores with two threads each. */
-const WORKSTATION_SIZE = ['-m', '2048', '-smp', '4,cores=2,threads=2']
+const SIZES = {
+  machine: { options: ['-m', '1024'], disk: undefined },
+  workstation: { options: ['-m', '2048', '-smp', '4,cores=2,threads=2'], disk: '8G' },
+  server: { options: ['-m', '6144', '-smp', '2'], disk: '40G' },
+}
 /** Emulation is slow, so nothing starts that the test does not need. */
 const MASKED = [
   'serial-getty@ttyS0.service',
@@ -87,8 +93,10 @@ const KERNEL_LINE = `console=ttyS0 root=/dev/nvme0n1 rw quiet ${FASTER} modprobe
 
 /** Creates a guest that is powered off. The test takes the part of cloud-init, which would need minutes. */
 export async function createGuest(parts: GuestParts): Promise<Guest> {
-  const { image, folder, name, number, subnetPort, userData, publicPort, workstation } = parts
-  const [address, shellPort, sshPort] = [`10.0.0.${number}`, await freePort(), await freePort()]
+  const { image, folder, name, number, subnetPort, userData, publicPort, workstation, server } = parts
+  const size = SIZES[server ? 'server' : workstation ? 'workstation' : 'machine']
+  const isBehindNat = workstation !== undefined && server === undefined
+  const [address, shellPort, sshPort] = [server?.address ?? `10.0.0.${number}`, await freePort(), await freePort()]
   const [subnetMac, hostMac] = [`52:54:00:00:01:${number}`, `52:54:00:00:02:${number}`]
   const card = (mac: string, lines: string) => `[Match]\nMACAddress=${mac}\n\n[Network]\n${lines}\n`
   const files = {
@@ -96,10 +104,13 @@ export async function createGuest(parts: GuestParts): Promise<Guest> {
     // debugfs creates only one level of folders at a time.
     '/var/lib/cloud/.keep': '',
     '/var/lib/cloud/instance/user-data.txt': userData,
-    '/etc/systemd/network/05-subnet.network': card(subnetMac, `Address=${address}/24\nGateway=10.0.0.1`),
+    '/etc/systemd/network/05-subnet.network': card(
+      subnetMac,
+      `Address=${address}/24\nGateway=${address.replace(/\d+$/, '1')}`,
+    ),
     '/etc/systemd/network/05-host.network': card(
       hostMac,
-      `Address=10.0.2.15/24${workstation ? `\nGateway=${HOST_ADDRESS}` : ''}`,
+      `Address=10.0.2.15/24${isBehindNat ? `\nGateway=${HOST_ADDRESS}` : ''}`,
     ),
     '/etc/systemd/system/shell.socket': `[Socket]\nListenStream=10.0.2.15:${SHELL_PORT}\nFreeBind=yes\nAccept=yes\n`,
     '/etc/systemd/system/shell@.service': '[Service]\nExecStart=-/bin/bash\nStandardInput=socket\nKillMode=process\n',
@@ -110,7 +121,7 @@ export async function createGuest(parts: GuestParts): Promise<Guest> {
   }
   mkdirSync(folder, { recursive: true })
   await copyDisk(image.disk ?? '', folder)
-  if (workstation) await runTool('resize2fs', ['-f', join(folder, 'disk.raw'), WORKSTATION_DISK])
+  if (size.disk !== undefined) await runTool('resize2fs', ['-f', join(folder, 'disk.raw'), size.disk])
   const removed = UNCONFIGURED.map((unit) => `/etc/systemd/system/multi-user.target.wants/${unit}.service`)
   // This rule runs a program for every block device, which delays the network by minutes on a busy host.
   await writeIntoDisk(
@@ -122,19 +133,20 @@ export async function createGuest(parts: GuestParts): Promise<Guest> {
   const [log, socket] = [join(folder, 'console'), join(folder, 'qmp')]
   writeFileSync(log, '')
   const forwarded = publicPort === undefined ? '' : `,hostfwd=udp:127.0.0.1:${publicPort}-10.0.2.15:${publicPort}`
-  const subnet = [
-    ...['-netdev', `socket,id=subnet,mcast=230.77.0.2:${subnetPort},localaddr=127.0.0.1`],
-    ...['-device', `virtio-net-pci,netdev=subnet,mac=${subnetMac}`],
-  ]
+  const tap = `muster${shellPort}`
+  const cable = server
+    ? `tap,ifname=${tap},script=no,downscript=no`
+    : `socket,mcast=230.77.0.2:${subnetPort},localaddr=127.0.0.1`
+  const subnet = [...['-netdev', `${cable},id=subnet`], ...['-device', `virtio-net-pci,netdev=subnet,mac=${subnetMac}`]]
   const args = [
     ...['-accel', 'tcg,tb-size=512', '-machine', 'pc', '-cpu', 'Nehalem'],
-    ...(workstation ? WORKSTATION_SIZE : ['-m', '1024']),
+    ...size.options,
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-serial', `file:${log}`],
     ...['-qmp', `unix:${socket},server=on,wait=off`, '-kernel', image.kernel, '-append', KERNEL_LINE],
     ...(image.initrd === undefined ? [] : ['-initrd', image.initrd]),
     ...['-drive', `file=${join(folder, 'disk.raw')},format=raw,if=none,id=root,cache=unsafe`],
     ...['-device', 'nvme,serial=root,drive=root', '-device', 'virtio-rng-pci'],
-    ...(workstation ? [] : subnet),
+    ...(isBehindNat ? [] : subnet),
     ...[
       '-netdev',
       `user,id=host,hostfwd=tcp:127.0.0.1:${shellPort}-10.0.2.15:${SHELL_PORT},hostfwd=tcp:127.0.0.1:${sshPort}-10.0.2.15:22${forwarded}`,
@@ -150,6 +162,7 @@ export async function createGuest(parts: GuestParts): Promise<Guest> {
     start() {
       rmSync(socket, { force: true })
       program ??= startProgram('qemu-system-x86_64', args)
+      if (server) plugIn(tap, server.gatewayNamespace)
     },
     async cutPower() {
       await program?.stop('SIGKILL')
@@ -167,6 +180,17 @@ export async function createGuest(parts: GuestParts): Promise<Guest> {
       await qmp.execute(command, values).finally(() => qmp.close())
     },
   }
+}
+
+/** Moves the interface that QEMU is creating into a lab's network. It is down until it is there. */
+function plugIn(tap: string, namespace: string): void {
+  execFileSync('timeout', [
+    '60',
+    'sh',
+    '-c',
+    `until ip link set ${tap} netns ${namespace} 2>/dev/null; do sleep 0.1; done`,
+  ])
+  ip([`link set ${tap} master lan up`], namespace)
 }
 
 async function runShell(port: number, script: string) {

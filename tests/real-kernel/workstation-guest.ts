@@ -13,6 +13,9 @@ import { createGuest, type Guest, type GuestParts, HOST_ADDRESS, SHELL_PORT } fr
 
 /** What a worker would install, because the guests have no mirror. */
 export const WORKER_PACKAGES = 'wireguard-tools wireguard-go nfs-common slurmd slurm-client munge rsync'.split(' ')
+/** What a head would install besides those. */
+const HEAD_PACKAGES =
+  'nfs-kernel-server slurmctld slurmdbd mariadb-server-core mariadb-client-core libpmix2 quota cron nftables'.split(' ')
 
 /** Only the test's own shell gets in. */
 const FIREWALL = `table inet filter {
@@ -64,6 +67,17 @@ export async function startWorkstationGuest(
   return await powerOn(stack, { name: 'desktop', image, workstation: { files, copies } })
 }
 
+/** Powers on a Debian 12 server in a lab's network. Its base image has the packages of a gateway, a head and a worker. */
+export async function startServerGuest(
+  stack: AsyncDisposableStack,
+  server: NonNullable<GuestParts['server']>,
+): Promise<Guest> {
+  const containerPackages = [...WORKER_PACKAGES, ...HEAD_PACKAGES, 'socat']
+  const image = await testImage('stock', { installed: WORKSTATION_PACKAGES, containerPackages, hasDisk: true })
+  const files = { '/etc/muster/agent.conf': 'lend_disk_gib = 3\n' }
+  return await powerOn(stack, { name: 'server', image, workstation: { files, copies: {} }, server })
+}
+
 /** Powers on the release's appliance behind a NAT. It also has the base image, but installs its packages from Debian's mirror. */
 export async function startApplianceGuest(stack: AsyncDisposableStack, { files: more = {} }: Contents): Promise<Guest> {
   const { qcow2 } = await testAppliance()
@@ -80,7 +94,7 @@ export async function startApplianceGuest(stack: AsyncDisposableStack, { files: 
 
 async function powerOn(
   stack: AsyncDisposableStack,
-  parts: Pick<GuestParts, 'name' | 'image' | 'workstation'>,
+  parts: Pick<GuestParts, 'name' | 'image' | 'workstation' | 'server'>,
 ): Promise<Guest> {
   const guest = await createGuest({ ...parts, folder: makeFolder(stack), number: 99, subnetPort: 0, userData: '' })
   stack.defer(guest.cutPower)

@@ -32,22 +32,12 @@ export const SERVER_RIG: RigDefinition<ServerRig> = {
   async start(stack) {
     const lab = createLab([{ name: 'lab' }, ...['home1', 'home2'].map((name) => ({ name, isBehindNat: true }))])
     stack.defer(lab.remove)
-    const mirror = stack.adopt(await startMirror(lab.gatewayOf('lab'), {}), (started) => started.remove())
-    await serveNode(mirror.folder)
-    const laptop = stack.use(await createBareLaptop(lab.addHost('lab', 'laptop').namespace))
-    await laptop.install()
-    writeFileSync(join(laptop.home, '.npmrc'), `registry=${mirror.url}/npm/\n`)
-    const key = await laptop.run("mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/*.pub")
+    const { laptop, admit } = await startAdasLaptop(stack, lab)
     const home = stack.use(mkdtempDisposableSync(join(tmpdir(), 'muster-home-'))).path
     chmodSync(home, 0o755)
     const add: ServerRig['add'] = async (network, name, parts) => {
       const machine = await startLendable(stack, lab.addHost(network, name), home, parts)
-      await machine.must(`useradd -m -s /bin/bash -G sudo ada; echo 'ada:${PASSWORD}' | chpasswd
-        install -d -o ada /home/ada/.ssh; echo '${key}' >/home/ada/.ssh/authorized_keys
-        ssh-keygen -A; systemctl restart ssh`)
-      await laptop.run(
-        `printf 'Host ${name}\\n  HostName ${machine.address}\\n  StrictHostKeyChecking accept-new\\n' >>.ssh/config`,
-      )
+      await admit(name, machine)
       return machine
     }
     return {
@@ -70,7 +60,27 @@ export const SERVER_RIG: RigDefinition<ServerRig> = {
   shell: ({ laptop }) => laptop.shell,
 }
 
-async function type(laptop: Laptop, commands: string): Promise<string> {
+/** Installs Muster on Ada's laptop, in the network `lab`. `admit` gives her an account with sudo on a machine. */
+export async function startAdasLaptop(stack: AsyncDisposableStack, lab: Lab) {
+  const mirror = stack.adopt(await startMirror(lab.gatewayOf('lab'), {}), (started) => started.remove())
+  await serveNode(mirror.folder)
+  const laptop = stack.use(await createBareLaptop(lab.addHost('lab', 'laptop').namespace))
+  await laptop.install()
+  writeFileSync(join(laptop.home, '.npmrc'), `registry=${mirror.url}/npm/\n`)
+  const key = await laptop.run("mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/*.pub")
+  const admit = async (name: string, machine: Pick<Workstation, 'address' | 'must'>) => {
+    await machine.must(`useradd -m -s /bin/bash -G sudo ada; echo 'ada:${PASSWORD}' | chpasswd
+      install -d -o ada /home/ada/.ssh; echo '${key}' >/home/ada/.ssh/authorized_keys
+      ssh-keygen -A; systemctl restart ssh`)
+    await laptop.run(
+      `printf 'Host ${name}\\n  HostName ${machine.address}\\n  StrictHostKeyChecking accept-new\\n' >>.ssh/config`,
+    )
+  }
+  return { laptop, admit }
+}
+
+/** Runs commands in a terminal of the laptop, where Ada agrees to everything. @returns what it has shown */
+export async function type(laptop: Laptop, commands: string): Promise<string> {
   const terminal = startProgram(laptop.shell, ['script', '-qec', `set -e\n${commands}`, '/dev/null'], {
     cwd: '/',
     isStdinOpen: true,
