@@ -3,13 +3,16 @@ import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync, writeFileSyn
 import { createServer } from 'node:net'
 import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { NewVm } from '@muster/protocol/wire/orders/computers.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { openRemoteVms } from '../src/computer/remote-vms.ts'
 import { hostOf } from '../src/vm/host.ts'
 import { deleteVm } from '../src/vm/lifecycle.ts'
+import type { VmPlan } from '../src/vm/plan-vm.ts'
 import { runVm } from '../src/vm/run-vm.ts'
 import { findUnusedImages } from '../src/vm/unused-images.ts'
 import { listVms, vmFolderOf } from '../src/vm/vm-folder.ts'
@@ -93,6 +96,39 @@ test("a run takes over no VM of another context, and shares no folder with the u
   await computer.addVm('lab', { stage: 'booted' })
   await expect(failingRun(computer, { file: 'other.context' })).rejects.toThrow('already exists, with another context')
   await expect(failingRun(computer, { folders: [computer.home] })).rejects.toThrow('would give the VM your keys')
+})
+
+test.each([
+  [{ account: { server: 'https://other.example' } }, 'the coordinator https://coordinator.example'],
+  [{ account: undefined }, 'the coordinator https://coordinator.example'],
+  [{ image: 'ubuntu' }, 'the image debian'],
+  [{ hypervisor: 'virtualbox' }, 'qemu'],
+  [{ diskGiB: 20 }, 'a disk of 10 GiB'],
+])('a run with %j does not take over a VM with %s', async (change, difference) => {
+  const [computer, server] = [createComputer(), 'https://coordinator.example']
+  await computer.addVm('lab', { stage: 'booted', server })
+  await expect(failingRun(computer, { account: { server }, ...change })).rejects.toThrow(`exists, with ${difference}`)
+})
+
+test('a run shows the folders that it will stop sharing, and changes nothing if it is declined', async () => {
+  const computer = createComputer()
+  const [kept, removed] = [join(computer.home, 'kept'), join(computer.home, 'removed')]
+  mkdirSync(kept)
+  const vm = await computer.addVm('lab', { stage: 'booted', folders: [kept, removed] })
+  const confirm = ({ removedFolders }: VmPlan) => Promise.reject(removedFolders)
+  await expect(failingRun(computer, { folders: [kept], confirm })).rejects.toEqual([removed])
+  expect(await listVms(computer.deps)).toEqual([vm])
+})
+
+test.each([
+  [new ApiError('not-found', 'no such machine'), true],
+  [new ApiError('unreachable', 'no route'), false],
+  [new CodedError('not-found', 'no such login'), false],
+])('a VM is deleted after %s, and counts as forgotten by its coordinator: %s', async (error, isForgotten) => {
+  const { deps, addVm } = createComputer()
+  const vm = await addVm('lab', { server: 'https://coordinator.example', machineId: 'machine' })
+  const openServer = () => Promise.reject(error)
+  expect([await deleteVm({ ...deps, openServer }, vm), await listVms(deps)]).toEqual([isForgotten, []])
 })
 
 test('a deleted VM is powered off, and its coordinator forgets it', async () => {

@@ -143,6 +143,27 @@ describe('a new VM', () => {
     })
   })
 
+  test('is started only within the limits that the others leave', async () => {
+    const { deps, addVm } = createComputer()
+    for (const name of ['first', 'second']) await addVm(name, { source: computerPath(deps, 'setups', name) })
+    await using vms = openRemoteVms(deps)
+    const start = (diskGiB: number) =>
+      vms.change({ action: 'start', name: 'first' }, { ...POLICY, limits: { ...LIMITS, diskGiB } })
+    await expect(start(19)).rejects.toMatchObject({ code: 'over-limit' })
+    await expect(start(20)).resolves.toBeUndefined()
+  })
+
+  test('is not started while it is being deleted', async () => {
+    const { deps, addVm } = createComputer()
+    await addVm('lab', { source: computerPath(deps, 'setups', 'lab'), server: 'https://a.example', machineId: MACHINE })
+    const server = Promise.withResolvers<never>()
+    server.promise.catch(() => undefined)
+    await using vms = openRemoteVms({ ...deps, openServer: () => server.promise })
+    await vms.change({ action: 'delete', name: 'lab' }, POLICY)
+    const start = vms.change({ action: 'start', name: 'lab' }, POLICY).finally(() => server.reject(new Error('down')))
+    await expect(start).rejects.toMatchObject({ code: 'busy' })
+  })
+
   test('is not deleted by an order to stop it', async () => {
     const { deps, addVm } = createComputer()
     await addVm('lab', { source: computerPath(deps, 'setups', 'lab') })
@@ -171,4 +192,14 @@ test("no folder is shared that has the user's keys, or is inside one that has th
   expect(await resolveSharedFolders(deps, ['work'])).toEqual([join(home, 'work')])
   for (const path of ['.', '.ssh/old', '.config', 'config', 'state', 'link'])
     await expect(resolveSharedFolders(deps, [path]), path).rejects.toThrow('would give the VM your keys')
+})
+
+test('only folders are shared, and none hides another', async () => {
+  const { home, deps } = createComputer()
+  for (const name of ['a/work', 'b/work', 'b/data']) mkdirSync(join(home, name), { recursive: true })
+  writeFileSync(join(home, 'file'), '')
+  expect(await resolveSharedFolders(deps, ['a/work', 'b/data'])).toHaveLength(2)
+  await expect(resolveSharedFolders(deps, ['a/work', 'b/work'])).rejects.toThrow('Two folders')
+  for (const path of ['file', 'missing'])
+    await expect(resolveSharedFolders(deps, [path]), path).rejects.toThrow('is not a folder')
 })

@@ -166,3 +166,18 @@ test('an oversized packet ends the session before it is read', async () => {
   const responses = serveFolder(at('shared'), Readable.from([Buffer.of(255, 0, 0, 0)]))
   await expect(responses.next()).rejects.toThrow('too large')
 })
+
+test('a file gets the size, the times and the mode that a client sets, and keeps the rest', async () => {
+  const [withSize, withTimes] = [1, 8]
+  fs.writeFileSync(at('shared/thesis'), 'first draft', { mode: 0o600 })
+  await isLastRefused([SETSTAT, 'thesis', withSize, 5n], [SETSTAT, 'thesis', withTimes, 1000, 2000])
+  expect(fs.statSync(at('shared/thesis'))).toMatchObject({ size: 5, mtimeMs: 2_000_000, mode: 0o100600 })
+  await isRefused(SETSTAT, 'thesis', WITH_MODE, 0o400)
+  expect(fs.statSync(at('shared/thesis')).mode).toBe(0o100400)
+})
+
+test('on Windows, a client reaches no other drive, no data stream, and nothing behind a backslash', () => {
+  const entry = join(import.meta.dirname, 'windows-paths.ts')
+  const output = execFileSync(process.execPath, [entry, at('shared'), 'a', '..\\a', 'a:stream'], { encoding: 'utf8' })
+  expect(JSON.parse(output)).toEqual({ isOtherDriveInside: false, denied: ['..\\a', 'a:stream'] })
+})

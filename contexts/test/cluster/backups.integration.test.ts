@@ -13,14 +13,14 @@ const SETTINGS = `${BACKUP_SETTINGS}/home.env`
 const RESULTS = `${BACKUP_RESULTS}/home`
 const MARKER = 'home/.muster-backup'
 
-/** Plans a machine with two volumes in `root`, of which `home` has backups. */
-function planIn(root: string) {
+/** Plans a machine with two volumes in `root`, of which one has backups. */
+function planIn(root: string, volume = 'home') {
   const source = { type: 'folder', path: '/mnt' } as const
   const volumes = ['home', 'data'].map((name) => ({
     ...{ name, id: `vol-${name}`, mount: `${root}/${name}`, sizeGiB: 1, source, isNew: false },
   }))
   const credentials = { password: 'open-sesame', accessKey: 'access', secretKey: 'secret' }
-  const backups = [{ volume: 'home', repository: REPOSITORY, everyHours: 2, keepDays: 45, ...credentials }]
+  const backups = [{ volume, repository: REPOSITORY, everyHours: 2, keepDays: 45, ...credentials }]
   const cluster = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'site', volumes, backups }
   return planText('[amiconfig]\n', { cluster: { ...cluster, home: { type: 'server', volume: 'home' } } })
 }
@@ -59,6 +59,13 @@ test("a repository's password is a secret that only root can read", () => {
     .filter(({ path }) => path.startsWith(BACKUP_SETTINGS))
   expect(settings).toMatchObject([{ path: SETTINGS, mode: 0o600, content: expect.any(Secret) }])
   expect(planIn('/srv').file(SETTINGS)).toContain('RESTIC_PASSWORD=open-sesame\n')
+})
+
+test.each([
+  ['home', 'HAS_HOME=yes\nHAS_STATE=yes\n'],
+  ['data', 'HAS_HOME=\nHAS_STATE=\n'],
+])('the folders home and state are special only on the volume of the home: %s', (volume, settings) => {
+  expect(planIn('/srv', volume).file(`${BACKUP_SETTINGS}/${volume}.env`)).toContain(settings)
 })
 
 describe('a backup', () => {

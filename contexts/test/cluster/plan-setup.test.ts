@@ -74,6 +74,16 @@ describe('a user who is no admin', () => {
     )
   })
 
+  test('is limited by valid rules on a machine without admins', () => {
+    expect(rulesOf({ users: [max] })).toMatch(/priority 0;\n.*skuid \{ 2002 \} goto user/)
+  })
+
+  test.each([true, false])("cannot keep the agent's port if the machine is public: %s", (isPublic) => {
+    const network = { range: '198.18.0.0/15', port: 51_820, address: '198.18.0.1', ...(isPublic && { isPublic }) }
+    const { of, file } = plan('[amiconfig]\n', { network })
+    expect(of('file').some(({ path }) => /\d:muster-agent\b/.test(file(path) ?? ''))).toBe(isPublic)
+  })
+
   test('gets no sudo', () => {
     expect(plan('[amiconfig]\n', {}).of('sudo')).toMatchObject([{ user: 'ada' }])
   })
@@ -112,6 +122,29 @@ describe('access by ssh', () => {
   test("needs a key of that very user, and opens no account of the image that has the user's name", () => {
     expect(plan.file('/etc/ssh/sshd_config.d/10-muster.conf')).toContain('AuthorizedKeysFile /etc/ssh/muster/keys/%u ')
     for (const resource of [fileAt('keys/ada'), ...plan.of('sudo')]) expect(resource?.needs).toContain('user:ada')
+  })
+
+  test.each([true, false])('keeps the host key on the volume, and replaces it on request: %s', (replacesHostKey) => {
+    const source = { type: 'folder', path: '/mnt/home' } as const
+    const volumes = [{ name: 'home', id: 'home', mount: '/srv/home', sizeGiB: 1, source, isNew: false }]
+    const { of, file } = planText('[amiconfig]\n', { cluster: { ...cluster, volumes, replacesHostKey } })
+    expect(
+      of('command')
+        .find(({ name }) => name === 'ssh-host-key')
+        ?.argv.at(-1),
+    ).toBe(`${replacesHostKey}`)
+    expect(file('/etc/ssh/muster/host_key.source')).toBe('/srv/home/state/ssh/host_key\n')
+    expect(plan.file('/etc/ssh/muster/host_key.source')).toBe('/etc/ssh/muster/service_key\n')
+  })
+
+  test('is not blocked for everybody when one user fails to log in through a relay', () => {
+    const network = { range: '198.18.0.0/15', port: 51_820, address: '198.18.0.1' }
+    const relayed = planText('[amiconfig]\n', { cluster: { ...cluster, network, sshRelays: ['10.0.0.2'] } })
+    const exemptIn = ({ of }: typeof plan) =>
+      of('command')
+        .find(({ name }) => name === 'ssh-relays')
+        ?.argv.slice(4)
+    expect([relayed, plan].map(exemptIn)).toEqual([['10.0.0.2', network.range], undefined])
   })
 
   test("does not reveal the service's key", () => {
@@ -194,5 +227,69 @@ describe('the shared home', () => {
     expect(file('/etc/systemd/system/systemd-tmpfiles-clean.service.d/muster-scratch.conf')).toContain(
       'test -L /scratch || mountpoint -q /scratch || systemd-tmpfiles',
     )
+  })
+
+  test("is on the volume, which is mounted before the users' homes are moved there", () => {
+    const { of } = plan(server)
+    expect(of('volume').find(({ path }) => path === '/home')?.source).toEqual({
+      type: 'folder',
+      path: '/srv/home/home',
+    })
+    const move = of('command').find(({ name }) => name === 'local-homes')
+    expect([move?.argv[4], move?.needs]).toEqual(['/srv/home/home', ['path:/srv/home/home']])
+  })
+
+  test("of another service's volume is that volume's home folder, and gets none of this machine's homes", () => {
+    const { of } = plan({ ...server, volumes: volumes.map((volume) => ({ ...volume, isShared: true })) })
+    expect(of('volume').find(({ path }) => path === '/home')?.source).toEqual({
+      type: 'folder',
+      path: '/mnt/home/home',
+    })
+    expect(of('command').find(({ name }) => name === 'local-homes')?.argv[4]).toBe('')
+  })
+
+  test('on a disk has quotas for users, and a reserve for the daemons', () => {
+    const users = [{ name: 'max', uid: 2002, admin: false, keys: [] }]
+    const disk = { type: 'device', serial: 'home' } as const
+    const { of } = plan({ ...server, users, volumes: volumes.map((volume) => ({ ...volume, source: disk })) })
+    expect(of('package').map(({ name }) => name)).toContain('quota')
+    expect(of('user').map(({ name }) => name)).toEqual(expect.arrayContaining(['slurm', 'condor']))
+  })
+
+  test("is served only once the cluster's network is up, so that clients keep their locks", () => {
+    const { of, file } = plan({ ...server, network })
+    expect(of('file').map(({ path }) => file(path))).toContainEqual(expect.stringMatching(/until ip .* 198.18.0.1\//))
+  })
+
+  test.each([
+    [{ type: 'client', service: 'head' }, true],
+    [{ type: 'share', share: 'nas:/home' }, false],
+  ] as const)('%j hides no local home, and is unmounted at shutdown', (home, isClient) => {
+    const { of, file } = plan({ home })
+    expect(of('service').find(({ unit }) => unit === 'muster-home')?.needs).toContain('command:local-homes')
+    const unit = file('/etc/systemd/system/muster-home.service')
+    expect(unit).toContain('umount')
+    for (const text of [unit, file('/etc/systemd/system/home.mount.d/muster.conf')])
+      expect((text ?? '').includes('After=muster-agent.service')).toBe(isClient)
+    expect(of('link').some(({ path }) => path.endsWith('/rpcbind.socket'))).toBe(isClient)
+    expect(file('/etc/muster/home.env')).toContain('INTERFACE=\n')
+  })
+
+  test('that the site has mounted is neither moved, mounted nor unmounted', () => {
+    const { of, file } = plan({ home: { type: 'mounted' } })
+    expect(of('command').map(({ name }) => name)).not.toContain('local-homes')
+    expect(of('service').find(({ unit }) => unit === 'muster-home')?.needs ?? []).toEqual([])
+    expect(file('/etc/muster/home.env')).toContain('OPTIONS=\n')
+    expect(file('/etc/systemd/system/muster-home.service')).not.toContain('umount')
+  })
+
+  test.each([true, false])("gets users' homes and their common folder only from one machine: %s", (createsHomes) => {
+    const users = [{ name: 'ada', uid: 2001, admin: true, keys: [] }]
+    const { of } = plan({ ...server, users, createsHomes })
+    const ada = of('user').find(({ name }) => name === 'ada')
+    expect(ada?.clusterHome).toBe(createsHomes ? 'create' : 'check')
+    expect(of('command').some(({ argv }) => argv.join().includes('setfacl -d'))).toBe(createsHomes)
+    expect(of('group').map(({ name }) => name)).toContain(ada?.groups[0])
+    expect(of('package').map(({ name }) => name)).toContain('sudo')
   })
 })
