@@ -9,6 +9,7 @@ import { createServerCloud } from '@muster/clouds/drivers/own/server-cloud.ts'
 import { createServerInfrastructure } from '@muster/clouds/drivers/own/server-infrastructure.ts'
 import { removeGateway } from '@muster/gateway/remove-gateway.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { MAX_HOSTED_INSTANCES } from '@muster/protocol/wire/hosts/hosting.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
@@ -141,6 +142,48 @@ test("each head gets ports of its own, and only those of the gateway's block", a
   const ports = [{ protocol: 'tcp', outside: 443, inside: 443 }]
   const instance = { ...instances[0], name: gatewayInstanceTags(GATEWAY, 1).name, ports }
   await expect(call('create', { instance, userData: '' } as never, signal)).rejects.toMatchObject({ code: 'denied' })
+})
+
+test("a container gets no port beyond the gateway's block or of another container, and their number is limited", async () => {
+  const { deps, call, launchHead } = await createServer()
+  await launchHead(0)
+  const { setup, instances } = await call('get', {}, signal)
+  const create = (...outsides: number[]) => {
+    const ports = outsides.map((outside) => ({ protocol: 'tcp', outside, inside: 22 }))
+    const instance = { ...instances[0], name: gatewayInstanceTags(GATEWAY, 1).name, ports }
+    return call('create', { instance, userData: '' } as never, signal)
+  }
+  await expect(create((setup?.ports.last ?? 0) + 1)).rejects.toMatchObject({ code: 'denied' })
+  await expect(create(instances[0]?.ports[0]?.outside ?? 0)).rejects.toMatchObject({ code: 'unavailable' })
+  await deps.store.update((record) => ({ ...record, instances: Array(MAX_HOSTED_INSTANCES).fill(record.instances[0]) }))
+  await expect(create()).rejects.toMatchObject({ code: 'invalid' })
+})
+
+test('a repeated request creates nothing twice, and no request revives a deleted container', async () => {
+  const { deps, call, api, launchHead, createVolume } = await createServer()
+  const [head, home] = [await launchHead(0), await createVolume()]
+  await api.volumes.attach(home, head, signal)
+  const before = await deps.store.read()
+  await call('create', { instance: before.instances[0], userData: '' } as never, signal)
+  await call('saveVolume', before.volumes[0] as never, signal)
+  expect(await deps.store.read()).toEqual(before)
+  for (const desired of ['deleted', 'running'])
+    await handleServerRequest(deps, JSON.stringify({ method: 'change', input: { name: head, desired } }), true)
+  expect((await deps.store.read()).instances).toMatchObject([{ desired: 'deleted' }])
+})
+
+test('a request detaches or deletes only the volume that it names, which cannot be a path', async () => {
+  const { deps, call, api, launchHead, createVolume, thesis } = await createServer()
+  const [head, home] = [await launchHead(0), await createVolume()]
+  const data = await createVolume({ ...HOME, name: volumeName('data') })
+  writeFileSync(thesis, 'draft')
+  for (const volume of [home, data]) await api.volumes.attach(volume, head, signal)
+  await call('detach', { volume: data, instance: head }, signal)
+  for (const _ of [1, 2]) await call('deleteVolume', { volume: data }, signal)
+  const { volumes } = await deps.store.read()
+  expect([volumes, readFileSync(thesis, 'utf8')]).toMatchObject([[{ name: home, instance: head }], 'draft'])
+  const outside = call('saveVolume', { ...volumes[0], name: '../socket' } as never, signal)
+  await expect(outside).rejects.toMatchObject({ code: 'invalid' })
 })
 
 test('the socket accepts only the current token, and nothing that sets the server up', async () => {

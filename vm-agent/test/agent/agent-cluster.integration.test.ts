@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { DRAINING_FILE } from '@muster/contexts/plugins/batch-worker.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { DRAIN_PROGRAM } from '../../src/batch/command/drain.ts'
 import { fillTree } from '../apply/tree-fixture.ts'
@@ -30,11 +32,12 @@ async function startWorker(exitCode: number, options?: MachineOptions) {
     await expect.poll(received, patient).not.toBe(before)
     return cloud.agents[0]?.last()?.isDrained
   }
-  return { cloud, cluster, expectDrainCall, reportsDrained }
+  return { cloud, cluster, root, expectDrainCall, reportsDrained }
 }
 
-test('a worker with a job is not reported as drained', async () => {
-  const { cloud, expectDrainCall, reportsDrained } = await startWorker(1)
+test('a worker takes jobs until it drains, and with a job is not reported as drained', async () => {
+  const { cloud, root, expectDrainCall, reportsDrained } = await startWorker(1)
+  expect([await reportsDrained(), existsSync(join(root, DRAINING_FILE))]).toEqual([false, false])
   cloud.assign({ isDraining: true })
   await expectDrainCall()
   expect(await reportsDrained()).toBe(false)
@@ -65,20 +68,30 @@ test('a worker that is being evicted takes no jobs', async () => {
   await expectDrainCall()
 })
 
-test('a real machine reports users and mounted volumes, drains after its last backup, and stays on for a job', {
-  tags: ['root', 'namespaces', 'ip'],
-}, async () => {
+async function runRealMachine(kind: 'singleton' | 'scalable'): Promise<unknown> {
   const script = `ip link set lo up
     for folder in /etc /run /var/lib /usr/local/sbin; do mount -t tmpfs tmpfs $folder; done
     exec "$@"`
   const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc']
-  const entry = [process.execPath, join(import.meta.dirname, 'real-machine-entry.ts')]
+  const entry = [process.execPath, join(import.meta.dirname, 'real-machine-entry.ts'), kind]
   const { stdout } = await promisify(execFile)('unshare', [...namespaces, 'sh', '-ec', script, 'sh', ...entry])
-  expect(JSON.parse(stdout)).toEqual({
+  return JSON.parse(stdout)
+}
+
+test('a real machine reports users and mounted volumes, drains after its last backup, and stays on for a job', {
+  tags: ['root', 'namespaces', 'ip'],
+}, async () => {
+  expect(await runRealMachine('singleton')).toEqual({
     occupancy: 'login',
     released: [expect.stringContaining('vol-free')],
     calls: ['applied', 'sync --file-system /run/home', expect.stringMatching(/^systemd-run .*muster-backup home now$/)],
     isDrained: false,
     isPoweredOff: false,
   })
+})
+
+test('a process that a job has left behind does not keep a real worker in use', {
+  tags: ['root', 'namespaces', 'ip'],
+}, async () => {
+  expect(await runRealMachine('scalable')).toEqual({ isDrained: true })
 })

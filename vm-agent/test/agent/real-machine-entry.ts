@@ -1,5 +1,5 @@
 // Runs the cluster side of an agent with `/` as its root, and prints what it does. It must be the first process of its own
-// namespaces, in which /etc, /run, /var/lib and /usr/local/sbin are empty.
+// namespaces, in which /etc, /run, /var/lib and /usr/local/sbin are empty. Its argument is the kind of the machine's service.
 import { execFileSync, spawn } from 'node:child_process'
 import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { digestText } from '@muster/contexts/context/digest.ts'
@@ -44,9 +44,16 @@ await writeAssignment('/var/lib/muster', {
   assignment: { digest: digestText(''), secrets: {}, isDraining: false, setup },
   outcome: { phase: 'configured', failures: 0, cuts: 0, summary: null },
 })
-const cloud = await createCloud(1, 'singleton')
+const kind = process.argv[2] === 'scalable' ? 'scalable' : 'singleton'
+const cloud = await createCloud(1, kind)
 const { cluster } = await cloud.machine('/')
 const last = () => cloud.agents[0]?.last()
+if (kind === 'scalable') {
+  cloud.assign({ isDraining: true })
+  await until(() => last()?.isDrained === true)
+  process.stdout.write(JSON.stringify({ isDrained: last()?.isDrained, occupancy: last()?.occupancy }))
+  process.exit()
+}
 await until(() => last()?.occupancy !== undefined && last()?.released !== undefined)
 const { occupancy, released } = last() ?? {}
 

@@ -33,12 +33,12 @@ function createMachine() {
   const root = makeTree({ ...MINIMAL, ...Object.fromEntries(tools) })
   const deps = depsFor(root)
   /** `given` is the configuration that cloud-init got; empty if it did not run. */
-  const apply = async (text: string, setting: Partial<ApplySetting> = {}) => {
+  const apply = async (text: string, setting: Partial<ApplySetting> = {}, modules = ['disk_setup']) => {
     writeFileSync(join(root, 'usr/bin/cloud-init.config'), '')
     const step: Resource = {
       kind: 'cloud-init',
       name: 'storage',
-      modules: ['disk_setup'],
+      modules,
       config: new Secret(text),
       timeoutSeconds: 60,
       origin: ORIGIN,
@@ -109,4 +109,16 @@ test("a cluster's machine formats the disks that it was launched with, but only 
   const { apply } = createMachine()
   expect((await apply(FORMAT, { isMember: true })).given).toBe(FORMAT)
   expect((await apply(FORMAT.replace('ext4', 'xfs'), { isMember: true })).given).toBe('')
+})
+
+test('a new entry for another disk does not revive the consent to erase the first', async () => {
+  const { apply } = createMachine()
+  await apply(FORMAT, ERASE)
+  const both = FORMAT.replace(']', ', { device: /dev/vde, filesystem: xfs, partition: none }]')
+  expect((await apply(both, ERASE)).given).toBe('')
+})
+
+test('a disk that is not formatted is still mounted', async () => {
+  const { given } = await createMachine().apply(`${FORMAT}\nmounts: [[/dev/vdb, /data]]`, {}, ['disk_setup', 'mounts'])
+  expect([given.includes('/data'), given.includes('ext4')]).toEqual([true, false])
 })

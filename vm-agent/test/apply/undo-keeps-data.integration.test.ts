@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { renderChanges } from '@muster/contexts/resources/render-change.ts'
 import { expect, test } from 'vitest'
 import { previewContext } from '../../src/apply/apply-context.ts'
 import { applyResources, applyText, depsFor, ORIGIN, requestFor, undoApply } from './apply-fixture.ts'
-import { fillTree, makeTree, readTree } from './tree-fixture.ts'
+import { fillTree, MINIMAL, makeTree, readTree } from './tree-fixture.ts'
 
 /** Starts an apply in which a tool creates a home, as useradd does, and a later step adds a file to it. */
 async function createHomeWithTool() {
@@ -60,6 +60,18 @@ test('an apply that fails saves each file that was edited meanwhile, and no othe
   const { irreversible } = await transaction.rollback()
   const copies = irreversible.map((line) => /is saved as (\S+)/.exec(line)?.[1] ?? '')
   expect(copies.map((copy) => readTree('/', copy))).toEqual(['my edit in between', 'my edit'])
+})
+
+test('an apply that fails saves an edit after its second write, and restores a file that was deleted', async () => {
+  const root = makeTree({ ...MINIMAL, 'etc/deleted': 'original' })
+  const { transaction } = await applyResources(depsFor(root), [])
+  for (const [index, path] of ['/etc/deleted', '/etc/twice', '/etc/twice'].entries())
+    await transaction.change([{ do: 'write', path, content: Uint8Array.of(index), mode: 0o644, owner: undefined }])
+  fillTree(root, { 'etc/twice': 'my edit' })
+  rmSync(join(root, 'etc/deleted'))
+  const { irreversible } = await transaction.rollback()
+  const copies = irreversible.map((line) => readTree('/', /is saved as (\S+)/.exec(line)?.[1] ?? ''))
+  expect([copies, readTree(root, 'etc/deleted')]).toEqual([['my edit'], 'original'])
 })
 
 const writing = (path: string, content: string) =>

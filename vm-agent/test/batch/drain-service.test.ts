@@ -64,3 +64,19 @@ test('a stopwatch starts again after its condition was false', async () => {
   }
   expect(times).toEqual([0, 1000, 0, 0, 1000])
 })
+
+test('the end of a drain is announced', async () => {
+  const [clock, changed, { signal }] = [createVirtualClock(), createNotifier(), new AbortController()]
+  const jobs = createBatchJobs({
+    name: 'jobs',
+    clock,
+    changed,
+    isReversible: true,
+    isDraining: () => true,
+    step: async () => true,
+  })
+  const reports: boolean[] = []
+  jobs.onChange(() => reports.push(jobs.isPending()))
+  await jobs.recheck?.(signal)
+  expect(reports).toEqual([false])
+})

@@ -9,7 +9,7 @@ import { createShutdown, type ShutdownDeps } from '../../src/batch/shutdown.ts'
 import { slurm } from '../../src/batch/slurm/slurm.ts'
 import { makeTree } from '../apply/tree-fixture.ts'
 
-function startHead() {
+function startHead(change: Partial<ShutdownDeps> = {}) {
   const [clock, changed, stop] = [createVirtualClock(), createNotifier(), new AbortController()]
   const head = { jobs: 2, isApplying: false, isQueueUp: true, isFlushed: false, isBackingUp: false }
   const results = new Map([['success', '1969-01-01T00:00:00Z']])
@@ -30,6 +30,7 @@ function startHead() {
       if (program === 'systemd-run') head.isBackingUp = true
       return program === 'systemctl' && !head.isBackingUp ? undefined : ''
     },
+    ...change,
   })
   void shutdown.service.run({ signal: stop.signal, ready: () => undefined })
   onTestFinished(() => stop.abort())
@@ -103,4 +104,23 @@ test("the end of a cluster cancels no jobs in a Slurm that is not the cluster's 
     false,
     false,
   ])
+})
+
+test('a simulated machine cancels no jobs of the computer that it runs on', async () => {
+  expect(await startHead({ hasBatchSystem: false }).assign({ ending: { cancelsJobs: true } })).toMatchObject({
+    jobs: 2,
+  })
+})
+
+test('a head without a volume keeps its queue running until it is deleted', async () => {
+  expect(await startHead({ mountPoints: () => [] }).assign({ requeueAt: 1 })).toMatchObject({
+    isQueueUp: true,
+    isPending: false,
+  })
+})
+
+test('a head that stays starts its queue again, even if the first attempt fails', async () => {
+  let attempts = 0
+  await startHead({ run: async () => (++attempts === 1 ? undefined : '') }).assign({}, 60_000)
+  expect(attempts).toBe(2)
 })

@@ -150,3 +150,44 @@ describe('a failure', () => {
     expect(conditionOf(facts).instances).toEqual([{ ...instance, state: 'failed', error: 'no space' }])
   })
 })
+
+test('a worker that its cloud agent has stopped is stopped, and stays so', () => {
+  const stopped = target({ instances: [{ ...instance, isStopped: true }] })
+  expect(actionWith(stopped)).toEqual({ type: 'stop', name })
+  expect(actionWith({ ...stopped, ...STOPPED })).toBeUndefined()
+})
+
+describe('beside another instance,', () => {
+  const other = { ...instance, name: 'muster-tsrqponmlkjihgfedcba' }
+  const record = { loan, instances: [other, instance], obsolete: [] }
+  const local = [{ name: other.name, isRunning: true, isOutdated: false }]
+
+  test('a worker is not stopped with it', () => {
+    expect(actionWith(target({ instances: [{ ...other, isStopped: true }] }))).toBeUndefined()
+  })
+
+  test('the remains of an interrupted creation are deleted', () => {
+    const instances = [{ ...other, isStopped: false }]
+    expect(actionWith({ record, local, ...target({ instances }) })).toEqual({ type: 'delete', name })
+  })
+
+  test('a worker is created, but only with its user-data', () => {
+    expect(actionWith({ record, local, ...target(NEW_WORKER) })).toMatchObject({ type: 'create', instance })
+    expect(actionWith({ record, local })).toBeUndefined()
+  })
+
+  test('a worker is not rebooted twice', () => {
+    const rebooted = { ...instance, boot: 1 }
+    const instances = [other, rebooted].map((one) => ({ ...one, isStopped: false }))
+    const both = [...local, ...factsWith().local]
+    expect(
+      actionWith({ record: { ...record, instances: [other, rebooted] }, local: both, ...target({ instances }) }),
+    ).toBeUndefined()
+  })
+})
+
+test('a machine is surveyed again and again, and its base image is renewed', () => {
+  const later = NOW + 365 * 86_400_000
+  expect(actionWith({}, later)).toEqual({ type: 'survey', uids: [] })
+  expect(actionWith({ surveyed: { survey, uids: [], at: later } }, later)).toEqual({ type: 'prepare' })
+})

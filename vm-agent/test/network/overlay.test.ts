@@ -66,7 +66,8 @@ async function startOverlay(own = self, fixed = [head, login]) {
   const deleted = new Set<string>()
   const machines = [neighbor, other, head, login, far]
   const stop = new AbortController()
-  let keys: readonly string[] = []
+  let configured: ReadonlyMap<string, { readonly allowed: readonly string[] }> = new Map()
+  const sent: Datagram[] = []
   let receive: (route: Route, from: string, datagram: Datagram) => void
   let handlers: Parameters<MeshTunnels['serve']>[0] | undefined
   const tunnels = {
@@ -83,12 +84,13 @@ async function startOverlay(own = self, fixed = [head, login]) {
     device: {
       observe: async () =>
         new Map([[wireguardKeyOf(head.member.peer), { allowed: [`${addressOf(head)}/32`], handshakeAt: clock.now() }]]),
-      configure: async (peers: Map<string, unknown>) => (keys = [...peers.keys()]),
+      configure: async (peers: typeof configured) => (configured = peers),
     },
     readProcNet: () => `${OVERLAY_INTERFACE}: 0 0 0 0 0 0 0 0 0 0`,
     async openControlSockets(_: string, listener: typeof receive) {
       receive = listener
       const send = (route: Route, to: string, datagram: Datagram) => {
+        sent.push(datagram)
         if (datagram.type === 'ping') queueMicrotask(() => receive(route, to, { ...datagram, type: 'pong' }))
       }
       return { send, knock: async () => false, sentCount: () => 0, close: () => undefined }
@@ -111,10 +113,12 @@ async function startOverlay(own = self, fixed = [head, login]) {
     deleted,
     expelled,
     deliver,
+    sent,
     handlers,
     introduce: (machine: TunnelMember, from = machine) =>
       deliver(from, { type: 'introduce', introduction: Uint8Array.of(machines.indexOf(machine)) }, 'routed'),
-    hasPeer: ({ member }: TunnelMember) => keys.includes(wireguardKeyOf(member.peer)),
+    hasPeer: ({ member }: TunnelMember) => configured.has(wireguardKeyOf(member.peer)),
+    allowedFrom: ({ member }: TunnelMember) => configured.get(wireguardKeyOf(member.peer))?.allowed,
   }
 }
 
@@ -164,6 +168,28 @@ test.each([
   expect([neighbor, other].map(hasPeer)).toEqual([false, true])
 })
 
+test('a head responds to a check with the workers that were replaced, and no others', async () => {
+  const { introduce, deliver, sent } = await startOverlay(head, [])
+  for (const worker of [neighbor, other]) await introduce(worker)
+  const [nonce, former] = [Buffer.alloc(8), occupantOf(other, 0)]
+  for (const occupants of [[occupantOf(other)], [former, occupantOf(neighbor)]])
+    await deliver(neighbor, { type: 'check', nonce, occupants })
+  expect(sent.filter(({ type }) => type === 'replaced')).toEqual([{ type: 'replaced', nonce, occupants: [former] }])
+})
+
+test('a private machine does not become the hub while the head is away', async () => {
+  const { allowedFrom } = await startOverlay(self, [login])
+  expect(allowedFrom(login)).toEqual(['240.18.0.2/32', '198.18.0.2/32'])
+})
+
+test('a worker that closes its link takes no other link with it', async () => {
+  const { introduce, deliver, hasPeer } = await startOverlay()
+  for (const worker of [neighbor, other]) await introduce(worker)
+  await deliver(neighbor, { type: 'close' })
+  await introduce(login)
+  expect([neighbor, other].map(hasPeer)).toEqual([false, true])
+})
+
 test('a replaced worker stays refused while others are replaced, and after a restart', async () => {
   const { registry, stateDirectory } = createRegistry()
   registry.refresh([neighbor, other])
@@ -197,6 +223,13 @@ test('saved peers are trusted only by the machine that saved them', () => {
 
 test('a machine has a public address only if its service is public', () => {
   expect(createRegistry().registry.refresh()?.peers.get(addressOf(login))).not.toHaveProperty('publicAddress')
+})
+
+test('a public service gives no other service a public address', () => {
+  const { mesh, registry } = createRegistry()
+  mesh.definition = () => ({ network, services: services.map((one) => ({ ...one, isPublic: one.name === 'head' })) })
+  const peers = registry.refresh()?.peers
+  expect([head, login].map((one) => peers?.get(addressOf(one))?.publicAddress)).toEqual(['203.0.113.7', undefined])
 })
 
 test('only the hub may send from the addresses of other machines', () => {
@@ -248,3 +281,31 @@ async function startRunner(own: TunnelMember) {
 test("a worker does not forward other machines' packets", async () => {
   expect([(await startRunner(self)).isForwarding, (await startRunner(head)).isForwarding]).toEqual([false, true])
 })
+
+test.each([
+  ['fails', false, false, 1],
+  ['fails during an installation', false, true, 1],
+  ['lacks a program', true, false, 1],
+  ['lacks a program that is being installed', true, true, 0],
+])(
+  'an interface that %s is reported only if that is unexpected, and happens again',
+  async (_, isMissing, isInstalling, count) => {
+    const { clock, stateDirectory, mesh } = createRegistry()
+    const stop = new AbortController()
+    const counts: unknown[] = []
+    const sleep = async () => {
+      if (counts.push(runner.health()?.conditions.length) === 2) stop.abort()
+    }
+    const deps = {
+      ...{ clock: { ...clock, sleep }, log: silentLog, stateDirectory },
+      ...{ publicEndpoint: () => undefined, onHealth: () => undefined, isInstalling: () => isInstalling },
+    }
+    const runner = createNetworkRunner(
+      deps as unknown as NetworkRunnerDeps,
+      { mesh, wireguard: { tunnels: { members: () => [] } } } as unknown as NetworkSession,
+      () => Promise.reject(new DeviceError('no interface', isMissing)),
+    )
+    await runner.run(stop.signal)
+    expect(counts).toEqual([0, count])
+  },
+)

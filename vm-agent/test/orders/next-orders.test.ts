@@ -67,6 +67,12 @@ describe('a machine', () => {
       expect(house.responseTo(house.order(house.bob, request)), request.type).toEqual(refused('busy'))
   })
 
+  test('applies nothing while somebody at the machine changes it', () => {
+    const ticket = house.plan(house.alice, 1)
+    house.snapshot = { ...house.snapshot, isBusy: true }
+    expect(house.responseTo(house.order(house.alice, { type: 'apply', ticket }))).toEqual(refused('busy'))
+  })
+
   test('ignores an order that is delivered again while it works on it', () => {
     const orderId = house.order(house.alice, { type: 'plan', ...proposalOf(1) })
     const { state, snapshot } = house

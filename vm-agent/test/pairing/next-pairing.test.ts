@@ -343,3 +343,29 @@ test('a machine that its coordinator has forgotten shows no PIN when it leaves a
   story.happen({ type: 'membership', isMember: false })
   expect(story.state.phase).toBe('forgotten')
 })
+
+test('a claim gets one handshake, however often its mailbox is polled', () => {
+  const { story, pairingId } = showingStory()
+  const poll = () => types(story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice }))
+  expect([poll(), poll()]).toEqual([['begin-handshake', 'poll'], ['poll']])
+})
+
+test('claims that displace each other use up the PIN, and the last one gets no handshake', () => {
+  const { story, pairingId } = showingStory()
+  let effects: readonly string[] = []
+  for (let count = 0; count < 100 && !effects.includes('burn'); count++) {
+    const claimant = { ...alice, claimId: `clm_${count}` }
+    effects = types(story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant }))
+  }
+  expect(effects).toContain('burn')
+  expect(effects.filter((type) => type === 'begin-handshake' || type === 'poll')).toEqual([])
+})
+
+test('a stale failure or removal changes nothing for a machine that is paired or in a cluster', () => {
+  const member = createStory()
+  member.happen({ type: 'membership', isMember: true })
+  member.happen({ type: 'forgotten' })
+  const stories = [pairedStory().story, member]
+  for (const story of stories) story.happen({ type: 'request-failed', request: story.state.request, failure: problem })
+  expect(stories.map(({ state }) => state.phase)).toEqual(['paired', 'member'])
+})

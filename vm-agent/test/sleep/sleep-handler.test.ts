@@ -18,7 +18,11 @@ const running = (name: string, uid: number, group = 'system.slice', command = na
 })
 
 /** @param jobs - the output of every command; null if they fail */
-function startHead(files: Files, jobs: string | null = '', { volumes = ['home'], isApplying = false } = {}) {
+function startHead(
+  files: Files,
+  jobs: string | null = '',
+  { volumes = ['home'], isApplying = false, setup = {} } = {},
+) {
   const root = mkdtempSync(join(tmpdir(), 'muster-sleep-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   const clock = createVirtualClock()
@@ -40,7 +44,7 @@ function startHead(files: Files, jobs: string | null = '', { volumes = ['home'],
   const backups = volumes.map((volume) => ({ volume, repository: '', accessKey: '', secretKey: '', password: '' }))
   const handle = createSleepHandler({
     ...{ clock, root, isApplying: () => isApplying },
-    setup: () => ({ hostKey: '', home: { type: 'server', volume: 'home' }, backups }),
+    setup: () => ({ hostKey: '', home: { type: 'server', volume: 'home' }, backups, ...setup }),
     async run(argv) {
       if (argv[0] === 'systemctl') units.push(argv.at(-1))
       return jobs ?? undefined
@@ -125,3 +129,19 @@ test.each([
   await check()
   expect((await check()).use).toMatchObject({ reason, users: ['emmy'] })
 })
+
+test.each([
+  ['PENDING|1||Resources\n', 'work'],
+  ['PENDING|1||BeginTime\n', 'brief'],
+])('with the jobs %j and an apply, the stronger use counts: %s', async (jobs, kind) => {
+  expect((await startHead({}, jobs, { isApplying: true }).check()).use?.kind).toBe(kind)
+})
+
+test.each([undefined, { type: 'mounted' }])(
+  'it needs no sshd, mount or queue that it does not have (home: %j)',
+  async (home) => {
+    const files = { '/proc/net/tcp': '', '/proc/self/mounts': '' }
+    const { check } = startHead(files, null, { setup: { hostKey: undefined, home } })
+    expect((await check({ queue: undefined })).isReady).toBe(true)
+  },
+)

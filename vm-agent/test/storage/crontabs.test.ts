@@ -43,4 +43,9 @@ test.each([
   rmSync(join(root.path, 'volume/ada'))
   await next.sync(['ada'], false)
   expect(readFileSync(join(root.path, 'volume/ada'), 'utf8')).toBe('@daily größe\n')
+
+  // One that was restored with another crontab replaces it.
+  writeFileSync(join(root.path, 'volume/ada'), '@daily restored\n')
+  await next.sync(['ada'])
+  expect(readFileSync(join(next.active, 'ada'), 'utf8')).toBe(`${header}@daily restored\n`)
 })

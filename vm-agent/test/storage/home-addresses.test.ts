@@ -11,6 +11,7 @@ import {
   serverAddress,
 } from '../../src/storage/home-addresses.ts'
 import { makeTree } from '../apply/tree-fixture.ts'
+import { runInNamespaces } from '../run-in-namespaces.ts'
 
 test('a new server admits only single addresses that its own cluster has saved, and only for a while', async () => {
   const clients = ['10.0.0.7', '*', '10.0.0.0/8'].map((address) => ({ peer: address, address }))
@@ -34,6 +35,20 @@ test("a client follows only the newest living machine of the home's service", ()
   expect(addressAmong(member('home', 1, 'example.org'))).toBeUndefined()
 })
 
+test("on the cluster's network, a client takes no server's word for its address", () => {
+  const network = { range: '198.18.0.0/15', blocks: [{ service: 'home', offset: 16, firstSlot: 0, size: 8 }] }
+  const members = () => [{ slot: { service: 'home' }, address: '10.0.0.1', status: 'alive' }]
+  expect(serverAddress({ definition: () => ({ network }), members } as never, 'home')).toBe('198.18.0.16')
+})
+
+test("a client's connections leave the address of a former server, even if that takes a retry", {
+  tags: ['root', 'namespaces'],
+}, async () => {
+  const [former, redirection] = ['10.0.0.1', '10.0.0.1 to fd00::2']
+  const events = await runInNamespaces(join(import.meta.dirname, 'home-client-entry.ts'))
+  expect(events).toEqual([former, former, former, redirection, former, redirection, '[fd00::2]'])
+})
+
 /**
  * Runs a home's server for one round for each list of members.
  * @returns the addresses in its exports file whenever it has reloaded them
@@ -50,7 +65,11 @@ async function exportsOf(rounds: readonly (readonly object[])[], { setup = {}, f
     if (round === rounds.length) stop.abort()
   }
   const deps = {
-    ...{ clock: { ...createVirtualClock(), sleep }, log: silentLog, changed: { ...createNotifier(), next: sleep } },
+    ...{
+      clock: { ...createVirtualClock(), sleep },
+      log: silentLog,
+      changed: { ...createNotifier(), next: async () => stop.abort() },
+    },
     setup: () => server,
     mesh: () => ({ cluster: 'lab', members: () => rounds[round] }),
     async run(argv: readonly string[]) {

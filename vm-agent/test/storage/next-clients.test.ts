@@ -71,3 +71,18 @@ test('an admitted member cannot change to an address that it could not have clai
   expect([...next(admitted, [{ ...WORKER, address: '0.0.0.0' }]).values()]).toMatchObject([{ address: ADDRESS }])
   expect(next(new Map(), [{ ...WORKER, status: 'gone' }]).size).toBe(0)
 })
+
+test("a member in the server's cloud is admitted, but neither the server itself nor a member without an address", () => {
+  const changes = [{}, { isSelf: true }, { address: undefined }]
+  expect(changes.map((change) => next(new Map(), [{ ...WORKER, ...change }]).size)).toEqual([1, 0, 0])
+})
+
+test('a living member in another cloud keeps its address when its direct connection ends', () => {
+  const members = [{ ...WORKER, slot: { ...slot, cloud: 'south' } }]
+  expect(next(next(admitted, members, 1), members, SILENT_TIMEOUT_MS).size).toBe(1)
+})
+
+test('a silent member whose certificate was renewed is dropped at once when it is revoked', () => {
+  const renewed = next(admitted, [{ ...WORKER, status: 'gone', certificateExpiresAt: 3 * DAY }], 1, [ADDRESS])
+  expect(next(renewed, [], 2 * DAY, [ADDRESS]).size).toBe(0)
+})

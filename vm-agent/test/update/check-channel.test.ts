@@ -52,3 +52,9 @@ test('the newest release of a channel is remembered, so that a mirror cannot off
 test('a release from the future is not remembered, because it would block all real ones', async () => {
   expect(await check(seen('4.0.0', 11), [seen('3.0.0', 2)])).toEqual(['refused', '3.0.0'])
 })
+
+test("a release is remembered even if this machine cannot use it, or the machine's clock is a little behind", async () => {
+  expect(await check(seen('0.9.0', 1), [])).toEqual(['refused', '0.9.0'])
+  const soon = { ...seen('2.0.0', 5), publishedAt: new Date(Date.UTC(2026, 5) + 60_000).toISOString() }
+  expect(await check(soon, [])).toEqual(['newer', '2.0.0'])
+})

@@ -46,6 +46,12 @@ describe('a release', () => {
       seen('1.3.0', NOW - 2 * DAY),
       'a newer version, 1.3.0, was already seen',
     ],
+    [
+      'is newer after another has crashed',
+      release({}, { sha256: 'cd'.repeat(32) }),
+      failed('crashed', NOW, 1),
+      'newer',
+    ],
     ['for other machines is refused', release({}, { arch: 'arm64' }), facts(), 'no agent for linux x64'],
     ['of another program is refused', release({}, { name: 'muster' }), facts(), 'no agent for linux x64'],
     ['that is too large is refused', release({}, { bytes: 300 * 1024 * 1024 }), facts(), 'bytes'],

@@ -1,8 +1,10 @@
+import { spawnSync } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readAccountFiles } from '../../../src/apply/accounts/account-files.ts'
 import { inspectClusterUser } from '../../../src/apply/handlers/cluster-user.ts'
+import type { TargetMachine, ToolCall } from '../../../src/apply/machine.ts'
 import { applyAs, depsFor, ORIGIN, openMachine } from '../apply-fixture.ts'
 import { MINIMAL, makeTree } from '../tree-fixture.ts'
 
@@ -55,4 +57,23 @@ test("nobody else can enter the home of a cluster's user", async () => {
   const root = makeTree()
   await applyAs(depsFor(root), 'users', [{ ...ADA, uid: 20_000, groups: [], groupsWhenCreated: [] }])
   expect(statSync(join(root, 'home/ada')).mode & 0o777).toBe(0o700)
+})
+
+test.each([
+  ['belongs to somebody else', { 'home/ada/notes': '' }, expect.stringContaining('belongs to the uid')],
+  ['is a link', { 'home/ada': { link: '/data/ada' } }, undefined],
+  ['cannot be checked', {}, expect.stringContaining('cannot check the home')],
+])("on a running system, a cluster's user whose home %s", async (_, files, reason) => {
+  const root = makeTree(files)
+  const { machine } = await openMachine(depsFor(root), { isRoot: true, isLive: true })
+  const runTool = async ({ argv: [program, ...args] }: ToolCall) => {
+    const { status, stdout } = spawnSync(
+      program,
+      args.map((arg) => (arg === '/home' ? join(root, arg) : arg)),
+    )
+    return { exitCode: status, output: stdout }
+  }
+  const [user, live] = [{ ...ADA, uid: 20_000 } as ClusterUser, { ...machine, runTool } as unknown as TargetMachine]
+  const { notDone } = await inspectClusterUser(user, await readAccountFiles(machine.tree), live, () => undefined)
+  expect(notDone?.[0]?.reason).toEqual(reason)
 })

@@ -38,14 +38,24 @@ interface Machine {
   /** The mount that contains a shared folder. */
   readonly mountOfFolder?: string
   /** What the volume's mount point holds beforehand. */
-  readonly content?: 'files' | 'another filesystem'
+  readonly content?: 'files' | 'another filesystem' | 'the volume'
   readonly fstab?: string
+  /** The exit codes and outputs of tools that behave differently. */
+  readonly responses?: Readonly<Record<string, readonly [number, string?]>>
 }
 
 /** Applies a volume on a machine whose disk tools are simulated. */
 async function apply(
   change: Partial<Volume>,
-  { disks, links = { 'virtio-serial-1': '/dev/vdb' }, isPreview = false, mountOfFolder = '/', content, fstab }: Machine,
+  {
+    disks,
+    links = { 'virtio-serial-1': '/dev/vdb' },
+    isPreview = false,
+    mountOfFolder = '/',
+    content,
+    fstab,
+    responses,
+  }: Machine,
 ) {
   const files = Object.entries(links).map(([name, device]) => [`dev/disk/by-id/${name}`, { link: device }])
   const root = makeTree({ ...MINIMAL, ...Object.fromEntries(files), 'usr/bin/mount': { text: '', mode: 0o755 } })
@@ -61,7 +71,8 @@ async function apply(
   }
   const formatted: string[] = []
   let copied: string | undefined
-  let isMounted = false
+  let isMounted = content === 'the volume'
+  const commands: string[] = []
   const tools: Readonly<
     Record<string, (disk: Disk | undefined, args: readonly string[]) => readonly [number, string?]>
   > = {
@@ -96,7 +107,9 @@ async function apply(
     isPreview,
     async runTool({ argv: [name, ...args] }) {
       const disk = args.map((arg) => disks[arg.replace(/^if=/, '')]).find(Boolean)
-      const [exitCode, text = ''] = tools[name]?.(disk, args) ?? [0]
+      commands.push([name, ...args].join(' '))
+      const usual = tools[name]?.(disk, args)
+      const [exitCode, text = ''] = responses?.[name] ?? usual ?? [0]
       return {
         exitCode,
         output: Buffer.from(text),
@@ -110,7 +123,8 @@ async function apply(
   const finding = await volumeHandler.inspect({ ...VOLUME, ...change }, machine)
   const performed = await finding.perform?.(machine)
   const problem = [...(finding.notDone ?? []), ...(performed?.notDone ?? [])].map(({ reason }) => reason).join()
-  return { notes: finding.notes, formatted, copied, isMounted, problem, fstab: () => readTree(root, 'etc/fstab') }
+  const { action, notes } = finding
+  return { action, notes, commands, formatted, copied, isMounted, problem, fstab: () => readTree(root, 'etc/fstab') }
 }
 
 const UNTOUCHED = { formatted: [], isMounted: false }
@@ -208,4 +222,59 @@ test("a shared folder is used only once the cloud has mounted it, because it wou
 test('a device is not taken for blank if blkid reports an error', async () => {
   const disks = { '/dev/vdb': { probeError: 'error: /dev/vdb: Input/output error' } }
   expect(await apply({}, { disks })).toMatchObject(UNTOUCHED)
+})
+
+test('a shared folder that does not exist is not used', async () => {
+  const outcome = await apply(
+    { source: { type: 'folder', path: '/mnt/volume' } },
+    { disks: {}, responses: { findmnt: [1] } },
+  )
+  expect(outcome).toMatchObject({ isMounted: false, problem: expect.stringContaining('appear') })
+})
+
+test('a filesystem that mkfs has not finished is not mounted', async () => {
+  const outcome = await apply({}, { disks: { '/dev/vdb': {} }, responses: { 'mkfs.ext4': [1] } })
+  expect(outcome).toMatchObject({ isMounted: false, problem: expect.stringContaining('could not be formatted') })
+})
+
+test('a new volume gets no files of another filesystem', async () => {
+  const outcome = await apply({}, { disks: { '/dev/vdb': {} }, fstab: '', content: 'another filesystem' })
+  expect(outcome).toMatchObject({ formatted: ['/dev/vdb'], copied: undefined })
+})
+
+test('a volume is up to date only if it is both mounted and in fstab', async () => {
+  const disks = { '/dev/vdb': { signature: OWN_FILESYSTEM } }
+  const fstab = (await apply({}, { disks, fstab: '', content: 'the volume' })).fstab()
+  expect(fstab).toContain(volumeUuid(VOLUME.id))
+  expect((await apply({}, { disks, fstab, content: 'the volume' })).action).toBe('none')
+  expect((await apply({}, { disks, fstab, content: 'another filesystem' })).action).toBe('update')
+})
+
+describe('quotas', () => {
+  test.each([
+    [true, 0, true],
+    [true, 1, false],
+    [false, 0, false],
+  ])('that are requested: %s, if modprobe exits with %i, are turned on: %s', async (hasQuotas, exitCode, areOn) => {
+    const { commands } = await apply({ hasQuotas }, { disks: { '/dev/vdb': {} }, responses: { modprobe: [exitCode] } })
+    expect(commands.some((command) => command.includes('-O quota'))).toBe(areOn)
+  })
+
+  test.each([
+    ['are turned off if the kernel has none', OWN_FILESYSTEM, 1, false, ['tune2fs -O ^quota /dev/vdb']],
+    ['stay if the kernel has them', OWN_FILESYSTEM, 0, false, []],
+    ['stay on a filesystem that Muster has not made', filesystem('made-by-hand'), 1, false, []],
+    ['stay in a preview', OWN_FILESYSTEM, 1, true, []],
+  ])('%s', async (_, signature, exitCode, isPreview, changes) => {
+    const responses = { modprobe: [exitCode], dumpe2fs: [0, 'Filesystem features: extent quota'] } as const
+    const { commands } = await apply({ isNew: false }, { disks: { '/dev/vdb': { signature } }, isPreview, responses })
+    expect(commands.filter((command) => command.startsWith('tune2fs'))).toEqual(changes)
+  })
+})
+
+test.each([true, false])('a filesystem is resized, except in a preview: %s', async (isPreview) => {
+  const disks = { '/dev/vdb': { signature: OWN_FILESYSTEM } }
+  const responses = { dumpe2fs: [0, 'Block count: 1000\nBlock size: 4096'] } as const
+  const { commands } = await apply({}, { disks, responses, isPreview, content: 'the volume' })
+  expect(commands.some((command) => command.startsWith('resize2fs'))).toBe(!isPreview)
 })

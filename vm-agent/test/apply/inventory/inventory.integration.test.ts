@@ -1,12 +1,24 @@
-import { appendFileSync, existsSync, lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  linkSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { previewContext } from '../../../src/apply/apply-context.ts'
-import { resourcesToPrune } from '../../../src/apply/inventory/prune.ts'
+import type { ManagedResource } from '../../../src/apply/inventory/inventory.ts'
+import { inspectPruned, resourcesToPrune } from '../../../src/apply/inventory/prune.ts'
 import { specDigestOf } from '../../../src/apply/inventory/record-change.ts'
+import type { TargetMachine, ToolCall } from '../../../src/apply/machine.ts'
 import { readApplyHistory } from '../../../src/apply/state/apply-history.ts'
 import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
 import { planProposal } from '../../../src/orders/plan-proposal.ts'
@@ -15,6 +27,7 @@ import {
   applyText,
   depsFor,
   ORIGIN,
+  openMachine,
   previewMachine,
   previewResources,
   requestFor,
@@ -216,6 +229,42 @@ describe('switching to another context', () => {
     expect((await applyAs(deps, 'another', [])).warnings).toEqual([])
   })
 
+  test.each(['symbolic', 'hard'])('keeps a %s link that has replaced a file that grants access', async (type) => {
+    const deps = depsFor(makeTree({ ...MINIMAL, 'srv/mine': 'mine' }))
+    await applyAs(deps, 'a', [file('/etc/cron.d/lab', 'a')])
+    const path = join(deps.root, 'etc/cron.d/lab')
+    rmSync(path)
+    chmodSync(join(path, '..'), 0o777)
+    if (type === 'hard') linkSync(join(deps.root, 'srv/mine'), path)
+    else fillTree(deps.root, { 'etc/cron.d/lab': { link: '../../srv/mine' } })
+    expect((await applyAs(deps, 'b', [])).warnings).toMatchObject([{ code: 'kept' }])
+    expect(readFileSync(path, 'utf8')).toBe('mine')
+  })
+
+  test('saves no copy of a secret that nobody has edited', async () => {
+    const deps = depsFor(makeTree())
+    await applyAs(deps, 'a', [file('/etc/token', new Secret('hunter2'))])
+    await applyAs(deps, 'b', [])
+    expect(existsSync(join(deps.stateDirectory, 'saved'))).toBe(false)
+  })
+
+  test('disables a unit that it has written among those of the packages', async () => {
+    const deps = depsFor(makeTree())
+    const [unit, links] = ['/lib/systemd/system/lab.service', 'etc/systemd/system/multi-user.target.wants']
+    await applyAs(deps, 'a', [file(unit, '[Service]\n')])
+    fillTree(deps.root, { [`${links}/lab.service`]: { link: unit } })
+    await applyAs(deps, 'b', [])
+    expect(readdirSync(join(deps.root, links))).toEqual([])
+  })
+
+  test('does not lock an account that it only changes', async () => {
+    const deps = depsFor(makeTree())
+    const ann = { kind: 'user', name: 'ann', groups: [], groupsWhenCreated: [], origin: ORIGIN } as const
+    await applyAs(deps, 'a', [ann])
+    const plan = { contextDigest: 'next', resources: [{ ...ann, shell: '/bin/zsh', updates: ['shell'] as const }] }
+    expect(resourcesToPrune(await previewMachine(deps, {}), plan)).toEqual([])
+  })
+
   test('leaves no secrets or obsolete data in the state directory', async () => {
     const deps = depsFor(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' }))
     await applyAs(deps, 'a', [file('/etc/motd', new Secret('hunter2')), settings('/etc/x', { PASSWORD: 'hunter2' })])
@@ -262,6 +311,38 @@ describe('an account that the next context does not list', { tags: ['root'] }, (
     expect(snapshot(deps.root)).not.toEqual(before)
     await applyAs(deps, 'b', [])
     expect(snapshot(deps.root)).toEqual(before)
+  })
+})
+
+describe('on a running system,', () => {
+  /** Removes a resource with this trace. Every command succeeds, except `false`. */
+  async function prune(kind: string, trace: object) {
+    const root = makeTree({ ...MINIMAL, 'etc/passwd': 'bob:x:1000:100::/home/bob:/bin/sh\n' })
+    const { machine } = await openMachine(depsFor(root), { isLive: true, isRoot: true })
+    const commands: string[] = []
+    const runTool = async ({ argv }: ToolCall) => {
+      commands.push(argv.join(' '))
+      return { exitCode: argv[0] === 'false' ? 1 : 0 }
+    }
+    const live = { ...machine, runTool } as unknown as TargetMachine
+    const { perform } = await inspectPruned({ address: `${kind}:a`, kind, traces: [trace] } as ManagedResource, live)
+    return { commands, ...(await perform?.(live)) }
+  }
+
+  test('a port that could not be closed is reported, although the later steps succeed', async () => {
+    expect(await prune('port', { of: 'effect', what: 'port 80', done: [], undo: [['false'], ['true']] })).toEqual({
+      commands: ['false', 'true'],
+      warnings: [{ code: 'not-removed', message: 'port 80: could not be reverted' }],
+    })
+  })
+
+  test.each([
+    { shell: '/sbin/nologin', gid: 100 },
+    { shell: '/bin/sh', gid: 1000 },
+  ])('an earlier account gets back %j', async (before) => {
+    const after = { shell: '/bin/sh', gid: 100 }
+    const { commands } = await prune('user', { of: 'account', name: 'bob', before, after, joined: [] })
+    expect(commands).toEqual([`usermod --shell ${before.shell} --gid ${before.gid} bob`])
   })
 })
 

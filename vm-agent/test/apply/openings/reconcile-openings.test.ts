@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { findAccount, readAccountFiles } from '../../../src/apply/accounts/account-files.ts'
 import { addLockedAccount } from '../../../src/apply/inventory/inventory-draft.ts'
-import type { TargetMachine } from '../../../src/apply/machine.ts'
-import { switchLogin, switchPassword } from '../../../src/apply/openings/logins.ts'
+import type { TargetMachine, ToolCall } from '../../../src/apply/machine.ts'
+import { switchLines } from '../../../src/apply/openings/access-files.ts'
+import { switchAccount, switchLogin, switchMember, switchPassword } from '../../../src/apply/openings/logins.ts'
 import { type Opening, openingKey } from '../../../src/apply/openings/opening.ts'
 import { stopPrograms } from '../../../src/apply/openings/programs.ts'
 import {
@@ -14,6 +15,7 @@ import {
   watchOpenings,
 } from '../../../src/apply/openings/reconcile-openings.ts'
 import { closeUnit, releaseUnitFile, watchUnits } from '../../../src/apply/openings/units.ts'
+import { runInNamespaces } from '../../run-in-namespaces.ts'
 import { depsFor, openMachine } from '../apply-fixture.ts'
 import { fillTree, makeTree, type Node, readTree } from '../tree-fixture.ts'
 
@@ -91,6 +93,32 @@ describe("when a script's context leaves,", () => {
     expect(saved.map((file) => readFileSync(join(file.parentPath, file.name), 'utf8'))).toEqual(['edited\n'])
   })
 
+  test.each([
+    ['a line returns to its place', 'etc/sudoers', 'a\nb\n', 'c\nb\n', 'c\nb\n', 'a\nb\n'],
+    ['a line is not joined to an unfinished one', 'etc/sudoers', 'a\n', 'b\n', 'b\nmine', 'mine\na\n'],
+    ['all lines of a crontab are withdrawn', 'var/spool/cron/ada', '', 'a\nb\n', 'a\nb\nmine\n', 'mine\n'],
+  ])('%s', async (_, path, before, written, since, expected) => {
+    const { root, leave, read } = await afterScript({ [path]: before }, { [path]: written })
+    fillTree(root, { [path]: since })
+    await leave()
+    expect(read(path)).toBe(expected)
+  })
+
+  test('a file of keys that was deleted since does not return', async () => {
+    const { root, leave, read } = await afterScript({ [KEYS]: 'old\n' }, { [KEYS]: 'new\n' })
+    rmSync(join(root, KEYS))
+    await leave()
+    expect(read(KEYS)).toBeUndefined()
+  })
+
+  test('a rule is withdrawn only once, so that somebody can write it anew', async () => {
+    const { root, leave, read } = await afterScript({}, { 'etc/sudoers.d/ada': 'new\n' })
+    await leave()
+    fillTree(root, { 'etc/sudoers.d/ada': 'mine\n' })
+    await leave()
+    expect(read('etc/sudoers.d/ada')).toBe('mine\n')
+  })
+
   test('a link that has replaced its folder is not followed', async () => {
     const { root, leave, read, reported } = await afterScript({}, { 'etc/cron.d/job': 'new\n' })
     rmSync(join(root, 'etc/cron.d'), { recursive: true })
@@ -117,6 +145,9 @@ describe("when a script's context leaves,", () => {
       shadow('!'),
       /^ada:!:1::/m,
     ],
+    ['the password that it has replaced works again', shadow('$6$s$old'), shadow('$6$s$new'), {}, /^ada:\$6\$s\$old:/m],
+    ['a password that it has locked works again', shadow('$6$s$old'), shadow('!'), {}, /^ada:\$6\$s\$old:/m],
+    ['a shell that it has blocked works again', {}, passwd('/sbin/nologin'), {}, /ada:\/bin\/sh$/m],
     ['an account expires again', shadow('!', '5'), shadow('!'), {}, /:5:$/m],
     ['an expiry date that was set since stays', {}, shadow('!', '5'), shadow('!', '7'), /:7:$/m],
     ['a shell blocks logins again', passwd('/sbin/nologin'), passwd(), {}, /nologin$/m],
@@ -200,6 +231,160 @@ test('a rollback leaves open what an earlier apply has opened', async () => {
   expect(read('etc/sudoers.d/ada')).toBe('new\n')
 })
 
+test("a script opens nothing by what it leaves as it is, or by a daemon's account", async () => {
+  const { run } = await afterScript(
+    { ...shadow('$6$s$own'), 'etc/cron.d/empty': '' },
+    {
+      'etc/passwd': `${passwd()['etc/passwd']}postgres:x:110:110::/srv:/sbin/nologin\n`,
+      'etc/shadow': `${shadow('$6$s$own')['etc/shadow']}postgres:*:1::::::\n`,
+    },
+  )
+  expect(run.openings).toEqual([])
+})
+
+test('a key is withdrawn once the script no longer names it, and its other keys stay', async () => {
+  const { machine, run } = await afterScript({}, { [KEYS]: 'ssh-ed25519 AAAAone\nssh-ed25519 AAAAtwo\n' })
+  Object.assign(run, { openings: run.openings.map((opening) => ({ ...opening, isNamed: true })) })
+  expect(openingsOf({ ...SCRIPT, key: 'two', text: 'add AAAAtwo' }, machine)).toMatchObject([{ subject: 'AAAAtwo' }])
+})
+
+test.each([
+  ['a repeatable script keeps those of its own run', { isRepeatable: true }, 'test', ['bob', 'web', 'db', 'cache']],
+  ['a new version keeps those that it has not dropped', { key: 'two' }, 'test', ['bob', 'web', 'cache']],
+  ['a repeatable one keeps only such units', { key: 'two', isRepeatable: true }, 'test', ['web', 'cache']],
+  ["another context's script keeps only the units that it names", { key: 'two' }, 'other', ['web']],
+])('of the accounts and units, %s', async (_, changes, context, expected) => {
+  const { machine, run } = await afterScript({}, {})
+  const units = ['web', 'db', 'cache'].map((subject) => ({
+    type: 'unit',
+    subject,
+    unit: subject,
+    links: [],
+    isNamed: subject !== 'cache',
+  }))
+  Object.assign(run, { context, openings: [{ type: 'account', subject: 'bob' }, ...units] })
+  expect(openingsOf({ ...SCRIPT, text: 'start web', ...changes }, machine).map(({ subject }) => subject)).toEqual(
+    expected,
+  )
+})
+
+test('a new version of a script takes over from the current one, not from one that was undone', async () => {
+  const { machine, run } = await afterScript({}, group('ada'))
+  machine.pastRuns.push({ ...run, key: 'undone', openings: [{ type: 'account', subject: 'bob' }] })
+  machine.setRunState(SCRIPT.address, SCRIPT.key)
+  expect(openingsOf({ ...SCRIPT, key: 'two' }, machine)).toEqual(run.openings)
+})
+
+test('a machine that joins a cluster leaves open what its scripts have opened', async () => {
+  const { machine, run, reported } = await afterScript({}, group('ada'))
+  for (const opening of run.openings) machine.setRunState(openingKey(opening), 'open')
+  const member = { ...machine, setting: { ...machine.setting, isMember: true } }
+  expect(planClosing({ contextDigest: 'next', resources: [] }, member, reported)).toEqual([])
+})
+
+test.each([
+  ['succeeded', false],
+  ['declined', true],
+] as const)('after a rollback, a script that has %s is still up to date: %s', async (result, isUpToDate) => {
+  const { machine, run, reported } = await afterScript({}, {})
+  machine.setRunState(SCRIPT.address, SCRIPT.key)
+  await closeUncommitted(machine, { runs: [{ ...run, result }], stopped: [] }, reported)
+  expect(machine.runState.has(SCRIPT.address)).toBe(isUpToDate)
+})
+
+test('a script blocks a login again when its context returns, even that of a locked account', async () => {
+  const { machine, read } = await afterScript({}, {})
+  await (await switchAccount({ type: 'account', subject: 'ada' }, 'closed', machine)).perform?.(machine)
+  const login = { type: 'login', subject: 'ada', setting: 'shell', before: '/bin/sh', after: '/bin/false' } as const
+  await (await switchLogin(login, 'open', machine)).perform?.(machine)
+  expect(read('etc/passwd')).toBe(passwd('/bin/false')['etc/passwd'])
+})
+
+test('a member returns to her group with her context, and only once', async () => {
+  const { machine, read } = await afterScript({}, {})
+  const member = { type: 'member', subject: 'sudo', user: 'ada' } as const
+  for (const _ of [1, 2]) {
+    await (await switchMember(member, 'open', machine)).perform?.(machine)
+    expect(read('etc/group')).toBe(group('ada')['etc/group'])
+  }
+})
+
+test("each of a script's units has only its own links, and is not started if it was only enabled", async () => {
+  const { run } = await afterScript({}, { ...enabled('a.service'), ...enabled('b.service') })
+  const units = ['a.service', 'b.service']
+  expect(run.openings).toMatchObject(units.map((unit) => ({ isStarted: false, links: [{ path: `/${linkOf(unit)}` }] })))
+})
+
+test.each([
+  ['that was enabled again by hand', 'closed', false],
+  ['in a dry run', 'open', true],
+])("removing an instance's unit file disables it, also one %s", async (_, state, isPreview) => {
+  const unit = 'web@a.service'
+  const { machine, run } = await afterScript({}, enabled(unit))
+  for (const opening of run.openings) machine.setRunState(openingKey(opening), state)
+  expect(await releaseUnitFile(unit, { ...machine, isPreview })).toMatchObject([
+    { note: expect.stringContaining(unit) },
+  ])
+})
+
+describe("the system's tools", () => {
+  /** A machine that records its commands. Those that match `failing` fail. */
+  async function withTools(files: Nodes, { isLive = true, failing = /^$/ } = {}) {
+    const { machine } = await afterScript({ 'run/systemd/system': { directory: 0o755 }, ...files }, {})
+    const commands: string[] = []
+    const runTool = async ({ argv }: ToolCall) => {
+      commands.push(argv.join(' '))
+      return { exitCode: failing.test(argv.join(' ')) ? 1 : 0, output: Buffer.from('ActiveState=active') }
+    }
+    const setting = { ...machine.setting, isLive, isRoot: isLive }
+    const change: TargetMachine['change'] = (mutations) =>
+      // An ordinary user cannot give files to root.
+      machine.change(mutations.map((one) => ('owner' in one ? { ...one, owner: undefined } : one)))
+    return { commands, machine: { ...machine, setting, runTool, change } as unknown as TargetMachine }
+  }
+
+  test("lock and unlock a script's account, each time once", async () => {
+    const { machine, commands } = await withTools({})
+    for (const state of ['open', 'closed', 'closed', 'open', 'open', 'closed'] as const)
+      await (await switchAccount({ type: 'account', subject: 'ada' }, state, machine)).perform?.(machine)
+    expect(commands).toEqual(['1', '', '1'].map((day) => `usermod --expiredate ${day} ada`))
+  })
+
+  test.each([
+    ['ada', 'closed', ['gpasswd --delete ada sudo']],
+    ['', 'closed', []],
+    ['', 'open', ['gpasswd --add ada sudo']],
+  ] as const)('make the membership in a group with %j %s', async (members, state, expected) => {
+    const { machine, commands } = await withTools(group(members))
+    await (await switchMember({ type: 'member', subject: 'sudo', user: 'ada' }, state, machine)).perform?.(machine)
+    expect(commands).toEqual(expected)
+  })
+
+  test.each([true, false])('restart sshd without a withdrawn setting, if it accepts the rest: %s', async (isValid) => {
+    const path = '/etc/ssh/sshd_config'
+    const { machine, commands } = await withTools({ [path.slice(1)]: 'new\n' }, isValid ? {} : { failing: /sshd -t/ })
+    const attributes = { mode: 0o644, uid: 0, gid: 0 }
+    const opening = {
+      type: 'lines',
+      subject: 'sshd_config',
+      path,
+      attributes,
+      before: 'old\n',
+      after: 'new\n',
+    } as const
+    const failure = await (await switchLines(opening, 'closed', machine)).perform?.(machine).catch(({ code }) => code)
+    expect([failure, commands.some((command) => command.includes('restart'))]).toEqual(
+      isValid ? [undefined, true] : ['command-failed', false],
+    )
+  })
+
+  test("stop no unit of this system for a tree's sake", async () => {
+    const { machine, commands } = await withTools(enabled('web.service'), { isLive: false })
+    await (await closeUnit('web.service', machine)).perform?.(machine)
+    expect(commands).toEqual([])
+  })
+})
+
 describe('with systemd,', () => {
   /** A machine on which the units in `active` run, and fail to stop. */
   async function withSystemd(active: string[]) {
@@ -216,7 +401,7 @@ describe('with systemd,', () => {
     const machine = await withSystemd(active)
     const listOpenings = await watchUnits(machine)
     active.push('web.service')
-    expect(await listOpenings()).toMatchObject([{ unit: 'web.service' }])
+    expect(await listOpenings()).toMatchObject([{ unit: 'web.service', isStarted: true }])
     const { perform } = await closeUnit('web.service', machine)
     expect(await perform?.(machine)).toMatchObject({ warnings: [{ code: 'not-removed' }] })
   })
@@ -227,5 +412,10 @@ describe('with systemd,', () => {
     const { perform } = await stopPrograms(session, machine)
     expect(await perform?.(machine)).toMatchObject({ warnings: [{ code: 'not-removed' }] })
     expect(await stopPrograms({ ...session, bootId: 'earlier' }, machine)).toEqual({})
+  })
+
+  test("programs that have outlived their session's unit are stopped", { tags: ['root', 'namespaces'] }, async () => {
+    const note = await runInNamespaces(join(import.meta.dirname, 'stop-programs-entry.ts'))
+    expect(note).toBe('background programs (tunnel) are stopped')
   })
 })

@@ -11,6 +11,8 @@ function start(running: Set<string>, wasDraining = false) {
   const shared = { clock, log: silentLog, changed: createNotifier() }
   const reported: string[] = []
   const state = { isDraining: !wasDraining, isResponsive: true, hasDrainingFile: wasDraining }
+  /** Each of these commands fails once. */
+  const failing = new Set<string>()
   const jobs = createCondorJobs({
     ...shared,
     drainingFile: {
@@ -20,7 +22,7 @@ function start(running: Set<string>, wasDraining = false) {
     isRunning: async (program) => running.has(program),
     run: async (argv) => {
       reported.push(argv.join(' '))
-      return state.isResponsive ? '' : undefined
+      return state.isResponsive && !failing.delete(argv.join(' ')) ? '' : undefined
     },
     isDraining: () => state.isDraining,
   })
@@ -30,7 +32,7 @@ function start(running: Set<string>, wasDraining = false) {
     stop.abort()
     await ended
   })
-  return { jobs, clock, reported, state, changed: shared.changed }
+  return { jobs, clock, reported, state, failing, changed: shared.changed }
 }
 
 test('a machine without HTCondor has no jobs to wait for, and would start none if it got HTCondor', async () => {
@@ -115,3 +117,25 @@ test.each(['a restart', 'a canceled drain'])('HTCondor is turned off again after
   await clock.advance(5_000)
   expect(reported.filter((command) => command.startsWith('condor_off'))).toHaveLength(2)
 })
+
+test('an HTCondor without a startd that does not respond is not waited for forever', async () => {
+  const { jobs, clock, state } = start(new Set(['condor_master']))
+  state.isResponsive = false
+  await clock.advance(600_000)
+  expect(jobs.isPending()).toBe(false)
+})
+
+test.each(['systemctl start condor', 'condor_reconfig', 'condor_on -daemon startd'])(
+  'when a drain that has stopped HTCondor is canceled, "%s" is repeated until it succeeds',
+  async (command) => {
+    const running = new Set(['condor_master', 'condor_startd'])
+    const { clock, reported, state, failing, changed } = start(running)
+    await clock.advance(600_000)
+    if (command.startsWith('systemctl')) running.clear()
+    failing.add(command)
+    state.isDraining = false
+    changed.notify()
+    await clock.advance(60_000)
+    expect(reported.filter((one) => one === command)).toHaveLength(2)
+  },
+)

@@ -19,6 +19,11 @@ test.each([
   [false, 'drained~', 'none', undefined],
   [false, 'mixed', 'none', undefined],
   [true, 'drained', 'the head cannot reach slurmd:6818', 'DRAIN'],
+  [true, 'down', DRAIN_REASON, 'DRAIN'],
+  [false, 'down', DRAIN_REASON, undefined],
+  [true, 'down', 'Not responding', 'DRAIN'],
+  [true, 'down', 'broken disk', undefined],
+  [true, 'draining', 'broken disk', 'wait'],
   [true, 'inval', 'Low CPUs', 'DRAIN'],
   [true, 'inval', DRAIN_REASON, undefined],
   [false, 'inval', DRAIN_REASON, 'RESUME'],
@@ -119,7 +124,7 @@ test.each([undefined, 'idle 0/2/0/2 none'])(
       printed.push(argv.join(' '))
       return program === 'sinfo' ? node : undefined
     })
-    machine.processes = [SLURMD]
+    machine.processes = [SLURMD, { pid: 20, parent: 1, name: 'sshd' }]
     await clock.advance(20_000)
     expect(jobs.isPending()).toBe(false)
     expect(printed.at(-1)).toBe('sh -c kill -KILL 10')
@@ -128,7 +133,7 @@ test.each([undefined, 'idle 0/2/0/2 none'])(
 
 test('a job that has ended and cannot report that is not waited for forever', async () => {
   const { jobs, clock, machine } = start('node', () => undefined)
-  machine.processes = [STEP]
+  machine.processes = [SLURMD, STEP, { ...STEP, pid: 13, parent: STEP.pid }]
   await clock.advance(HOUR / 6)
   expect(jobs.isPending()).toBe(true)
   await clock.advance(HOUR / 6)
@@ -274,4 +279,64 @@ test('a worker whose slurmd is down when the drain begins has the head drain it'
   await recheck()
   machine.isDraining = true
   expect([await recheck(), await recheck(), state]).toEqual([true, true, expect.stringContaining('draining')])
+})
+
+test('a step that has no process yet is waited for, however long the machine was idle before', async () => {
+  const { clock, machine, recheck } = start('node', () => undefined)
+  machine.processes = [SLURMD]
+  await clock.advance(HOUR / 2)
+  machine.processes = [SLURMD, STEP]
+  expect(await recheck()).toBe(true)
+})
+
+test.each([
+  ['has stopped its unit', [], 0, 2],
+  ['has killed it', [SLURMD], 1, 2],
+  ['has not found it', [], 1, 0],
+])(
+  'a canceled drain that %s starts slurmd only if it ran before, until that succeeds',
+  async (_, processes, stopCode, starts) => {
+    let attempts = 0
+    const { clock, machine } = start('node', (_program, [, action]) => {
+      if (action === 'start') return ++attempts === 1 ? undefined : ''
+      return action === 'stop' && stopCode === 0 ? '' : undefined
+    })
+    machine.processes = processes
+    await clock.advance(20_000)
+    machine.isDraining = false
+    await clock.advance(120_000)
+    expect(attempts).toBe(starts)
+  },
+)
+
+test('a worker whose drain is canceled is resumed, even if the head is away and then refuses once', async () => {
+  let state: string | undefined = `drained 0/0/2/2 ${DRAIN_REASON}`
+  const updates: string[] = []
+  const { clock, machine, recheck } = start('node', (program, argv) => {
+    if (program === 'scontrol' && updates.push(argv[3] ?? '') === 2) state = 'idle 0/2/0/2 none'
+    return state
+  })
+  await clock.advance(1)
+  machine.isDraining = false
+  const drained = state
+  state = undefined
+  await recheck()
+  state = drained
+  await clock.advance(120_000)
+  expect(updates).toEqual(['State=RESUME', 'State=RESUME'])
+})
+
+test('a job of which only the holder of its folders is left is ended, without an outage of the head', async () => {
+  const printed: string[] = []
+  const head = { jobs: '7|1|1|N/A|node|None|\n', steps: 'slurmstepd: [7.batch]' }
+  const { clock, machine } = start('node', (program, argv) => {
+    printed.push(argv.join(' '))
+    if (program === 'cat') return head.steps
+    return program === 'squeue' ? head.jobs : `draining 1/0/1/2 ${DRAIN_REASON}`
+  })
+  machine.processes = [SLURMD, STEP]
+  await clock.advance(60_000)
+  head.steps = 'slurmstepd: [7.extern]'
+  await clock.advance(HOUR / 2)
+  expect(printed).toContain('scontrol requeue 7')
 })

@@ -48,3 +48,11 @@ test('the base image stays as long as an instance needs it', async () => {
   await runtime.release(signal)
   expect(existsSync(pathOf(STAMP))).toBe(true)
 })
+
+test("the base image stays as long as a server's gateway or head needs it", async () => {
+  const { runtime, pathOf, write } = openMachine()
+  rmSync(pathOf('instances'), { recursive: true })
+  write(`fixed/${NAME}/disk.raw`, '')
+  await runtime.release(signal)
+  expect(existsSync(pathOf(STAMP))).toBe(true)
+})

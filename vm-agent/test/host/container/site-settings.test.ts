@@ -25,3 +25,9 @@ test("a container keeps the machine's search domains, but not its loopback resol
   const files = renderGuestFiles({ cpus: [0], proxy: {}, resolver: 'nameserver 127.0.0.53\nsearch lab.example\n' })
   expect(files['resolv.conf']).toBe('nameserver 192.0.0.1\nsearch lab.example\n')
 })
+
+test('a proxy variable cannot add settings of its own', () => {
+  const proxy = { http_proxy: 'http://proxy";\nAPT::Get::AllowUnauthenticated "true', no_proxy: '.lab' }
+  const files = renderGuestFiles({ cpus: [0], proxy, resolver: '' })
+  expect([files['apt.conf'], files['environment']]).toEqual(['', 'no_proxy=".lab"\n'])
+})
