@@ -1,8 +1,9 @@
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
-import { withoutClient } from '@muster/protocol/orders/keyring.ts'
+import { type ClientOptions, type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { signKeyring, withoutClient } from '@muster/protocol/orders/keyring.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { signStatement } from '@muster/protocol/orders/statement.ts'
+import type { StoredKeyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -17,9 +18,14 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-async function openFor({ api }: Person, name: string, store = createMemoryStore()): Promise<OwnerClient> {
+async function openFor(
+  { api }: Person,
+  name: string,
+  store = createMemoryStore(),
+  more: Partial<ClientOptions> = {},
+): Promise<OwnerClient> {
   const { account } = await api.accounts.session()
-  return openClient({ api, accountId: account.id, name, store, random: systemRandom, now: () => isoTime(0) })
+  return openClient({ api, accountId: account.id, name, store, random: systemRandom, now: () => isoTime(0), ...more })
 }
 
 function namesIn(client: OwnerClient): readonly string[] {
@@ -40,6 +46,25 @@ describe('the clients of an account', () => {
     const person = await signUp(coordinator.url, 'two-devices')
     const devices = await Promise.all(['laptop', 'desk'].map((name) => openFor(person, name)))
     expect((await Promise.all(devices.map((client) => client.synchronize()))).toSorted()).toEqual([false, true])
+  })
+
+  test('a client that may not be the first starts no keyring', async () => {
+    const person = await signUp(coordinator.url, 'script')
+    expect(await (await openFor(person, 'script', undefined, { mayBeFirst: false })).synchronize()).toBe(false)
+    expect(await (await openFor(person, 'laptop')).synchronize()).toBe(true)
+  })
+
+  test('a tab keeps the keys that another tab has stored while it was generating its own', async () => {
+    const [person, store] = [await signUp(coordinator.url, 'two-tabs'), createMemoryStore()]
+    const first = await openFor(person, 'laptop', store)
+    await first.synchronize()
+    const outdated = [undefined]
+    const second = await openFor(person, 'laptop', {
+      ...store,
+      load: async () => (outdated.length > 0 ? outdated.pop() : store.load()),
+    })
+    expect([second.party.keys, second.isLinked()]).toEqual([first.party.keys, true])
+    expect((await openFor(person, 'laptop', store)).party.keys).toEqual(first.party.keys)
   })
 
   test('a second client is trusted after a trusted one opens its link', async () => {
@@ -71,6 +96,31 @@ describe('the clients of an account', () => {
     }
     expect(await stolen.synchronize()).toBe(false)
   })
+
+  test.each(['before', 'after'])(
+    'a coordinator that hides a removal %s a client has seen it gets no signature',
+    async (when) => {
+      const person = await signUp(coordinator.url, `hidden-${when}`)
+      let forged: StoredKeyring | undefined
+      const keyring: typeof person.api.orders.keyring = async (query) =>
+        forged ?? (await person.api.orders.keyring(query))
+      const api = { ...person.api, orders: { ...person.api.orders, keyring } }
+      const [laptop, stolen] = [await openFor(person, 'laptop'), await openFor(person, 'stolen')]
+      const desktop = await openFor(person, 'desk', undefined, { api })
+      for (const client of [stolen, desktop]) await laptop.admit(decodeLink(client.link()))
+      const withThief = laptop.keyring()
+      const welcomed = await person.api.orders.keyring({ after: 0, for: desktop.party.keys.signing })
+      await laptop.amend((current) => withoutClient(current, stolen.party.keys.signing))
+      if (when === 'after') await desktop.synchronize()
+      await laptop.synchronize()
+      await laptop.amend((current) => ({ ...current }))
+      const { version } = laptop.keyring()
+      const statements = when === 'after' ? [signKeyring({ ...withThief, version }, stolen.party.signer)] : []
+      forged = { ...welcomed, version, statements }
+      expect(await desktop.synchronize()).toBe(false)
+      expect(namesIn(desktop)).not.toContain('stolen')
+    },
+  )
 
   test('an untrusted client cannot approve another', async () => {
     const person = await signUp(coordinator.url, 'carol')
@@ -105,6 +155,7 @@ describe('the clients of an account', () => {
     expect(keysBy(laptop)).not.toThrow()
     expect(keysBy(stranger)).toThrow('no longer linked')
     expect(keysBy(laptop, { machineId: id.replace(/1$/, '2') })).toThrow('no longer linked')
+    expect(keysBy(laptop, { accountId: `acc_${'2'.repeat(26)}` })).toThrow('no longer linked')
   })
 
   test('a removed client has new keys when it is opened again, because a thief may have the old ones', async () => {

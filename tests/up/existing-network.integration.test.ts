@@ -216,6 +216,21 @@ describe('CloudStack', () => {
     expect(networking.forwardingRules).toEqual(others)
   })
 
+  test('a gateway keeps its ports when lower ones become free, and exposing it again changes no rule', async () => {
+    const { networking, infrastructure, launchGateway } = await start(NETWORKS.isolated)
+    const port = String(chooseFirstPort(SPEC.gateway, []))
+    networking.forwardingRules.push({
+      ...{ id: 'web', ipaddressid: 'ip-1', ipaddress: '203.0.113.7', protocol: 'tcp' },
+      ...{ publicport: port, publicendport: port, privateport: '80' },
+    })
+    const { id, addresses } = await launchGateway()
+    networking.forwardingRules.shift()
+    networking.forwardingRules.reverse()
+    const rules = [...networking.forwardingRules]
+    expect(await infrastructure.expose(SPEC, id, signal)).toEqual(addresses)
+    expect(networking.forwardingRules).toEqual(rules)
+  })
+
   test('only ssh is forwarded to a gateway without a second cloud', async () => {
     const { networking, infrastructure, launchGateway } = await start(NETWORKS.isolated)
     const { id } = await launchGateway()

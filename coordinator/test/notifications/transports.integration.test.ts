@@ -177,3 +177,9 @@ function trustedIdentity() {
   onTestFinished(() => setDefaultCACertificates(before))
   return { key: pem, cert: pem }
 }
+
+test('a host that is allowed with one default port is not allowed with the other', () => {
+  const urls = ['http://10.0.0.1/', 'https://10.0.0.1/']
+  const allowedBy = (host: string) => urls.filter((url) => findUrlProblem(url, [host]) === undefined)
+  expect([allowedBy('10.0.0.1:80'), allowedBy('10.0.0.1:443')]).toEqual([[urls[0]], [urls[1]]])
+})

@@ -116,4 +116,76 @@ test('a context is listed only where it is shared, and is not updated from a rev
   const context = await contexts.find(reading, shared)
   assert(context !== undefined)
   expect(await store.write((tx) => tx.contexts.update(context, context.revision - 1))).toBe(false)
+  await store.write((tx) => tx.contexts.update({ ...context, description: 'new' }, context.revision))
+  expect(await contexts.find(accessFor(alice.id, 'read'), hidden)).toMatchObject({ name: 'hidden', description: '' })
+})
+
+test('only the owner manages a resource, even if another user may edit it', async () => {
+  const { testApp, store, alice, bob } = await start()
+  const id = await createCluster(alice, [await createCloud(testApp, alice)])
+  await store.write((tx) => tx.shares.set(id, { audience: bob.id, right: 'edit', sharedAt: 0 }))
+  expect(decideAccess({ accountId: bob.id, requestedAt: 0, groups: [] }, 'manage').audiences).toEqual([])
+  expect(await store.read.clusters.find(accessFor(bob.id, 'manage'), id)).toBeUndefined()
+})
+
+test("a user can give up her own share, but cannot end anybody else's", async () => {
+  const { testApp, store, alice, bob } = await start()
+  const carol = await testApp.signUp('carol')
+  const id = await createCluster(alice, [await createCloud(testApp, alice)])
+  for (const { id: audience } of [bob, carol])
+    await store.write((tx) => tx.shares.set(id, { audience, right: 'edit', sharedAt: 0 }))
+  for (const login of ['carol', 'bob']) await bob.call('DELETE', `/api/v2/clusters/${id}/shares?with=${login}`)
+  expect(await store.read.shares.of(id)).toMatchObject([{ audience: carol.id }])
+})
+
+test("a token is found only until it expires, is no operator's, and survives what happens to other tokens", async () => {
+  const { store, alice, bob } = await start()
+  const insert = (accountId: string, id: string, expiresAt: number) =>
+    store.write((tx) =>
+      tx.apiTokens.insert({ id, accountId, name: id, scopes: [], createdAt: 0, lastUsedAt: null, expiresAt }, id),
+    )
+  await insert(alice.id, 'kept', 100)
+  await insert(alice.id, 'expired', 10)
+  await insert(bob.id, 'other', 100)
+  const { apiTokens } = store.read
+  expect([await apiTokens.find('expired', 10), await apiTokens.count(bob.id)]).toEqual([undefined, 1])
+  await store.write(async (tx) => {
+    await tx.apiTokens.remove(bob.id, 'kept')
+    await tx.apiTokens.removeOfAccount(bob.id)
+    await tx.apiTokens.deleteExpired(10)
+  })
+  expect(await apiTokens.find('kept', 10)).toMatchObject({ isOperator: false })
+  expect(await apiTokens.count(alice.id)).toBe(1)
+})
+
+test("a session is found only until it expires, is no operator's, and is neither extended nor ended with another", async () => {
+  const { store, alice } = await start()
+  await store.write(async ({ sessions }) => {
+    for (const id of ['kept', 'ended']) {
+      const times = { createdAt: 0, lastUsedAt: 0, expiresAt: 10 }
+      await sessions.insert({ id, tokenHash: id, accountId: alice.id, userAgent: '', ...times })
+    }
+    await sessions.touch('ended', 5, 100)
+    await sessions.remove('ended')
+  })
+  const { sessions } = store.read
+  expect([await sessions.find('kept', 9), await sessions.find('kept', 10)]).toMatchObject([
+    { isOperator: false },
+    undefined,
+  ])
+})
+
+test('a suspended account gets no token', async () => {
+  const { testApp, store, alice } = await start()
+  const signIns = '/api/v2/device-authorizations'
+  const { userCode, deviceCode } = (await testApp.call('POST', signIns)).json
+  await alice.call('POST', `${signIns}/approve`, { body: { userCode } })
+  await store.write((tx) => tx.accounts.setSuspended(alice.id, 1))
+  await testApp.call('POST', `${signIns}/token`, { body: { deviceCode } })
+  expect(await store.read.apiTokens.count(alice.id)).toBe(0)
+})
+
+test('registering without the setup link makes nobody an operator', async () => {
+  const { store } = await start()
+  expect(await store.read.operators.all()).toEqual([])
 })

@@ -155,6 +155,8 @@ test('a member is expelled, also from its tunnels, when the owner removes its ag
   const { tunnels } = head.node
   const members = tunnels.members().filter(({ member }) => member.peer === worker.identity.peer)
   expect(peersOf(world.coordinator)).toContain(head.identity.peer)
+  // Times never expel anybody.
+  expect(members.map(({ member }) => tunnels.isExpelled({ ...member, expiresAt: member.issuedAt }))).toEqual([false])
   const { token } = signAsOwner(contentOf(2, { clouds: [{ name: 'a', agents: [] }] }))
   await Promise.all([node, head.node].map((one) => one.acceptDefinition(token)))
   expect(members.map(({ member }) => tunnels.isExpelled(member))).toEqual([true])

@@ -77,6 +77,7 @@ describe('The signed definition', () => {
       { clouds: [...CONTENT.clouds, { name: 'a', agents: [{ peer: stranger.peer, addresses: [] }] }] },
       { clouds: [{ name: 'a', agents: [{ peer: coordinator.peer, addresses: [] }] }] },
       { services: [...CONTENT.services, { name: 'proxy', kind: 'scalable' as const, ownsDemand: false }] },
+      { clouds: [{ name: 'a', agents: [{ peer: `12D3Koo${'z'.repeat(45)}`, addresses: [] }] }] },
       { services: [{ name: 'cloud-agent', kind: 'scalable' as const, ownsDemand: false }] },
     ]
     for (const change of twice)

@@ -125,3 +125,7 @@ describe('a co-administrator', () => {
     expect([undefined, keyring(3, [laptop]), keyring(3, [phone])].map(mayDeployUnder)).toEqual([true, true, false])
   })
 })
+
+test('an oversized definition is refused before it is parsed', () => {
+  expect(() => openTrustedDefinition('A'.repeat(4 * 2 ** 20))).toThrow('too large')
+})

@@ -2,7 +2,7 @@ import { linkSync, lstatSync, mkdtempDisposableSync, readFileSync, symlinkSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { includeClusters } from '../../src/workstation/ssh-config.ts'
+import { includeClusters, updateFile } from '../../src/workstation/ssh-config.ts'
 
 test("the user's ssh configuration gains one line, once, and stays a link into her dotfiles", async () => {
   using home = mkdtempDisposableSync(join(tmpdir(), 'muster-ssh-config-'))
@@ -15,4 +15,11 @@ test("the user's ssh configuration gains one line, once, and stays a link into h
   // It was replaced atomically, so a crash could not have left it empty.
   expect(readFileSync(join(home.path, 'original'), 'utf8')).toBe('Host work\n  User ada\n')
   expect(lstatSync(config).isSymbolicLink()).toBe(true)
+})
+
+test("a cluster's file gets its new text, such as another host key", async () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'muster-ssh-config-'))
+  const file = join(home.path, 'lab.known_hosts')
+  for (const text of ['old key\n', 'new key\n']) await updateFile(file, text)
+  expect(readFileSync(file, 'utf8')).toBe('new key\n')
 })

@@ -35,7 +35,9 @@ async function startAccount(responses: Responses, variables = {}, more = {}) {
     const count = counts.get(Action) ?? 0
     counts.set(Action, count + 1)
     const sequence = [responses[Action] ?? {}].flat()
-    const response = sequence[count] ?? sequence.at(-1)
+    // IAM returns the first page unless it gets the previous one's marker.
+    const isFirstPage = Action === 'ListRoles' && parameters['Marker'] === undefined
+    const response = sequence[isFirstPage ? 0 : count] ?? sequence.at(-1)
     if (typeof response !== 'string')
       return { status: 200, type: 'text/xml', text: toXml({ [`${Action}Response`]: response }) }
     return {
@@ -193,6 +195,33 @@ describe('a setup', () => {
     })
     await infrastructure.create(SPEC, () => undefined, signal)
     expect(changes.filter((change) => change.startsWith('AllocateAddress'))).toEqual(allocations)
+  })
+
+  test('allocates no Elastic IP for a gateway that is not public', async () => {
+    const throughNat = [{ destinationCidrBlock: '0.0.0.0/0', natGatewayId: 'nat-1' }]
+    const DescribeRouteTables = {
+      routeTableSet: [{ vpcId: 'vpc', associationSet: [{ main: true }], routeSet: throughNat }],
+    }
+    const { infrastructure, changes } = await startAccount(
+      { ...ACCOUNT, DescribeRouteTables },
+      {},
+      { public_addresses: 'off', subnet: 'subnet-1' },
+    )
+    await infrastructure.create(SPEC, () => undefined, signal)
+    expect(changes.filter((change) => change.startsWith('AllocateAddress'))).toEqual([])
+  })
+
+  test('creates no security group if the user has her own', async () => {
+    const settings = { create_security_groups: 'false', security_groups: 'sg-1' }
+    const { infrastructure, changes } = await startAccount(ACCOUNT, {}, settings)
+    await infrastructure.create(SPEC, () => undefined, signal)
+    expect(changes.filter((change) => /^\w+SecurityGroup/.test(change))).toEqual([])
+  })
+
+  test('adds the boundary to a role that exists already', async () => {
+    const { infrastructure, changes } = await startAccount(ACCOUNT, {}, { permissions_boundary: 'limits' })
+    await infrastructure.create(SPEC, () => undefined, signal)
+    expect(changes[0]).toMatch(/^PutRolePermissionsBoundary /)
   })
 
   test.each(['NoSuchEntity', {}])(

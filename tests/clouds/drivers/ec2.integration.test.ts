@@ -97,6 +97,14 @@ describe('the EC2 driver', () => {
     expect(server.machines()).toEqual([])
   })
 
+  test('does not take an instance for gone while its termination has not begun', async () => {
+    const { server, cloud, order } = await start()
+    const { id } = await running(cloud, await cloud.create(order, signal), signal)
+    await cloud.delete(id, signal)
+    server.require(id).removedAt = undefined
+    expect(await cloud.get(id, signal)).toMatchObject({ state: 'running' })
+  })
+
   test('reports an error that has status 200', async () => {
     const { server, cloud, order } = await start()
     const id = await cloud.create(order, signal)

@@ -97,6 +97,12 @@ describe('an instance', () => {
     expect(ownRows('/instances').map(({ config }) => (config as Row)['security.nesting'])).toEqual([nesting])
   })
 
+  test('has the size of the flavor that was requested and billed', async () => {
+    const { cloud, ownRows } = startServer({ flavors: 'large 8 16GiB, small 1 1GiB' })
+    await cloud.create(REQUEST, signal)
+    expect(ownRows('/instances')).toMatchObject([{ config: { 'limits.cpu': '1' } }])
+  })
+
   test('does not count as deleted if the server refuses that', async () => {
     const { cloud } = startServer({}, { refusal: 'Instance is protected' })
     await expect(cloud.delete(await cloud.create(REQUEST, signal), signal)).rejects.toThrow('Instance is protected')

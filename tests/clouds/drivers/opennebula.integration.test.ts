@@ -20,7 +20,7 @@ import { describeBadResponses } from './bad-responses.ts'
 import { chosenImage } from './chosen-image.ts'
 import { describeCloud } from './conformance.ts'
 import { fakeHooks, fakeVolumeHooks } from './fake-hooks.ts'
-import { newOrder } from './instance-steps.ts'
+import { newOrder, running } from './instance-steps.ts'
 import { newVolume, volumeSteps } from './volume-conformance.ts'
 
 const FLAVOR = '1x2048'
@@ -272,4 +272,36 @@ describe("a gateway's new login token", () => {
     const { own, issued, tokens } = await issueBeside(1, 3600)
     expect([issued, tokens]).toEqual([undefined, [...own, earlier]])
   })
+})
+
+test('a machine is shut down gently, and loses its power only if it has ignored that', async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const [http, signal] = [createCloudHttp({ clock: systemClock }), AbortSignal.timeout(300_000)]
+  const actions: string[] = []
+  const text = `endpoint = ${server.url}/RPC2\ncredentials = unused`
+  const settings = decodeConfigText(text, 'opennebula.conf', OPENNEBULA_FIELDS)
+  const cloud = createOpennebulaCloud(settings, new Secret(OPENNEBULA_SESSION), (request, ...rest) => {
+    actions.push(...(String(request.body).match(/(?<=>)(poweroff(-hard)?|resume)(?=<)/) ?? []).slice(0, 1))
+    return http(request, ...rest)
+  })
+  const id = await cloud.create(newOrder({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE }), signal)
+  await running(cloud, id, signal)
+  const change = async (action: 'start' | 'stop') => {
+    await cloud[action](id, signal)
+    server.tick(60_000)
+  }
+  for (const action of ['stop', 'start', 'stop'] as const) await change(action)
+  server.require(id).stoppedAs = undefined
+  await change('stop')
+  expect(actions).toEqual(['poweroff', 'resume', 'poweroff', 'poweroff-hard'])
+})
+
+test('a new volume is not taken for another one of the same agent', async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const [{ volumes }, signal] = [openCloud(server), AbortSignal.timeout(300_000)]
+  const [first] = await volumes.list(signal)
+  const request = newVolume({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE }, first?.tags?.agent)
+  expect(await volumes.get(await volumes.create(request, signal), signal)).toMatchObject({ tags: request.tags })
 })

@@ -64,6 +64,13 @@ async function startProject(settings = {}) {
 }
 
 describe('a root volume', () => {
+  test('is not made, and so not billed, if the flavor has a disk', async () => {
+    const { server, cloud, launch } = await startProject()
+    const { id, order } = await launch()
+    expect(server.volumes.all()).toEqual([])
+    expect(await cloud.find(order.tags, undefined, signal)).toMatchObject([{ id }])
+  })
+
   test('is deleted with its server, unlike a data volume, which no later removal lists either', async () => {
     const { server, cloud, launch, listOwn } = await startProject({ boot_volume: 'true' })
     const { id } = await launch()
@@ -285,6 +292,13 @@ describe("a gateway's credential", () => {
       expect(await listOwn()).toEqual([])
     },
   )
+
+  test("is no copy of the user's password if Keystone only fails for a moment", async () => {
+    const { server, infrastructure } = await startProject()
+    void server.failNext('status 503', /unrestricted/)
+    const issuing = infrastructure.issueCredential({ ...SPEC, mayCopyCredential: true }, '', signal)
+    await expect(issuing).rejects.toThrow()
+  })
 
   test("is a copy of the user's password only if she has agreed", async () => {
     const { server, infrastructure } = await startProject()

@@ -12,6 +12,7 @@ import { until } from '../../until.ts'
 import { addForeignResources, type SharedFolder } from '../fakes/process-folder.ts'
 import { describeCloud } from './conformance.ts'
 import { newOrder } from './instance-steps.ts'
+import { newVolume, volumeSteps } from './volume-conformance.ts'
 
 const sharedFolders = new Set<SharedFolder>()
 afterEach(() => {
@@ -82,6 +83,28 @@ test('a repeated create request does not start the machine again, and a deletion
   for (const name of [id, 'notes', 'volumes']) await cloud.delete(name, signal)
   expect(await isRunning(identity)).toBe(false)
   shared.check()
+})
+
+test('a volume shows where it is attached, outlives that machine, and is found by no other path', async () => {
+  const { folder, program } = playedMachine()
+  const cloud = createProcessCloud(
+    { folder: join(folder, 'machines'), agentProgram: program, maxInstances: undefined },
+    systemClock,
+  )
+  const kind = { flavor: 'process', image: 'this-computer' }
+  const steps = volumeSteps({ cloud, ...kind }, signal)
+  const machine = await cloud.create(newOrder(kind), signal)
+  try {
+    const { id, attachments } = await steps.create(newVolume(kind))
+    expect(attachments).toEqual([])
+    await cloud.volumes.attach(id, machine, signal)
+    expect(await cloud.volumes.get(id, signal)).toMatchObject({ attachments: [{ instance: machine }] })
+    await cloud.delete(machine, signal)
+    expect(await cloud.volumes.get(id, signal)).toMatchObject({ state: 'ready', attachments: [] })
+    expect(await cloud.volumes.get(`../volumes/${id}`, signal)).toBeUndefined()
+  } finally {
+    await cloud.delete(machine, signal)
+  }
 })
 
 test('a machine starts only after its process identity is saved', async () => {

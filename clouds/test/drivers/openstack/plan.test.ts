@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ownTag } from '../../../src/cloud/gateway-names.ts'
 import type { DriverSettings } from '../../../src/cloud/infrastructure.ts'
 import { decodeSettings } from '../../../src/drivers/driver.ts'
 import { importerOf, isDamagedImport } from '../../../src/drivers/openstack/catalog.ts'
@@ -55,7 +56,7 @@ function inventoryOf(parts: readonly Part[]): Inventory {
     routers: parts.flatMap(({ routers = [] }) => routers),
     ports: parts.flatMap(({ ports = [] }) => ports),
     addresses: parts.flatMap(({ addresses = [] }) => addresses),
-    groups: [{ id: 'default', name: 'default' }],
+    groups: [{ id: 'default', name: 'default' }, ...parts.flatMap(({ groups = [] }) => groups)],
     quotas: Object.assign({}, ...parts.map(({ quotas }) => quotas)),
   }
 }
@@ -125,6 +126,54 @@ test.each<[string, readonly Part[], string, DriverSettings?]>([
     "no address that now leads to the user's port",
     [PUBLIC, { ports: [{ id: 'web', name: 'web' }] }, address('1', { tags: [OWN], port_id: 'web' })],
     'create floating IP',
+  ],
+  [
+    'no address of another pool',
+    [PUBLIC, pool('dmz'), address('1', { floating_network_id: 'dmz' })],
+    'create floating IP',
+    { public_network: 'public' },
+  ],
+  [
+    'no address of a server in another group',
+    [PUBLIC, { ports: [{ id: 'web', name: 'web', security_groups: ['default'] }] }, address('1', { port_id: 'web' })],
+    'create floating IP',
+  ],
+  [
+    "no address that leads to the user's port, beside a port without a name",
+    [
+      PUBLIC,
+      {
+        ports: [
+          { id: 'web', name: 'web' },
+          { id: 'x', name: '' },
+        ],
+      },
+      address('1', { tags: [OWN], port_id: 'web' }),
+    ],
+    'create floating IP',
+  ],
+  [
+    'the address of the port that Nova made for it, instead of a second one',
+    [PUBLIC, { ports: [{ id: 'nova', name: '' }] }, address('1', { description: OWN, port_id: 'nova' })],
+    'keep floating IP 1',
+  ],
+  [
+    'the address of its own port, although that has lost its label',
+    [
+      PUBLIC,
+      { ports: [{ id: 'own', name: 'muster-abcdefghijklmnopqrst', description: `Muster, agent ${ownTag(gateway)}` }] },
+      address('1', { port_id: 'own' }),
+    ],
+    'floating IP 1',
+  ],
+  [
+    'the address of the port in its group, although that has lost its label',
+    [
+      PUBLIC,
+      { groups: [{ id: 'own', name: `${OWN}-gateway` }], ports: [{ id: 'nova', name: '', security_groups: ['own'] }] },
+      address('1', { port_id: 'nova' }),
+    ],
+    'floating IP 1',
   ],
   ['no address that was taken from it', [PUBLIC, address('1', { tags: [OWN], port_id: 'web' })], 'create floating IP'],
   [

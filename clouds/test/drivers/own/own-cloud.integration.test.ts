@@ -117,3 +117,64 @@ test('a paused host stays paused while it is switched off', async () => {
   await goSilent()
   expect(cloud.hosts.get('ws1')?.state).toBe('paused')
 })
+
+test('a host keeps its join token, and gets no second instance, until it reports the first', async () => {
+  const { cloud } = await openRunningCloud()
+  await cloud.hosts.accept('ws2', 'boot', conditionWith())
+  expect(cloud.hosts.get('ws2')?.isFree).toBe(true)
+  await cloud.create(requestFor(OTHER, 'ws2'), signal)
+  await cloud.hosts.accept('ws2', 'boot', conditionWith())
+  expect(cloud.hosts.targetOf('ws2').instances).toMatchObject([{ userData: 'join-token' }])
+  expect(cloud.hosts.get('ws2')?.isFree).toBe(false)
+})
+
+test('only an instance that its host reports as outdated is replaced', async () => {
+  const { cloud } = await openRunningCloud()
+  const isOutdatedAfter = async (outdated: string) => {
+    const condition = conditionWith([NAME, OTHER])
+    const instances = condition.instances.map((one) => ({ ...one, isOutdated: one.name === outdated }))
+    await cloud.hosts.accept('ws1', 'boot', { ...condition, instances })
+    return cloud.hosts.get('ws1')?.instances.find(({ name }) => name === NAME)?.isOutdated
+  }
+  expect([await isOutdatedAfter(OTHER), await isOutdatedAfter(NAME)]).toEqual([false, true])
+})
+
+test('a host stays online while it reports', async () => {
+  const { cloud, clock } = await openRunningCloud()
+  const { since } = cloud.hosts.get('ws1') ?? {}
+  await clock.advance(1000)
+  await cloud.hosts.accept('ws1', 'boot', conditionWith([NAME]))
+  await cloud.hosts.sweep(() => true)
+  expect(cloud.hosts.get('ws1')).toMatchObject({ state: 'online', since })
+})
+
+test('a silent host is forgotten only if it is not listed and has no instance', async () => {
+  const { cloud, clock } = await openRunningCloud()
+  for (const host of ['listed', 'removed']) await cloud.hosts.accept(host, 'boot', conditionWith())
+  await clock.advance(30_000)
+  await cloud.hosts.sweep((key) => key === 'listed')
+  expect(['ws1', 'listed', 'removed'].map((key) => cloud.hosts.get(key)?.state)).toEqual([
+    'offline',
+    'offline',
+    undefined,
+  ])
+})
+
+test('an unknown instance counts as gone once all hosts have had time to report', async () => {
+  const { clock, table, reopen } = await openRunningCloud()
+  rmSync(table)
+  const cloud = await reopen()
+  await clock.advance(120_000)
+  expect(await cloud.get(NAME, signal)).toBeUndefined()
+})
+
+test("a host cannot forge the console of another's instance", async () => {
+  const { cloud } = await openRunningCloud()
+  const reading = cloud.console(NAME, signal)
+  for (const host of ['ws2', 'ws1']) {
+    const condition = conditionWith([NAME])
+    const instances = condition.instances.map((one) => ({ ...one, console: `from ${host}` }))
+    await cloud.hosts.accept(host, 'boot', { ...condition, instances })
+  }
+  expect(await reading).toBe('from ws1')
+})

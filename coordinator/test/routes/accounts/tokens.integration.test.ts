@@ -66,6 +66,10 @@ describe('API tokens', () => {
     }
     expect(await guards.isStillSignedIn(principal)).toBe(true)
     expect([await isSignedInAfterProof(DAY_MS + 1), await isSignedInAfterProof(DAY_MS)]).toEqual([false, true])
+    await store.write((tx) => tx.accounts.setSuspended(alice.id, clock.now()))
+    expect(await guards.isStillSignedIn(principal)).toBe(false)
+    await store.write((tx) => tx.accounts.setSuspended(alice.id, null))
+    expect(await guards.isStillSignedIn(principal)).toBe(true)
     await alice.call('DELETE', `/api/v2/tokens/${principal.credential}`)
     expect(await guards.isStillSignedIn(principal)).toBe(false)
   })

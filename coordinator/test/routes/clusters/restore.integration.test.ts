@@ -245,16 +245,17 @@ describe('after a restore from backup', { tags: ['slow'] }, () => {
 })
 
 describe('an upload', () => {
-  test('does not bring back a cluster that was deleted', async () => {
+  test.each([false, true])('does not bring back a cluster that was deleted (swept: %s)', async (isSwept) => {
     const { testApp, alice, north, launch } = await start()
     const cluster = await launch()
     const request = await fetchRequest(north, cluster)
     await endDeployment(alice, cluster)
     await sendReport(north, { clusters: [{ cluster, revision: 2, isEnding: true, machines: [] }] })
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
-    await testApp.app.sweep()
+    if (isSwept) await testApp.app.sweep()
     await connect(north, request)
     expect(await namesOf(alice)).toEqual([])
+    if (!isSwept) return
     expect(await problemsOf(alice, north)).toMatchObject([{ message: expect.stringContaining('has deleted it') }])
     const empty = { received: [receiptOf(request)], clusters: [{ cluster, revision: 1, isEnding: true, machines: [] }] }
     expect((await sendReport(north, empty)).json['ended']).toEqual([cluster])
@@ -271,6 +272,25 @@ describe('an upload', () => {
     expect(json).toMatchObject({ revision: 1, state: 'running', machines: [workers(1)] })
     expect((await connect(north, request)).isRequested).toBe(false)
   })
+
+  test.each([
+    [2, false],
+    [5, false],
+    [5, true],
+  ])(
+    'of revision %i does not replace a revision 2 that the owner has signed later (ending: %s)',
+    async (revision, isEnding) => {
+      const { alice, north, launch, save } = await start()
+      const cluster = await launch()
+      const { base: _base, ...abandoned } = await signChange(alice, cluster, { revision, machines: [workers(9)] })
+      await save(cluster, 3)
+      await deploy(alice, cluster, { machines: [workers(0)], isEnding })
+      await connect(north, { ...abandoned, cluster, revision })
+      const { json } = await alice.call('GET', pathOf(cluster, '/deployment'))
+      expect(json).toMatchObject({ revision: 2, state: isEnding ? 'ending' : 'running' })
+      expect(JSON.stringify(json)).toContain('runs another copy')
+    },
+  )
 
   test("cannot take over another account's cluster", async () => {
     const { testApp, alice, signUp, addAgent, launch } = await start()
