@@ -6,7 +6,6 @@ import { definitionChanges, digestDefinition, termsOf } from '@muster/clusters/d
 import { type DeploymentDraft, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { planGateway } from '@muster/clusters/planning/plan-gateways.ts'
-import { hasRemovable } from '@muster/gateway/inventory.ts'
 import { repeatIfLost } from '@muster/protocol/api/api-error.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -215,10 +214,8 @@ async function planAndSign(outer: CliDeps, proposed: Proposal, flags: UpFlags): 
       try {
         const started = await signDraft(deps, client, draft, { ...approval, contents })
         await remember(deps, proposal, draft, started.cluster.id)
-        const gateways = proposal.clouds.map(
-          ({ target }) => [target.choices.gateway, !hasRemovable(target.inventory)] as const,
-        )
-        await recordHostKeys(deps, client, draft, new Map(gateways))
+        const inventories = proposal.clouds.map(({ target }) => target.inventory)
+        await recordHostKeys(deps, client, draft, inventories)
         if (signsFirst) await setUp()
         return { deps, proposal, flags, step, draft, started, invitedRoute }
       } catch (error) {

@@ -2,6 +2,7 @@ import { hostKeySeedOf } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { type BundleContents, openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { findLogins } from '@muster/clusters/status/logins.ts'
+import { hasRemovable, type Inventory } from '@muster/gateway/inventory.ts'
 import { readHostKeyFiles } from '@muster/gateway/remote/gateway-backups.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -120,17 +121,18 @@ export async function findGatewayHostKey(deps: CliDeps, gateway: string, server:
 /**
  * Notes that host keys have come into use, and forgets the saved copies.
  *
- * @param gateways - the IDs of the gateways that were set up, and whether each started from nothing
+ * @param gateways - what each gateway had before it was set up. One that had nothing has a new host key
  */
 export async function recordHostKeys(
   deps: CliDeps,
   client: OwnerClient,
   draft: DeploymentDraft,
-  gateways: ReadonlyMap<string, boolean>,
+  gateways: readonly Inventory[],
 ): Promise<void> {
   const [before, since] = [await loadCarryOver(deps), epochOf(client)]
-  for (const [id, isNew] of gateways) {
-    const entry = isNew ? { since } : before.gateways[id]
+  for (const inventory of gateways) {
+    const id = inventory.gateway
+    const entry = hasRemovable(inventory) ? before.gateways[id] : { since }
     if (entry !== undefined) await saveCarryOver(deps, 'gateways', id, { since: entry.since })
   }
   if (draft.running === undefined && draft.owner === undefined)
