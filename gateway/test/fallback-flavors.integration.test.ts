@@ -59,6 +59,8 @@ function createGateway(...unavailable: readonly string[]) {
   const run = startRun(deps as GatewayDeps, job as GatewayJob, record)
   return {
     cloud,
+    job,
+    record: run.record,
     soldOut,
     requested,
     released,
@@ -128,4 +130,22 @@ test('a request that has created nothing releases its port, and is repeated for 
   await expect(launch()).rejects.toBe(INTERRUPTED)
   await launch()
   expect(released).toEqual([gatewayInstanceTags(GATEWAY, 1).name])
+})
+
+test('an interrupted launch is resumed with its host key, also while an older instance is deleted', async () => {
+  const { launch, interruptAt, record, requested } = createGateway()
+  interruptAt('a')
+  await expect(launch()).rejects.toBe(INTERRUPTED)
+  const { hostKeys } = record()
+  await launch([{ ...NO_HOST, id: 'old', tags: gatewayInstanceTags(GATEWAY, 99), addresses: [], createdAt: 0 }])
+  expect([requested, record().hostKeys]).toEqual([['a'], hostKeys])
+})
+
+test('an interrupted launch is not resumed once the user has chosen another image', async () => {
+  const { job, launch, interruptAt, record } = createGateway()
+  interruptAt('a')
+  await expect(launch()).rejects.toBe(INTERRUPTED)
+  job.image.id = 'ubuntu'
+  await launch([])
+  expect(record().launch).toMatchObject({ image: 'ubuntu', generation: 2 })
 })

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { GATEWAY_FORMAT, gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
 import type { GatewayMethod, GatewaySetup, GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
 import { type AgentCredential, GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
@@ -22,6 +23,7 @@ import {
   type GatewayRecord,
   gatewaysFolder,
   readGatewayRecord,
+  readGatewaysByCloud,
   recordRemoval,
   saveGatewayRecord,
 } from '../src/access/gateway-records.ts'
@@ -110,9 +112,11 @@ async function createGateway(status: Partial<GatewayStatus> = {}, clouds: readon
     ...{ api, party, keyring: () => KEYRING, requireAdmitted: () => KEYRING, isLinked: () => true },
     pin: async (added: object) => pins.push(added),
   } as unknown as OwnerClient
+  const warnings: string[] = []
+  const emit: GatewayDeps['emit'] = ({ type, message }) => void (type === 'warning' && warnings.push(message))
   const deps = {
     environment: { configFolder: folder, stateFolder: folder, childEnv: { PATH: folder } },
-    ...{ clock: systemClock, signal: AbortSignal.any([]), version: '1.0.0', emit: () => undefined },
+    ...{ clock: systemClock, signal: AbortSignal.any([]), version: '1.0.0', emit },
     findShipped: async () => '/dev/null',
     device: {
       open: async () => api,
@@ -155,7 +159,7 @@ async function createGateway(status: Partial<GatewayStatus> = {}, clouds: readon
     },
   } as unknown as GatewayJob
   return {
-    ...{ deps, record, job, client, respond, sent, pins, changes },
+    ...{ deps, record, job, client, respond, sent, pins, changes, warnings },
     /** For each time that earlier credentials were revoked, how many installations had been requested. */
     revocations,
     fail: (method: GatewayMethod) => rmSync(`${ssh}.${method}`),
@@ -231,6 +235,12 @@ describe('after the removal of a device', () => {
     await expect(replaceKeys()).rejects.toMatchObject({ code: 'gateway-failed' })
     expect(revocations).toEqual([1])
   })
+
+  test('a cloud credential that cannot be installed is reported as exposed', async () => {
+    const { respond, replaceKeys } = await createGateway()
+    respond('replaceKeys', { status: { ...STATUS, setup: undefined, isCredentialExpiring: true }, successions: '' })
+    expect(await replaceKeys()).toMatchObject({ isCredentialExposed: true })
+  })
 })
 
 describe('the second agent, for own machines', () => {
@@ -273,6 +283,30 @@ describe('the second agent, for own machines', () => {
     expect(pins).toContainEqual(verifiedAgentPin('own', AGENT))
     await startGatewayAgents(deps, record)
     expect(sent('restartAgent')).toContainEqual(WHICH)
+  })
+
+  test('keeps its token after the removal of a device if it runs elsewhere', async () => {
+    const { deps, record, sent, replaceKeys } = await createGateway({}, [CLOUD, OWN])
+    expect((await replaceKeys()).agents).toMatchObject([{ cloudId: CLOUD.id }])
+    await startGatewayAgents(deps, record)
+    expect(sent('restartAgent')).not.toContainEqual(WHICH)
+  })
+
+  test('is enrolled again if it has lost its token, although all else is current', async () => {
+    const status = {
+      isRunning: true,
+      enrollment: ENROLLMENT,
+      ownEnrollment,
+      setup: { ...SETUP, hasOwnCloud: true },
+    } as const
+    const clouds = [
+      { ...CLOUD, isOnline: true },
+      { ...OWN, isEnrolled: false, isOnline: true },
+    ]
+    const { sent, ensure } = await createGateway(status, clouds)
+    await ensure()
+    expect(sent('connect')[1]).toMatchObject({ ...WHICH, token: expect.stringContaining('token-of-second') })
+    expect(sent('restartAgent')).toEqual([WHICH])
   })
 })
 
@@ -343,6 +377,54 @@ describe('a setup', () => {
     await ensure()
     expect(sent('restore')).toEqual([BACKUP])
   })
+
+  test("warns that a coordinator's backup lets removed users back in", async () => {
+    const { deps, record, warnings, ensure, respond, fail } = await createGateway()
+    await refreshBackups(deps)
+    await saveGatewayRecord(deps, { ...record, hasCoordinator: true })
+    respond('mount', { ...STATUS, version: undefined })
+    fail('install')
+    await expect(ensure()).rejects.toMatchObject({ code: 'gateway-failed' })
+    expect(warnings).toEqual([expect.stringContaining('have access again')])
+  })
+
+  test.each([undefined, { key: 'kept' }])('gives a blank state volume the kept host key: %j', async (files) => {
+    const { job, sent, ensure, respond } = await createGateway()
+    Object.assign(job, { hostKeyFiles: files })
+    respond('mount', { ...STATUS, version: undefined })
+    await ensure()
+    expect(sent('restore')).toEqual(files ? [{ format: GATEWAY_FORMAT, files }] : [])
+  })
+
+  test.each([
+    ['install', { phase: 'launching', hostKeys: [HOST_KEY, ONE_TIME_KEY] }],
+    ['authorize', { phase: 'enrolling', hostKeys: [HOST_KEY], launch: { id: 'vm' } }],
+  ] as const)('that fails at %s leaves a record with which the next one gets in', async (method, expected) => {
+    const { deps, record, ensure, fail } = await createGateway()
+    const hostKey = { privateKey: 'in the user-data', publicKey: ONE_TIME_KEY }
+    const launch = { generation: 1, flavor: 'small', image: 'debian', architecture: 'x64', hostKey } as const
+    await saveGatewayRecord(deps, { ...record, phase: 'launching', launch, hostKeys: [ONE_TIME_KEY] })
+    fail(method)
+    await expect(ensure()).rejects.toMatchObject({ code: 'gateway-failed' })
+    expect(await readGatewayRecord(deps, ID)).toMatchObject(expected)
+  })
+
+  test('goes on without a new credential only if the cloud denies it, and warns of the old one', async () => {
+    const { job, warnings, ensure } = await createGateway({ isCredentialExpiring: true })
+    job.infrastructure.issueCredential = () => Promise.reject(new CloudError('quota', 'Too many credentials'))
+    await expect(ensure()).rejects.toMatchObject({ code: 'quota' })
+    job.infrastructure.issueCredential = () => Promise.reject(new CloudError('denied', 'Not allowed'))
+    await ensure()
+    expect(warnings).toEqual([expect.stringContaining('credential was not replaced')])
+  })
+
+  test('replaces a credential that the cloud rejects', async () => {
+    const cloud = { ...CLOUD, isOnline: true, report: { problems: [{ code: 'auth' }] } }
+    const { revocations, respond, ensure } = await createGateway({ isRunning: true, enrollment: ENROLLMENT }, [cloud])
+    respond('install', { needsCredential: true })
+    await ensure()
+    expect(revocations).toEqual([2])
+  })
 })
 
 test.each([
@@ -390,4 +472,17 @@ test("ssh trusts only the gateway's own host key, and gives it nothing of the us
   ]
   const privacy = ['ForwardAgent=no', 'ForwardX11=no', 'ClearAllForwardings=yes', 'AddKeysToAgent=no']
   expect(await gatewaySshArguments(deps, record)).toEqual(expect.arrayContaining([...trust, ...privacy]))
+})
+
+test('a cloud remembers the gateway that was removed last, whose volumes it has kept', async () => {
+  const { deps, record } = await createGateway()
+  for (const id of ['gw0000000000', 'gwffffffffff']) await saveGatewayRecord(deps, { ...record, id, phase: 'removed' })
+  await recordRemoval(deps, ID)
+  expect(await readGatewaysByCloud(deps)).toMatchObject({ site: { id: ID } })
+})
+
+test('ssh stops trusting a host key that the record no longer has', async () => {
+  const { deps, record } = await createGateway()
+  for (const key of [ONE_TIME_KEY, HOST_KEY]) await gatewaySshArguments(deps, { ...record, hostKeys: [key] })
+  expect(readFileSync(join(gatewaysFolder(deps), `${ID}.known_hosts`), 'utf8')).toBe(`${ID} ${HOST_KEY}\n`)
 })

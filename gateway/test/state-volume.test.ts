@@ -13,9 +13,13 @@ import type { GatewayJob } from '../src/gateway-job.ts'
 import { checkLostState } from '../src/remote/gateway-backups.ts'
 import { attachVolume, ensureVolume } from '../src/remote/gateway-instance.ts'
 import { startRun } from '../src/remote/gateway-run.ts'
-import { chooseVolume, decideInstance, type Survey, surveyGateway } from '../src/remote/survey.ts'
+import { chooseVolume, decideInstance, lastingHostKeys, type Survey, surveyGateway } from '../src/remote/survey.ts'
 
 const ID = 'gw0123456789'
+const LAUNCHED = {
+  hostKeys: ['key'],
+  launch: { id: 'vm', generation: 1, flavor: '', image: '', architecture: 'x64' } as const,
+}
 
 function createLaptop(resources: readonly object[] = []) {
   const folder = mkdtempSync(join(tmpdir(), 'muster-gateway-'))
@@ -23,7 +27,7 @@ function createLaptop(resources: readonly object[] = []) {
   const environment = { configFolder: folder, stateFolder: folder }
   const deps = {
     environment,
-    clock: systemClock,
+    clock: { ...systemClock, sleep: async () => undefined },
     random: systemRandom,
     signal: AbortSignal.any([]),
     emit: () => undefined,
@@ -80,12 +84,13 @@ test('a state volume whose response was lost is not created again', async () => 
 
 test.each([
   ['is gone', undefined, ['old']],
+  ['is destroyed', { isDestroyed: true }, ['old']],
   ['exists', { state: 'stopped' }, []],
 ])('the state volume is taken from an instance only if that is gone: it %s', async (_, holder, expected) => {
   const detached: string[] = []
   const done = new Error('attached')
   const volumes = {
-    get: async () => ({ attachments: [{ instance: 'old' }] }),
+    get: async () => ({ attachments: [{ instance: 'old' }, { instance: '' }] }),
     detach: async (_id: string, instance: string) => detached.push(instance),
     attach: () => Promise.reject(done),
   }
@@ -103,7 +108,7 @@ test('of several state volumes, the one with the state is the attached, else the
   expect([
     chooseVolume([...detached, volume('attached', 3, 'vm')], 'remembered'),
     chooseVolume(detached, 'remembered'),
-    chooseVolume(detached, undefined),
+    chooseVolume([{ ...volume('deleted', 0), state: 'ending' }, ...detached], undefined),
   ]).toMatchObject(['attached', 'remembered', 'oldest'].map((id) => ({ id })))
 })
 
@@ -127,7 +132,50 @@ test.each([
   ['has been set up again elsewhere', volume('newer', 0), [instance('other')], { action: 'locked-out' }],
   ['may have an unlisted volume', undefined, [instance('vm'), instance('other')], { action: 'locked-out' }],
 ])('a gateway that %s is not rebuilt', (_, state, instances, decision) => {
-  const launch = { id: 'vm', generation: 1, flavor: '', image: '', architecture: 'x64' } as const
-  const record = { hostKeys: ['key'], volume: { generation: 1, id: 'state' }, launch }
+  const record = { ...LAUNCHED, volume: { generation: 1, id: 'state' } }
   expect(decideInstance(ID, record, { volume: state, instances, hasMachines: false })).toMatchObject(decision)
+})
+
+test('a new state volume is remembered, and is used only once it is ready and attached', async () => {
+  const { run } = createLaptop()
+  const attachment = (state: string) => ({ attachments: [{ instance: 'vm', state, access: { path: state } }] })
+  const reports = [{ state: 'creating' }, { state: 'ready' }, attachment('attaching'), attachment('attached')]
+  const volumes = { find: async () => [], create: async () => 'new', get: async () => reports.shift() }
+  const cloud = { volumes } as unknown as Cloud
+  expect(await ensureVolume(run, cloud, undefined)).toEqual({ state: 'ready' })
+  expect(run.record().volume?.id).toBe('new')
+  expect(await attachVolume(run, cloud, 'new', 'vm')).toEqual({ path: 'attached' })
+})
+
+test("neither another gateway's machines nor those that are being deleted count as a gateway's", async () => {
+  const listed = [
+    instance('vm'),
+    { ...instance('theirs'), tags: { agent: 'gwffffffffff' } },
+    { ...instance('deleted', 'ending'), tags: { agent: ID } },
+  ]
+  const cloud = { list: async () => listed, get: async () => listed[0], volumes: { list: async () => [] } }
+  expect(await surveyGateway(cloud as unknown as Cloud, ID, LAUNCHED, AbortSignal.any([]))).toMatchObject({
+    instances: [{ id: 'vm' }],
+    hasMachines: false,
+  })
+})
+
+test('the host key from the user-data does not outlast its launch', () => {
+  const launch = { ...LAUNCHED.launch, hostKey: { privateKey: '', publicKey: 'one-time' } }
+  expect(lastingHostKeys({ hostKeys: ['key', 'one-time'], launch })).toEqual(['key'])
+})
+
+const OLDER = { ...instance('older'), tags: gatewayInstanceTags(ID, 0) }
+
+test.each([
+  ['is being deleted', volume('state', 0), [instance('vm', 'ending')], { action: 'rebuild' }],
+  ['has failed', volume('state', 0), [instance('vm', 'failed')], { action: 'rebuild' }],
+  ['is stopping', volume('state', 0), [instance('vm', 'stopping')], { action: 'start' }],
+  ['has a twin', volume('state', 0), [instance('twin'), instance('vm')], { instance: { id: 'vm' } }],
+  ['has a predecessor', volume('state', 0, 'older'), [OLDER, instance('vm')], { instance: { id: 'vm' } }],
+  ['has lost its volume', undefined, [instance('vm')], { action: 'rebuild' }],
+  ['is gone with its volume', undefined, [], { action: 'rebuild' }],
+])('the decision for a gateway with machines whose instance %s', (_, state, instances, decision) => {
+  const record = { ...LAUNCHED, volume: { generation: 1, id: 'state' } }
+  expect(decideInstance(ID, record, { volume: state, instances, hasMachines: true })).toMatchObject(decision)
 })

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { readEnvironment } from '@muster/cli/environment.ts'
@@ -9,6 +9,9 @@ import { propose } from '@muster/cli/up/propose.ts'
 import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { CloudMachine } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import type { VolumeReport } from '@muster/protocol/wire/clusters/volumes.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { signUp } from '../running/account.ts'
@@ -204,21 +207,23 @@ test('machine replace asks before it replaces a worker, and confirms the loss on
 })
 
 test('a head moves to another cloud only if the old one is declared gone, and its loss is confirmed', async () => {
-  const [{ name, agent, refuses }, other] = [await defineCluster(), await defineCluster()]
+  const [{ name, agent, refuses }, spare, other] = [await defineCluster(), await defineCluster(), await defineCluster()]
   const file = cli.file(
     `${name}.yaml`,
     `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: ${name} }
 services: [{ name: head, type: fixed }]
-clouds: [{ agent: ${name} }, { agent: ${other.name} }]`,
+clouds: [{ agent: ${name} }, { agent: ${spare.name} }, { agent: ${other.name} }]`,
   )
   await succeeds(`up ${file} --yes`)
   await agent[Symbol.asyncDispose]()
   const replace = `machine replace ${name}/head --to ${other.name}`
   expect((await muster(`${replace} --delete-data`)).stderr).toContain('Then add --old-is-gone')
   await refuses([`${replace} --old-is-gone --yes`], [`${replace} --old-is-gone`, ['n']])
-  await succeeds(`${replace} --old-is-gone --delete-data`)
+  expect((await muster(`${replace} --old-is-gone --delete-data`)).stdout).toMatch(
+    new RegExp(`in ${other.name}\\. .* it will be terminated`),
+  )
   expect(await until('the confirmation', () => other.agent.state?.deleteData)).toMatchObject([
     { service: 'head', cloud: name },
   ])
@@ -258,27 +263,58 @@ test('down asks again for a head that gets data only while the cluster is ending
   await succeeds(`down ${name} --yes --delete-data`)
 })
 
+test('down passes on a confirmation that it gets while the cluster is ending, and names the volumes that stay', async () => {
+  const { name, agent, write } = await defineCluster()
+  agent.hasData = false
+  await succeeds(`up ${write()} --yes`)
+  const head = { name: 'head-0', service: 'head', slot: 0, generation: 0, since: '2026-01-01T00:00:00Z' }
+  const volumes = [await keptVolume(`${name}.home`)]
+  agent.editReport = (report) =>
+    agent.state?.deleteData?.length
+      ? { ...report, volumes }
+      : { ...report, machines: [{ ...head, phase: 'joined', addresses: [], hasData: true }], volumes }
+  expect(await muster(`down ${name} --yes --delete-data`)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`${name}.home`),
+  })
+})
+
+async function keptVolume(name: string): Promise<VolumeReport> {
+  const account = (await api.accounts.session()).account.id
+  return { id: volumeName(name), name, account, state: 'kept', sizeGiB: 1, createdAt: '2026-01-01T00:00:00Z' }
+}
+
+test('a volume is reported as deleted only once the cloud has confirmed that', async () => {
+  const { name, agent, write } = await defineCluster()
+  const stuck = { ...(await keptVolume(`${name}.stuck`)), state: 'deleting', problem: 'has snapshots' } as const
+  let volumes = [await keptVolume(`${name}.stuck`), await keptVolume(`${name}.slow`)]
+  Object.defineProperty(agent, 'volumes', { get: () => volumes, set: () => (volumes = volumes.with(0, stuck)) })
+  await succeeds(`up ${write()} --yes`)
+  expect((await muster(`volume delete ${name}.stuck --delete-data`)).stderr).toContain('has snapshots')
+  expect((await muster(`volume delete ${name}.slow --delete-data --no-wait`)).stdout).toContain('Deleting volume')
+})
+
 test('volume delete needs a confirmation of the loss, and refuses a volume in use', async () => {
   const { name, agent, write } = await defineCluster()
   const account = (await api.accounts.session()).account.id
   const common = { account, sizeGiB: 1, createdAt: '2026-01-01T00:00:00Z' }
   agent.volumes = [
-    { ...common, id: volumeName('kept'), name: 'old.home', state: 'kept' },
+    { ...common, id: volumeName('kept'), name: `${name}.old`, state: 'kept' },
     { ...common, id: volumeName('used'), name: `${name}.home`, state: 'in-use' },
-    { ...common, id: volumeName('twin'), name: 'twin.home', state: 'duplicate' },
+    { ...common, id: volumeName('twin'), name: `${name}.twin`, state: 'duplicate' },
   ]
   const other = await defineCluster()
   await succeeds(`up ${write()} --yes`)
   const refused = [
-    muster('volume delete old.home --yes', ['y']),
-    muster('volume delete old.home', ['n']),
-    muster('volume delete twin.home --yes'),
-    muster(`volume delete old.home --cloud ${other.name} --delete-data`),
+    muster(`volume delete ${name}.old --yes`, ['y']),
+    muster(`volume delete ${name}.old`, ['n']),
+    muster(`volume delete ${name}.twin --yes`),
+    muster(`volume delete ${name}.old --cloud ${other.name} --delete-data`),
     muster(`volume delete ${name}.home --delete-data`),
   ]
   for (const { code } of await Promise.all(refused)) expect(code).not.toBe(0)
   expect(agent.volumes).toHaveLength(3)
-  await succeeds('volume delete old.home --delete-data')
+  await succeeds(`volume delete ${name}.old --delete-data`)
   expect(agent.volumes).toMatchObject([{ state: 'in-use' }, { state: 'duplicate' }])
 })
 
@@ -311,17 +347,19 @@ test("the cloud's owner deletes only the machines that she names, and one with d
 })
 
 test('a context is deleted only after a yes, and never by the name of one version', async () => {
-  await api.contexts.create({ name: 'old', description: '', note: '', format: 'plain', body: '' })
+  count += 1
+  const old = `old-${count}`
+  await api.contexts.create({ name: old, description: '', note: '', format: 'plain', body: '' })
   const existsAfter = async (...command: Parameters<typeof muster>) => {
     await muster(...command)
-    return (await api.contexts.list()).items.some(({ name }) => name === 'old')
+    return (await api.contexts.list()).items.some(({ name }) => name === old)
   }
   expect([
-    await existsAfter('context delete old'),
-    await existsAfter('context delete old', ['n']),
-    await existsAfter('context delete old@1 --yes'),
+    await existsAfter(`context delete ${old}`),
+    await existsAfter(`context delete ${old}`, ['n']),
+    await existsAfter(`context delete ${old}@1 --yes`),
   ]).toEqual([true, true, true])
-  expect(await existsAfter('context delete old', ['y'])).toBe(false)
+  expect(await existsAfter(`context delete ${old}`, ['y'])).toBe(false)
 })
 
 test('a cloud is not removed without a yes', async () => {
@@ -334,4 +372,68 @@ test('no token is issued for a file that exists', async () => {
   const file = cli.file('token', 'mine')
   expect((await muster(`cloud add unused --out ${file}`)).stderr).toContain('it already exists')
   expect([readFileSync(file, 'utf8'), (await api.clouds.list({ name: 'unused' })).items]).toEqual(['mine', []])
+})
+
+/** A cloud in which Bob has these machines, by ID. */
+async function lendCloud(machines: Readonly<Record<string, Partial<CloudMachine>>>) {
+  const { name, agent } = await defineCluster()
+  const common = { user: 'bob', cluster: 'lab', createdAt: '2026-01-01T00:00:00Z', hasData: false, mayBeReplaced: true }
+  agent.cloudMachines = Object.entries(machines).map(([id, more]) => ({
+    ...common,
+    id,
+    name: id,
+    state: 'running',
+    ...more,
+  }))
+  return { name, agent }
+}
+
+test("the cloud's owner is told what has not happened yet, and that deleted machines come back", async () => {
+  const { name, agent } = await lendCloud({ slow: {}, stuck: { problem: 'is locked' }, third: {} })
+  expect(await muster(`machine stop --cloud ${name} --yes slow stuck`)).toMatchObject({
+    stderr: expect.stringContaining('stuck is still'),
+  })
+  const clock: Clock = {
+    ...hurriedClock,
+    sleep(ms, signal) {
+      if (ms === 2000) agent.cloudMachines = agent.cloudMachines.map((one) => ({ ...one, state: 'stopped' }))
+      return hurriedClock.sleep(ms, signal)
+    },
+  }
+  const stop = `machine stop --cloud ${name} --yes --json slow`.split(' ')
+  const { stdout } = await cli.run(stop, { env: { MUSTER_TOKEN: token }, clock })
+  expect(JSON.parse(stdout).machines).toMatchObject([{ id: 'slow', state: 'stopped' }])
+  expect(await muster(`machine delete --cloud ${name} --yes --no-wait third`)).toMatchObject({
+    stdout: expect.stringContaining('has accepted the order'),
+    stderr: expect.stringContaining('deleted ones will be replaced'),
+  })
+})
+
+test("the cloud's owner lists a user's machines, starts only those that she has stopped, and must name the cloud", async () => {
+  const { name } = await lendCloud({
+    hers: { state: 'stopped', stopReason: 'cloud-owner' },
+    asleep: { state: 'stopped' },
+  })
+  expect((await muster(`machine list --cloud ${name}`)).stdout).toContain('asleep')
+  const { stdout } = await muster(`machine start --cloud ${name} --no-wait --user bob`)
+  expect(['hers', 'asleep'].map((id) => stdout.includes(id))).toEqual([true, false])
+  expect((await muster('machine delete --user bob --yes hers')).stderr).toContain('--user needs --cloud')
+})
+
+test('up saves the ssh key that it has made for the first admin', { tags: ['ssh'] }, async () => {
+  const { write } = await defineCluster()
+  using other = createCommandLine()
+  const env = { MUSTER_TOKEN: token, HOME: other.folder, PATH: '/usr/bin:/bin' }
+  const { stderr } = await cli.run(['up', write({ more: 'users: []' }), '--yes', '--no-wait'], {
+    env,
+    clock: hurriedClock,
+  })
+  expect(existsSync(join(other.folder, '.ssh/muster_ed25519')), stderr).toBe(true)
+})
+
+test('the prompt for a replacement promises only the volumes of its own service', async () => {
+  const { name, write } = await defineCluster()
+  await succeeds(`up ${write({ head: ', volumes: [{ name: data, mount: /data, sizeGiB: 1 }]' })} --yes`)
+  const promptFor = async (machine: string) => (await muster(`machine replace ${name}/${machine}`, ['n'])).stderr
+  expect(await promptFor(`worker-${name}-0`)).toContain('The files on its own disk are lost')
 })

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, test } from 'vitest'
@@ -46,6 +48,16 @@ async function runWith({ api, cli }: PersonAtTerminal, args: readonly string[], 
   const { token } = await api.accounts.createToken({ name: 'other', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   return await cli.run(args, { ...options, env: { MUSTER_TOKEN: token } })
 }
+
+test("a co-administrator's computer does not take the cluster for its own, and can neither delete it nor write off its cloud", async () => {
+  await using stack = new AsyncDisposableStack()
+  const { bob, north, deployAsBob } = await start(stack)
+  expect(await deployAsBob(fileOf({ max: 7 }))).toMatchObject({ code: 0 })
+  expect(existsSync(join(bob.cli.folder, 'config/muster/clusters.json'))).toBe(false)
+  for (const flags of [[], ['--keep-definition', '--forget', 'north']])
+    expect((await bob.attempt('down', 'alice/farm', '--yes', ...flags)).stderr).toContain('Only alice can delete farm')
+  expect(north.state?.isEnding).toBe(false)
+})
 
 describe('a co-administrator', { tags: ['slow'] }, () => {
   test('runs the cluster with his own keys, and a context means the same for both', async () => {

@@ -4,6 +4,13 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CliDeps } from '@muster/cli/deps.ts'
 import { loadCarryOver, saveCarryOver } from '@muster/cli/files/carry-over.ts'
+import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
+import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
+import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
+import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack-cloud.ts'
+import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
+import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
+import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { fetchHistory } from '@muster/clusters/devices/keyring-history.ts'
 import {
@@ -22,12 +29,15 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import type { HereOptions } from '../cli/harness/in-process-cli.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
+import { newOrder } from '../clouds/drivers/instance-steps.ts'
+import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../clouds/fakes/openstack-compute.ts'
+import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
 import { signUp } from '../running/account.ts'
 import { openClientOf } from '../running/own.ts'
 
@@ -63,8 +73,11 @@ beforeAll(async () => {
 })
 afterAll(() => stack.disposeAsync())
 
+let owners = 0
+
 async function createOwner(login: string) {
-  const { api, password } = await signUp(coordinator.url, login)
+  owners += 1
+  const { api, password } = await signUp(coordinator.url, `${login}-${owners}`)
   /** A computer with an ssh key of this name. */
   async function createComputer(name: string) {
     const cli = stack.use(createCommandLine(coordinator.url))
@@ -110,9 +123,9 @@ async function createOwner(login: string) {
   return { api, password, laptop, createComputer, link }
 }
 
-/** Adds the cloud `site`, with an agent that reports only when the test says so. */
-async function enrollAgent(api: ApiClient) {
-  const { token } = await api.clouds.create({ name: 'site' })
+/** Adds a cloud, with an agent that reports only when the test says so. */
+async function enrollAgent(api: ApiClient, name = 'site') {
+  const { token } = await api.clouds.create({ name })
   const { sealing } = (await openParty(await generateParty(systemRandom))).keys
   const keys = { peer: createIdentity(systemRandom.bytes(32)).peer, sealing }
   const enrolled = await api.withToken(new Secret(token)).clouds.enroll(keys)
@@ -217,7 +230,7 @@ test('after a reset, a recovery waits for the agent, removes the lost devices, a
   const ownerId = (await api.accounts.session()).account.id
   await coordinator.store.write((tx) =>
     tx.machines.insert({
-      ...{ id: `mch_${'1'.repeat(26)}`, ownerId, name: 'bench', publicKey: 'A'.repeat(43), tokenHash: 'hash' },
+      ...{ id: `mch_${`${owners}`.padStart(26, '0')}`, ownerId, name: 'bench', publicKey: ownerId, tokenHash: ownerId },
       ...{ revision: 1, pairedAt: 0, lastSeenAt: 0, keys: null, pinRequest: null },
       status: { state: 'configured', hostname: 'bench', addresses: [], agentVersion: '0.1.0' },
     }),
@@ -345,4 +358,66 @@ test("a linking file signs in through the coordinator's gateway, and leaves noth
   expect([thief.cli.credentials(), await readGatewayRecord(thief.deps, GATEWAY)]).toEqual([undefined, undefined])
   expect(existsSync(join(gatewaysFolder(thief.deps), 'imported-key'))).toBe(false)
   expect((await laptop.json('list')).clients).toHaveLength(2)
+})
+
+test("a computer with the cloud's credentials replaces the one that the thief could read", async () => {
+  const { api, laptop, link } = await createOwner('edda')
+  const server = await startOpenstackServer()
+  onTestFinished(() => server.close())
+  const variables = openstackUserVariables(server)
+  const http = createCloudHttp({ clock: systemClock })
+  const cloud = createOpenstackCloud(credentialsFrom(variables, 'the test'), decodeSettings(OPENSTACK_FIELDS, {}), http)
+  const order = newOrder({ flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE })
+  await cloud.create({ ...order, tags: gatewayInstanceTags(GATEWAY, 1) }, AbortSignal.any([]))
+  Object.assign(laptop.env, variables)
+  const { keys } = await enrollAgent(api, 'envvars')
+  const { signing } = await link('stolen')
+  await laptop.addGateway(GATEWAY, { cloudName: 'envvars' })
+  const setup = {
+    ...{ gateway: GATEWAY, programs: { 'muster-cloud-agent': '0'.repeat(64) }, ports: GATEWAY_PORTS, isOpen: false },
+    ...{ addresses: { public: '192.0.2.1', private: '192.0.2.1' }, forwardsPorts: false },
+    ...{ driver: 'openstack', driverSettings: {} },
+  }
+  const enrollment = { coordinatorUrl: coordinator.url, cloudId: '', peer: keys.peer }
+  const status = { hasCoordinator: false, isRunning: true, isCredentialExpiring: true, enrollment, setup }
+  const responses = { replaceKeys: { status, successions: '' }, connect: keys, install: { needsCredential: false } }
+  for (const [method, response] of Object.entries(responses))
+    laptop.cli.file(`ssh.${method}`, `${JSON.stringify(response)}\n`)
+  const { stdout, stderr } = await laptop.run(`remove --yes -- ${signing}`)
+  expect(laptop.requests('install'), stdout + stderr).toEqual([expect.stringContaining('"credential"')])
+})
+
+test.each([
+  ['own', false],
+  ['site', true],
+])('after a reset, a recovery waits for the agent of %s, which is on no gateway', async (name, hasOwnCloud) => {
+  const { api, password, createComputer } = await createOwner('elsa')
+  await enrollAgent(api, name)
+  const { cloud } = await api.clouds.create({ name: 'north' })
+  const gateway = { id: GATEWAY, address: '192.0.2.1', hasCoordinator: false, ...(hasOwnCloud && { hasOwnCloud }) }
+  await api.clouds.change(cloud.id, { gateway })
+  const stop = new AbortController()
+  const clock: Clock = {
+    ...systemClock,
+    sleep(ms, signal) {
+      if (ms === AGENT_POLL_MS) stop.abort()
+      return systemClock.sleep(ms, signal)
+    },
+  }
+  const options = { stdin: password, clock, signal: stop.signal }
+  const { stdout, stderr } = await (await createComputer('replacement')).run('recover --yes --password-stdin', options)
+  expect(stdout + stderr).toContain(`Run this on the host of the agent of ${name}:`)
+})
+
+test('a gateway that fails gets no linking file made, and none used up', async () => {
+  const { laptop, createComputer } = await createOwner('erna')
+  await laptop.addGateway()
+  const file = join(laptop.cli.folder, 'desktop.muster')
+  await laptop.run(`export ${file}`)
+  const desktop = await createComputer('desktop')
+  for (const { cli } of [laptop, desktop]) cli.file('ssh.broken', '')
+  await laptop.run(`export ${file}.second`)
+  await desktop.run(`import ${file}`)
+  const names = (await laptop.json('list')).clients.map(({ name }: { name: string }) => name)
+  expect(names.filter((name: string) => name.includes('.muster'))).toEqual(['desktop.muster'])
 })

@@ -1,8 +1,10 @@
 // @module-tag ssh
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { saveSignIn } from '@muster/cli/auth/credentials.ts'
 import type { CliDeps } from '@muster/cli/deps.ts'
+import { listFormerDevices } from '@muster/cli/devices/former-devices.ts'
 import { loadCarryOver, saveCarryOver } from '@muster/cli/files/carry-over.ts'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
@@ -12,10 +14,11 @@ import { planRemoval, revokeAccess } from '@muster/clusters/devices/remove-devic
 import type { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { assert, expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
-import type { HereOptions } from '../cli/harness/in-process-cli.ts'
+import { type HereOptions, hurriedClock } from '../cli/harness/in-process-cli.ts'
 import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
 import { signUp } from '../running/account.ts'
@@ -31,9 +34,10 @@ clouds: [{ agent: north }]
 users: []
 secrets: [api-key]
 `
+const PIN = 'A'.repeat(43)
 const CONTEXT = '[cernvm]\nenvironment=KEY={{cluster.secret.api-key}}\n'
 
-async function start() {
+async function start(definition = DEFINITION) {
   const stack = new AsyncDisposableStack()
   onTestFinished(() => stack.disposeAsync())
   const { url } = stack.adopt(await startCoordinatorHere(), (coordinator) => coordinator.stop())
@@ -58,7 +62,7 @@ async function start() {
   }
   const laptop = await computer('laptop')
   const agent = stack.use(await startFakeAgent(url, (await laptop.json('cloud', 'add', 'north')).token))
-  laptop.cli.file('lab.yaml', DEFINITION)
+  laptop.cli.file('lab.yaml', definition)
   const up = ['up', '--yes', '--no-ssh', '--secret-file', `api-key=${laptop.cli.file('secret', 'chosen-by-her')}`]
   await laptop.json(...up)
   const keysOf = (name: string) => agent.state?.roster?.users.find((user) => user.name === name)?.keys
@@ -301,7 +305,7 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
     onTestFinished(() => cli[Symbol.dispose]())
     const configFolder = join(cli.folder, 'config/muster')
     mkdirSync(configFolder, { recursive: true })
-    writeFileSync(join(configFolder, 'keys.json'), keys.replace(/"http[^ ]+ acc_/, '"pin:gone acc_'), { mode: 0o600 })
+    writeFileSync(join(configFolder, 'keys.json'), keys.replace(/"http[^ ]+ acc_/, `"pin:${PIN} acc_`), { mode: 0o600 })
     const users = [
       { name: 'emmy', keys: [sshKeyOf('emmy')] },
       { name: 'ada', admin: true, keys: NAMES.map(sshKeyOf) },
@@ -328,6 +332,17 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
   const { stdout } = await down.cli.run(['device', 'list'])
   expect([stolen, desktop].map((key) => stdout.includes(key.slice(0, 8)))).toEqual([false, true])
 
+  // A list is a former one only if it is a gateway's, and she is not signed in there.
+  const configFolder = join(world.laptop.cli.folder, 'config/muster')
+  expect(await listFormerDevices({ environment: { configFolder } } as CliDeps)).toEqual([])
+  for (const [server, count] of [
+    ['https://team.example', 1],
+    [`https://192.0.2.1/pin/${PIN}`, 0],
+  ] as const) {
+    await saveSignIn(down.deps.environment.configFolder, server, { token: '', login: 'ada', expiresAt: '' })
+    expect(await listFormerDevices(down.deps)).toHaveLength(count)
+  }
+
   // This time she does not recognize the desktop, and has the stolen key herself.
   const sharing = takeDown()
   mkdirSync(join(sharing.cli.folder, '.ssh'))
@@ -335,4 +350,28 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
   expect(await sharing.remove('--keep', 'none', '--yes')).toMatchObject({ code: 0 })
   const created = readFileSync(join(sharing.cli.folder, '.ssh/muster_ed25519.pub'), 'utf8').trim()
   expect([sharing.keysOf('ada'), sharing.keysOf('emmy')]).toEqual([[sshKeyOf('laptop'), created], [sshKeyOf('emmy')]])
+})
+
+test('a recovery sets up her login, and neither it nor a removal succeeds while that login fails', async () => {
+  const { laptop, computer } = await start(DEFINITION.replace('type: fixed', 'type: fixed, access: public'))
+  const { key } = await laptop.json('device', 'export', '--new-key', 'recovery')
+  const { cli, runWith } = await computer('replacement')
+  const ssh = join(cli.folder, 'ssh')
+  writeFileSync(ssh, '#!/bin/sh\ncase "$*" in *" lab true") : >"$0.failed"; exit 255 ;; esac\n', { mode: 0o755 })
+  let skippedMs = 0
+  const clock: Clock = {
+    ...hurriedClock,
+    monotonic() {
+      if (existsSync(`${ssh}.failed`)) skippedMs += 1e6
+      return hurriedClock.monotonic() + skippedMs
+    },
+  }
+  const recover = ['recover', '--yes', '--keep', 'all', '--recovery-key', cli.file('key', key)]
+  for (const args of [recover, ['remove']]) {
+    const ended = await runWith({ clock, env: { PATH: `${cli.folder}:/usr/bin:/bin` } }, 'device', ...args)
+    expect(ended).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/lab could not be checked.*"ssh lab true" fails/),
+    })
+  }
 })

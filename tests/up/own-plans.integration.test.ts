@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { checkServer } from '@muster/cli/up/own-agent.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
@@ -97,4 +98,18 @@ test.each([
     isRefused,
     isRefused,
   ])
+})
+
+test.each([
+  ['a cloud cannot reach it', {}, [{ name: 'north' }], [], ['error']],
+  ['it has a public address', { address: '192.0.2.1' }, [{ name: 'north' }], [], []],
+  ['the home has no backup', {}, [], [{}], ['warning']],
+  ['the home has a backup', {}, [], [{ backup: {} }], []],
+])('the problems of a new server behind NAT if %s', (_, overrides, clouds, volumes, expected) => {
+  const args: unknown = [
+    { cloud: 'own', choices: { overrides } },
+    { gateway: { action: 'create' }, isBehindNat: true },
+    { clouds, services: [{ volumes }] },
+  ]
+  expect(checkServer(...(args as Parameters<typeof checkServer>)).map(({ severity }) => severity)).toEqual(expected)
 })

@@ -145,3 +145,27 @@ test('every machine of a large cluster is deleted', async () => {
   await remove()
   expect([...instances.keys()]).toEqual(['hers'])
 })
+
+test('a machine that never shuts down is deleted, but none whose shutdown is interrupted', async () => {
+  const { instances, remove } = await createAccount()
+  const interrupted = new DOMException('Ctrl-C', 'AbortError')
+  await expect(remove({ stop: () => Promise.reject(interrupted) })).rejects.toBe(interrupted)
+  expect(instances.has('head')).toBe(true)
+  await remove({ stop: async () => undefined })
+  expect(instances.has('head')).toBe(false)
+})
+
+test('a destroyed instance that the cloud still lists counts as gone', async () => {
+  const { api, instances, home, remove } = await createAccount()
+  const destroyed = [...instances.values()].map((one) => ({ ...one, id: `old ${one.id}`, isDestroyed: true }))
+  expect(await remove({ list: async () => [...destroyed, ...(await api.list(signal))] })).toEqual([home])
+})
+
+test('a kept volume is detached from its deleted machine, also if that takes several requests', async () => {
+  const { api, home, remove } = await createAccount()
+  const attached = await api.volumes.get(home, signal)
+  let requests = 0
+  const get: Cloud['volumes']['get'] = async (id) => (requests < 2 ? attached : await api.volumes.get(id, signal))
+  await remove({ volumes: { ...api.volumes, get, detach: async () => void requests++ } })
+  expect(requests).toBe(2)
+})

@@ -4,11 +4,13 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { CliError } from '@muster/cli/cli-error.ts'
 import { readEnvironment } from '@muster/cli/environment.ts'
+import { listSecretFiles } from '@muster/cli/files/secret-files.ts'
 import { loadUpState } from '@muster/cli/files/up-state.ts'
 import { INVITED_HEADER } from '@muster/cli/ssh/invitation.ts'
 import { createTerminal } from '@muster/cli/terminal/terminal.ts'
 import { handleFailure } from '@muster/cli/up/bring-up.ts'
-import { openTarget } from '@muster/cli/up/targets.ts'
+import { takeDown } from '@muster/cli/up/take-down.ts'
+import { type GatewayFlags, type Known, openTarget } from '@muster/cli/up/targets.ts'
 import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
@@ -25,13 +27,16 @@ import {
   planGatewayRecord,
   readGatewayRecord,
   readGatewaysByCloud,
+  saveGatewayRecord,
   updateGatewayRecord,
 } from '@muster/gateway/access/gateway-records.ts'
 import type { Computer } from '@muster/gateway/deps.ts'
 import { GatewayError } from '@muster/gateway/gateway-error.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import { isLocked } from '@muster/runtime/workstation/file-lock.ts'
 import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
@@ -87,6 +92,7 @@ async function startProject() {
   const laptop = { environment: { configFolder: join(cli.folder, 'config/muster') } } as Computer
   return {
     laptop,
+    settings,
     server,
     cli,
     home: await addVolume({ name: volumeName('home'), agent: GATEWAY, label }),
@@ -214,7 +220,10 @@ test('a gateway stays for her other cluster, and a name that she does not have r
   expect(await muster('down typo --yes --delete-data')).toMatchObject({ code: 1 })
   mkdirSync(join(cli.folder, '.ssh/muster'), { recursive: true })
   const invitation = cli.file('.ssh/muster/lab.conf', INVITED_HEADER)
-  expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(await muster('down lab --yes --delete-data')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('lab.home'),
+  })
   expect([server.machines().length, existsSync(invitation)]).toEqual([1, true])
   expect(
     Object.keys(JSON.parse(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8')).clusters),
@@ -257,8 +266,13 @@ test('an interrupted down remembers what it was deleting, also when it is repeat
   server.require(id).isProtected = true
   for (const _ of ['first', 'repeated']) {
     const stop = new AbortController()
-    void server.failNext('reset', new RegExp(`servers/${id}$`)).then(() => stop.abort())
-    await muster('down --all --yes --delete-data', {}, { signal: stop.signal })
+    let hasLock = false
+    void server.failNext('reset', new RegExp(`servers/${id}$`)).then(() => {
+      hasLock = isLocked(join(cli.folder, 'config/muster/up'))
+      stop.abort()
+    })
+    const { stderr } = await muster('down --all --yes --delete-data', {}, { signal: stop.signal })
+    expect([hasLock, stderr]).toEqual([true, expect.stringContaining('may still cost money')])
     expect(await readGatewayRecord(laptop, GATEWAY)).toMatchObject({
       phase: 'removing',
       lastClusters: [{ name: 'lab' }],
@@ -443,8 +457,8 @@ test('a linked computer finishes a down that has deleted the coordinator before 
   expect(await readGatewaysByCloud(laptop)).toMatchObject({ site: { id: GATEWAY, phase: 'removed' } })
 })
 
-/** Begins an `up` in `site`. @returns a function that lets it fail, and gives this response to any prompt */
-async function beginUp({ cli }: Project) {
+/** The CLI's dependencies at a terminal. */
+function openTerminal({ cli }: Pick<Project, 'cli'>) {
   const [input, screen] = [Object.assign(new PassThrough(), { isTTY: true }), new PassThrough()]
   const errors = Object.assign(screen, { isTTY: true })
   const variables = { USER: 'ada', XDG_CONFIG_HOME: join(cli.folder, 'config') }
@@ -453,6 +467,14 @@ async function beginUp({ cli }: Project) {
     terminal: createTerminal({ input, output: screen, errors }, { isQuiet: false, isJson: false }),
     ...{ fetch, clock: hurriedClock, random: systemRandom, signal, server: undefined },
   }
+  return { deps, input, screen }
+}
+
+/** Begins an `up` in `site`. @returns a function that lets it fail, gives this response to any prompt, and returns the output */
+async function beginUp(project: Project) {
+  const { deps, input, screen } = openTerminal(project)
+  let output = ''
+  screen.on('data', (text) => (output += text))
   const known = { state: await loadUpState(deps), coordinator: { state: 'none' } } as const
   const target = await openTarget(deps, known, { cloud: 'site', gateway: GATEWAY }, false)
   return async (response: 'y' | 'n', flags = {}, error: Error = new CloudError('quota', 'Quota exceeded')) => {
@@ -461,6 +483,7 @@ async function beginUp({ cli }: Project) {
     const args = [{ deps, proposal: { clouds: [{ target }] }, flags }, { name: 'lab' }, error]
     await handleFailure(...(args as Parameters<typeof handleFailure>))
     screen.off('data', respond)
+    return output
   }
 }
 
@@ -469,7 +492,8 @@ test('a failed up removes the gateway that it has created, but only after a yes,
   await project.rememberGateway()
   const fail = await beginUp(project)
   await project.addGateway()
-  await fail('n')
+  expect(await fail('y', {}, AbortSignal.abort().reason)).toContain('What was created so far is still there')
+  expect(await fail('n')).toContain('Remove what was created in site?')
   await fail('y', { yes: true })
   await fail('y', {}, new CliError('usage', 'The gateway is not at fault'))
   expect(project.server.machines()).toHaveLength(1)
@@ -518,7 +542,7 @@ test('the gateway with the coordinator is removed last', async () => {
 async function startLiveCluster() {
   const coordinator = await startCoordinatorHere()
   onTestFinished(() => coordinator.stop())
-  const { api } = await signUp(coordinator.url, 'ada')
+  const { api, password } = await signUp(coordinator.url, 'ada')
   const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const project = await startProject()
   const { cli, laptop, muster, addMachine, rememberGateway } = project
@@ -533,7 +557,7 @@ async function startLiveCluster() {
   await updateGatewayRecord(laptop, GATEWAY, { server: coordinator.url })
   const id = (await api.clusters.list()).items[0]?.id
   await addMachine('head', id)
-  return { ...project, agent, token, id, coordinatorUrl: coordinator.url }
+  return { ...project, api, password, agent, token, id, coordinatorUrl: coordinator.url }
 }
 
 /** The step that deletes machines without shutting them down, which is safe only after a drain. */
@@ -629,9 +653,182 @@ test('a cluster that did not come from up is deleted only by its name, and keeps
   // This computer still remembers an earlier cluster with that name.
   rmSync(gatewaysFolder(laptop), { recursive: true })
   expect((await muster('down --all --yes --delete-data')).stderr).toContain('No cluster was started from this computer')
+  expect((await muster('down --yes --delete-data')).stderr).toContain('not running from this computer')
   const north = await addSecondCloud()
   expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
   expect([agent.state?.isEnding, agent.state?.cancelsJobs]).toEqual([true, undefined])
   expect(north.machines()).toHaveLength(1)
   expect(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8')).toContain(CLUSTER)
+})
+
+test('a cluster that runs on her gateway counts as hers, although another computer has deployed it', async () => {
+  const { server, cli, muster, agent } = await startLiveCluster()
+  await agent[Symbol.asyncDispose]()
+  rmSync(join(cli.folder, 'config/muster/clusters.json'))
+  expect(await muster('down --all --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(server.machines()).toEqual([])
+})
+
+test('down names the volumes that stay in a cloud without a gateway of hers, and removes a gateway that no cluster uses', async () => {
+  const { api, laptop, muster, agent, addSecondCloud, rememberGateway, id, coordinatorUrl } = await startLiveCluster()
+  const deployed = { id, coordinator: coordinatorUrl, digest: '', users: [], stateless: {} }
+  await rememberGateway('', { lab: { file: 'lab.yaml', clouds: ['site'], deployed } })
+  rmSync(gatewaysFolder(laptop), { recursive: true })
+  const north = await addSecondCloud()
+  const volume = { id: volumeName('data'), name: 'lab.data', sizeGiB: 1, createdAt: '2026-01-01T00:00:00Z' }
+  const account = (await api.accounts.session()).account.id
+  agent.editReport = (report) => ({ ...report, volumes: [{ ...volume, account, state: 'kept' }] })
+  await muster('cluster pause lab')
+  await expect.poll(async () => (await api.clusters.deployment(id ?? '')).clouds[0]?.volumes).toHaveLength(1)
+  expect((await muster('down lab --yes --delete-data')).stdout).toContain('lab.data')
+  expect(north.machines()).toEqual([])
+})
+
+test.each([
+  { isOnGateway: true, hasOwnCloud: true, listed: ['site'] },
+  { isOnGateway: true, hasOwnCloud: false, listed: ['own', 'site'] },
+  { isOnGateway: false, hasOwnCloud: false, listed: ['north', 'own', 'site'] },
+])("a removed gateway's agents lose their clouds, or she is told to remove them: %j", async (row) => {
+  const cluster = await startLiveCluster()
+  const { api, laptop, password, addSecondCloud } = cluster
+  await addSecondCloud()
+  for (const name of ['north', 'own']) await api.clouds.create({ name })
+  await updateGatewayRecord(laptop, GATEWAY, { hasCoordinator: row.isOnGateway })
+  await updateGatewayRecord(laptop, 'gw00000000cc', { hasOwnCloud: row.hasOwnCloud || undefined })
+  const { deps, screen } = openTerminal(cluster)
+  const terminal = { ...deps.terminal, promptHidden: async () => new Secret(password) }
+  await takeDown({ ...deps, terminal }, undefined, { cloud: 'north', yes: true, forget: [] })
+  expect((await api.clouds.list()).items.map(({ name }) => name).toSorted()).toEqual(row.listed)
+  expect(`${screen.read()}`.includes('still lists north')).toBe(!row.isOnGateway)
+})
+
+test('down does not say that nothing is left while its coordinator is unreachable', async () => {
+  const { muster } = await startProject()
+  expect(await muster('down --yes', { MUSTER_SERVER: 'http://127.0.0.1:1', MUSTER_TOKEN: 'mst_a' })).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('127.0.0.1:1'),
+  })
+})
+
+test.each([
+  ['its only cluster', '', false],
+  ['the cluster that has the named volumes', 'lab ', false],
+  ['several clusters with --all', '--all --cloud site ', true],
+])('a gateway that is named by its ID is removed with %s', async (_, args, hasOther) => {
+  const { server, muster, home, addMachine } = await startProject()
+  Object.assign(server.volumes.get(home) ?? {}, { attachment: { machine: await addMachine('head'), slot: 1 } })
+  if (hasOther) await addMachine('head', 'another cluster')
+  await muster(`down ${args}--gateway ${GATEWAY} --yes --delete-data`)
+  expect(server.machines()).toEqual([])
+})
+
+test('removing a gateway by its ID names the clouds that were not searched', async () => {
+  const { server, cli, muster, addGateway } = await startProject()
+  await addGateway()
+  cli.file('config/openstack/clouds.yaml', cloudsYaml(server.url) + cloudEntry('north', server.url))
+  expect((await muster(`down --cloud site --gateway ${GATEWAY} --yes`)).stderr).toContain('Not searched: north')
+})
+
+test("an interrupted down can be finished by its cluster's name, and by no other", async () => {
+  const { server, laptop, settings, muster, addMachine } = await startProject()
+  await addMachine('worker')
+  await planGatewayRecord(laptop, { id: GATEWAY, cloudName: 'site', hasCoordinator: true, settings })
+  await updateGatewayRecord(laptop, GATEWAY, { phase: 'removing', lastClusters: [{ name: 'pool', id: CLUSTER }] })
+  await muster('down typo --yes')
+  expect(server.machines()).toHaveLength(1)
+  await muster('down pool --yes')
+  expect(server.machines()).toEqual([])
+})
+
+test('--cloud does not select a cluster by the folder that she happens to be in', async () => {
+  const { cli, muster, rememberGateway } = await startProject()
+  await rememberGateway('', { pool: { file: 'pool.yaml', clouds: ['site'] } })
+  cli.file('lab.yaml', 'apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: lab }\n')
+  expect((await muster('down --cloud site --yes')).stderr).toContain('You have several clusters')
+})
+
+test('a cluster is remembered before its gateway is created, so that down finds it after a failure', {
+  tags: ['ssh'],
+}, async () => {
+  const project = await startProject()
+  await project.muster('up --yes --cpus 1', { MUSTER_PROGRAMS: join(project.cli.folder, 'missing') })
+  expect((await loadUpState(openTerminal(project).deps)).clusters).toMatchObject({ lab: { clouds: ['site'] } })
+})
+
+const OTHER = 'gw00000000aa'
+const online = (name: string, change = {}) => ({ name, isEnrolled: true, isOnline: true, ...change })
+const offline = (name: string) => online(name, { isOnline: false })
+
+/** The project has a volume of `GATEWAY`, and this computer has credentials only for `site`. */
+async function startUp() {
+  const project = await startProject()
+  const { deps } = openTerminal(project)
+  const settings = { ...project.settings, sshFrom: ['192.0.2.0/24'], isOpen: true, mayCopyCredential: true }
+  return {
+    ...{ ...project, deps, settings },
+    /** @param records - how each of this computer's records differs from one of `GATEWAY` in `site` */
+    async open(flags: GatewayFlags, records: readonly object[] = [], items: readonly object[] = []) {
+      rmSync(gatewaysFolder(project.laptop), { recursive: true, force: true })
+      const record = { id: GATEWAY, cloudName: 'site', hasCoordinator: false, hostKeys: [], settings }
+      for (const change of records) await saveGatewayRecord(project.laptop, { ...record, phase: 'ready', ...change })
+      const coordinator = { state: 'ready', api: { clouds: { list: async () => ({ items }) } } }
+      return await openTarget(deps, { state: await loadUpState(deps), coordinator } as Known, flags, false)
+    },
+  }
+}
+
+test('up makes no second gateway for a cloud that has an agent, and leaves none of her own unattended', async () => {
+  const { open } = await startUp()
+  const [site, far] = [{ cloud: 'site' }, { cloud: 'far' }]
+  const cases: readonly (readonly [...Parameters<typeof open>, string])[] = [
+    [site, [], [online('site')], 'connected site'],
+    [site, [], [offline('site')], 'agent-silent'],
+    [site, [], [online('north'), online('site', { isEnrolled: false })], 'gateway site'],
+    [site, [{}], [online('site')], 'gateway site'],
+    [site, [{}], [offline('site')], 'gateway site'],
+    [{ ...site, gateway: GATEWAY }, [], [online('site')], 'gateway site'],
+    [{ ...site, gateway: GATEWAY }, [{ id: OTHER }], [], 'usage'],
+    [{ ...site, gateway: GATEWAY }, [{ id: OTHER, phase: 'removed' }], [], 'gateway site'],
+    [{ ...site, gateway: OTHER }, [], [], 'not-found'],
+    [far, [{ cloudName: 'far' }], [online('far')], 'connected far'],
+    [far, [], [offline('far')], 'connected far'],
+    [{ ...far, isListed: true }, [], [], 'connected far'],
+    [far, [], [online('north')], 'usage'],
+    [{}, [], [online('north'), online('own'), offline('south')], 'connected north'],
+    [{}, [], [online('north'), online('south')], 'gateway site'],
+    [{}, [{}], [online('north')], 'gateway site'],
+    [{}, [{ cloudName: 'far', phase: 'removed' }], [online('north')], 'connected north'],
+  ]
+  for (const [flags, records, clouds, expected] of cases) {
+    const outcome = await open(flags, records, clouds).then(
+      ({ type, cloud }) => `${type} ${cloud}`,
+      ({ code }) => code,
+    )
+    expect(outcome, JSON.stringify([flags, records, clouds])).toBe(expected)
+  }
+})
+
+test('a gateway is found by any record of it, and inherits open ports and consent only from its own active one', async () => {
+  const { open, settings } = await startUp()
+  const { sshFrom } = settings
+  const fresh = { sshFrom: ['0.0.0.0/0'], isOpen: false, mayCopyCredential: false }
+  const [renamed, unknown] = [{ cloudName: 'renamed' }, expect.not.stringMatching(`${GATEWAY}|${OTHER}`)]
+  const cases = [
+    [[{}], { gateway: GATEWAY, sshFrom, isOpen: true, mayCopyCredential: true }],
+    [[{ phase: 'removed' }], { ...fresh, gateway: GATEWAY, sshFrom }],
+    [[{ phase: 'removed', settings: { ...settings, identity: 'chemistry' } }], { ...fresh, gateway: unknown }],
+    [[{ ...renamed, id: OTHER }], { ...fresh, gateway: unknown }],
+    [[renamed, { id: OTHER }], { gateway: OTHER }],
+    [[renamed, { id: OTHER, phase: 'removed' }], { ...fresh, gateway: GATEWAY }],
+  ] as const
+  for (const [records, choices] of cases)
+    expect(await open({ cloud: 'site' }, records), JSON.stringify(records)).toMatchObject({ choices })
+})
+
+test('a file in --credentials selects its cloud, is remembered for down, and counts as a secret', async () => {
+  const { server, cli, deps, open } = await startUp()
+  const file = cli.file('mine', `clouds:\n${cloudEntry('mine', server.url, `, password: ${OPENSTACK_USER.password}`)}`)
+  const target = await open({ credentials: `${cli.folder}/./mine` }, [], [online('north')])
+  expect(target).toMatchObject({ cloud: 'mine', choices: { credentials: file } })
+  expect(await listSecretFiles(deps)).toEqual([file])
 })

@@ -86,3 +86,12 @@ test('code and data that only mention credentials are copied', async () => {
   })
   expect(await upload()).toMatchObject({ credentials: [], fileCount: 10 })
 })
+
+test('a file that the cluster has is left out once it is used as a credential', async () => {
+  const { root, deps, write, upload } = createLaptop()
+  write({ 'local/words': 'correct horse' })
+  const { versions: synced } = await upload()
+  await readPassphrase(deps, join(root, 'local/words'))
+  const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), [], { synced })
+  expect(credentials).toEqual(['words'])
+})

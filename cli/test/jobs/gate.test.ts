@@ -120,3 +120,17 @@ test('neither a yes nor --allow gives consent for the whole home', async () => {
   await expect(gate.consent.require([{ real: at(''), reason: 'a link' }])).rejects.toThrow('whole home')
   await expect(openGate(deps, 'lab', at('local'), { allow: ['..'] })).rejects.toThrow('whole home')
 })
+
+test('consent is for one project, and for nothing that does not exist yet', async () => {
+  const { at, deps } = await start({ 'cloned/job.sh': '' })
+  await openGate(deps, 'lab', at('local'), { allow: ['../private'] })
+  const isAllowedIn = async (project: string) =>
+    (await openGate(deps, 'lab', at(project), {})).consent.has(at('private'))
+  expect([await isAllowedIn('local'), await isAllowedIn('cloned')]).toEqual([true, false])
+  await expect(openGate(deps, 'lab', at('local'), { allow: ['../later'] })).rejects.toThrow('does not exist')
+})
+
+test('a named file does not bring along a whole folder', async () => {
+  const { at, gate } = await start({ 'specs/main': '', 'specs/more/.env': 'A=1', 'specs/more/list': '' })
+  expect(gate.allowNamed('../specs/main')(at('specs/more'))).toBe(false)
+})

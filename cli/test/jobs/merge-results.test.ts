@@ -155,3 +155,23 @@ test("a sweep's files are named by their pattern, and one that stands out by its
   await merge(await upload())
   expect(printed()).toContain('job-7/*/fit.json (10 files), run*.json (10 files), out/*.txt (10 files), odd.json')
 })
+
+test("a result's link changes no permissions of its target, and is not taken for her link to another file", async () => {
+  const { root, write, upload, merge } = createLaptop()
+  write({ 'outside/key': 'secret', 'job/plot.png': '' }, 0o600)
+  symlinkSync('mine.csv', join(root, 'local/latest.csv'))
+  const uploaded = await upload()
+  symlinkSync('../outside/key', join(root, 'job/latest.csv'))
+  expect(await merge(uploaded)).toMatchObject({ quarantine: { paths: ['latest.csv'] } })
+  expect(statSync(join(root, 'outside/key')).mode & 0o777).toBe(0o600)
+})
+
+test('the backup keeps her own version when a running job is fetched twice', async () => {
+  const { write, read, upload, merge } = createLaptop()
+  write({ 'local/a.csv': 'mine' })
+  for (const text of ['first', 'second']) {
+    write({ 'job/a.csv': text })
+    await merge(await upload())
+  }
+  expect([read('local/a.csv'), read('replaced/a.csv')]).toEqual(['second', 'mine'])
+})

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
@@ -22,33 +22,37 @@ const ID = 'gw0123456789'
 const HEAD = { service: 'head', cloud: 'site', slot: 0, generation: 0 }
 const listing = (items: readonly object[] = []) => ({ list: async () => ({ items }) })
 
-/** A computer whose user gives one response to "Save them?", and declines everything else. */
-function createComputer(response = 'y') {
+/** A computer whose user gives one response to "Save them?", and declines everything else unless she is removing. */
+function createComputer(response = 'y', isRemoving = false) {
   const folder = mkdtempSync(join(tmpdir(), 'muster-down-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const prompts: string[] = []
+  const [prompts, notes]: [string[], string[]] = [[], []]
   const ignore = () => undefined
   const terminal = {
-    ...{ isInteractive: true, note: ignore, warn: ignore, print: ignore, redraw: ignore },
+    ...{ isInteractive: true, warn: ignore, print: ignore, redraw: ignore },
     prompt: async () => response,
-    confirm: async (text: string) => void prompts.push(text),
+    note: (text: string) => notes.push(text),
+    async confirm(text: string) {
+      prompts.push(text)
+      return isRemoving
+    },
   }
   const environment = { home: folder, workingFolder: folder, configFolder: folder }
   const deps = { terminal, environment, clock: { monotonic: () => 0 } } as unknown as CliDeps
   /** Confirms the removal of the gateway in `site`, whose coordinator has what `api` lists. */
   const confirm = (
     flags: Partial<DownFlags>,
-    { api = {}, gateway = {}, machines = [] as object[], stored = [] as object[] },
+    { api = {}, gateway = {}, machines = [] as object[], stored = [] as object[], deleted = [] as object[] },
   ) => {
     const inventory = { ...inventoryOf([], ID), instances: [{ id: 'gateway' }], machines }
     const plan = {
       coordinator: { state: 'ready', api: { contexts: listing(), clusters: listing(), machines: listing(), ...api } },
       removed: [{ cloud: 'site', hasCoordinator: true, inventory, ...gateway }],
-      ...{ deleted: [], stored, staying: new Map() },
+      ...{ deleted, stored, staying: new Map() },
     }
     return confirmDown(deps, plan as unknown as DownPlan, { forget: [], ...flags })
   }
-  return { folder, deps, prompts, confirm }
+  return { folder, deps, prompts, notes, confirm }
 }
 
 const contextsNamed = (...names: readonly string[]) => ({
@@ -92,18 +96,20 @@ test('machines are unpaired only if their coordinator goes, and those that are o
   const other = { id: 'b', name: 'testbed', isOnline: false }
   const forgotten: string[] = []
   const definition = { clouds: [{ name: 'own', machines: [{ name: 'ws1', slot: 0, key: keys.signing }] }] }
-  const planFor = (hasCoordinator: boolean) =>
+  const planFor = (hasCoordinator: boolean, hosts: readonly object[] = []) =>
     ({
       coordinator: {
         state: 'ready',
         api: { machines: { ...listing([lent, other]), forget: async (id: string) => forgotten.push(id) } },
       },
       removed: [{ hasCoordinator }],
-      stored: [{ control: { cluster: { definition } } }],
+      stored: [{ control: { cluster: { definition } }, deployment: { clouds: [{ hosts }] } }],
     }) as unknown as DownPlan
   expect([await unpairMachines(deps, planFor(false), () => undefined), forgotten]).toEqual([[], []])
   expect(await listPairedMachines(deps, planFor(true))).toEqual({ lent: [lent], others: [other] })
   expect([await unpairMachines(deps, planFor(true), () => undefined), forgotten]).toEqual([['testbed'], ['a', 'b']])
+  const silent = planFor(true, [{ name: 'ws1', state: 'offline' }])
+  expect(await unpairMachines(deps, silent, () => undefined)).toEqual(['testbed', 'ws1'])
 })
 
 test('a gateway that runs another coordinator than the one in use loses what only that one has', async () => {
@@ -202,4 +208,37 @@ test('a sealed context that only the deployment has is never saved in plain text
   await expect(createComputer().confirm({ yes: true }, { stored })).rejects.toThrow(
     'the only copy of the context ./head',
   )
+})
+
+test.each([
+  ['', true],
+  ['n', false],
+])('the reply "%s" to "Save them?" writes the files: %s', async (response, isSaved) => {
+  const { folder, confirm } = createComputer(response, true)
+  await confirm({}, { api: { contexts: contextsNamed('tools') } })
+  expect(existsSync(join(folder, 'gateway.saved/tools.context'))).toBe(isSaved)
+})
+
+test("another user's contexts and definitions are not saved", async () => {
+  const theirs = listing([{ id: 'theirs', name: 'theirs', owner: 'bob', latest: { version: 1 }, definition: {} }])
+  const api = { contexts: { ...contextsNamed(), ...theirs }, clusters: theirs }
+  expect(await createComputer().confirm({ yes: true }, { api })).toMatchObject({ saved: [] })
+})
+
+test('a definition that is deleted is saved first although its coordinator stays, and what is not saved is named', async () => {
+  const { folder, notes, confirm } = createComputer()
+  const services = 'services: [{ name: head, type: fixed }]\nclouds: [{ agent: site }]'
+  const definition = parseDefinition(`apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: lab }\n${services}\n`)
+  const verified = async () => ({ active: { definition }, client: { isLinked: () => true } })
+  const file = join(folder, 'lab.yaml')
+  const stored = [{ control: { ...storedCluster([], {}).control, verified }, saved: { file } }]
+  const deleted = [{ name: 'lab', clouds: ['site'] }]
+  expect(await confirm({ yes: true }, { gateway: OTHER_GATEWAY, stored, deleted })).toMatchObject({ saved: [file] })
+  expect(notes).toContainEqual(expect.stringMatching(/will not bring back.*done by hand/s))
+})
+
+test('--delete-data covers a forgotten cloud, so that its agent deletes the head if it comes back', async () => {
+  const deployment = storedCluster(['site'], {}).deployment as unknown as Deployment
+  const options = { forget: ['site'], deleteData: true }
+  expect(await confirmDeletion(createComputer().deps, deployment, [], options)).toEqual([HEAD])
 })

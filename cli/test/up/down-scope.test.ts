@@ -131,3 +131,9 @@ test('machines are deleted with their gateway only if the cluster is ending, and
   expect(isDrained(deployment, [{ ...gateway('a', []), hasCoordinator: false }])).toBe(false)
   expect(isDrained({ ...deployment, state: 'running' }, [gateway('a', [])])).toBe(false)
 })
+
+test('own machines are always left to their agent, which has them wipe their workers', () => {
+  const clouds = [{ name: 'own', revision: 2, machines: [{ phase: 'deleting' }] }]
+  const deployment = { state: 'ending', revision: 2, clouds } as unknown as Deployment
+  expect(isDrained(deployment, [{ ...gateway('own', []), hasCoordinator: true }])).toBe(false)
+})
