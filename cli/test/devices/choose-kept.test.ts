@@ -41,3 +41,11 @@ test('at a terminal, neither --yes nor a number in --keep answers the question',
   await expect(chooseKept(deps, SUSPECTS, { keep: '2' })).rejects.toThrow('is not on the list')
   expect([...(await chooseKept(deps, SUSPECTS, {}))]).toEqual(['2'])
 })
+
+test('the list has the date of each entry, by which she recognizes it', async () => {
+  const { deps, printed } = createLaptop()
+  await chooseKept(deps, [{ id: '1', name: 'bob', description: 'a guest', since: '2026-03-14T12:00:00Z' }], {
+    keep: 'all',
+  })
+  expect(printed()).toMatch(/1\. bob: a guest, since .*2026/)
+})

@@ -112,6 +112,21 @@ test('machines are unpaired only if their coordinator goes, and those that are o
   expect(await unpairMachines(deps, silent, () => undefined)).toEqual(['testbed', 'ws1'])
 })
 
+test('the plan names the machines that need a new PIN, and the files that it writes', async () => {
+  const { notes, confirm } = createComputer()
+  const { keys, signer } = await openParty(await generateParty(createSeededRandom(1)))
+  const ids = { accountId: `acc_${'0'.repeat(26)}`, machineId: `mch_${'0'.repeat(26)}` }
+  const lent = { name: 'ws1', keys: encodeBase64url(signStatement('machine-keys', { ...ids, ...keys }, signer)) }
+  const definition = {
+    services: [],
+    clouds: [{ name: 'own', machines: [{ name: 'ws1', slot: 0, key: keys.signing }] }],
+  }
+  const verified = async () => ({ client: { isLinked: () => true } })
+  const stored = [{ control: { cluster: { id: 'lab', name: 'lab', owner: 'bob', definition }, verified } }]
+  await confirm({ yes: true }, { api: { machines: listing([lent]), contexts: contextsNamed('tools') }, stored })
+  expect(notes.join('\n')).toMatch(/need a new PIN next time: ws1\n.*first saves:\n.*tools\.context/s)
+})
+
 test('a gateway that runs another coordinator than the one in use loses what only that one has', async () => {
   const { deps, confirm } = createComputer()
   const record = { id: ID, cloudName: 'site', phase: 'ready', hasCoordinator: true, hostKeys: [], server: 'https://a' }
