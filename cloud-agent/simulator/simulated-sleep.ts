@@ -14,6 +14,7 @@ export class SimulatedSleep {
   isReady = true
   isAlive = true
   acceptsSsh = true
+  isUpToDate = true
   isUpgrading = false
   isResponding = true
   hasOtherMachines = (): boolean => false
@@ -73,7 +74,7 @@ export class SimulatedSleep {
       hasOtherMachines: () => this.hasOtherMachines(),
       isAlive: (record) => this.isAlive && world.isMember(record),
       acceptsSsh: async () => this.acceptsSsh,
-      isUpToDate: () => true,
+      isUpToDate: () => this.isUpToDate,
       isUpgrading: () => this.isUpgrading,
       request: async (record, { idleMs }) => {
         const use = this.use(idleMs !== undefined)

@@ -127,6 +127,29 @@ test('a second pin replaces the first', async () => {
   expect(knows(keyrings, lost.keys.signing)).toBe(false)
 })
 
+test('a pin applies again after its keyring was pruned', async () => {
+  const { laptop, clock, open, signed } = await start()
+  const [keyrings, pin] = [open(), pinOf(keyringOf(1, [laptop]))]
+  keyrings.pin(pin)
+  keyrings.apply([signed(1, [laptop], laptop)])
+  keyrings.prune(new Set())
+  await clock.advance(DAY_MS)
+  for (let index = 1000; index < 1200; index += 1)
+    keyrings.advance(keyringOf(1, [laptop], `acc_${'0'.repeat(22)}${index}`))
+  keyrings.prune(new Set())
+  expect(keyrings.of(OWNER)).toBeUndefined()
+  keyrings.pin(pin)
+  expect(keyrings.of(OWNER)?.clients).toEqual([])
+})
+
+test('versions that arrived before an account was known are requested again', async () => {
+  const { laptop, phone, open, signed } = await start()
+  const keyrings = open()
+  keyrings.apply([signed(2, [phone], laptop)])
+  keyrings.advance(keyringOf(1, [laptop]))
+  expect(keyrings.latestVersions()).toContainEqual({ account: OWNER, version: 1 })
+})
+
 function knows(keyrings: ReturnType<typeof openOwnerKeyrings>, key: string): boolean {
   return [OWNER, BOB, CLOUD_OWNER].some((account) =>
     keyrings.of(account)?.clients.some(({ signing }) => signing === key),

@@ -49,14 +49,15 @@ const CATALOG = {
  * Assembles the agent of a cloud that `OWNER` shares with bob, and with nobody else.
  *
  * @param prepare - changes the state folder before the agent reads it
+ * @param more - further general settings
  */
-async function createAgent(driverSettings = 'allow_guests = on', prepare = async (_folder: string) => {}) {
+async function createAgent(driverSettings = 'allow_guests = on', prepare = async (_folder: string) => {}, more = '') {
   const stack = new AsyncDisposableStack()
   onTestFinished(() => stack.disposeAsync())
   const folder = mkdtempSync(join(tmpdir(), 'muster-agent-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
   const general = `driver = process\nstate = ${folder}\nlisten = /ip4/127.0.0.1/tcp/0\nusers = bob\nremote_users = off`
-  const settings = decodeAgentSettings(`${general}\n[process]\n${driverSettings}\n`, 'agent.conf')
+  const settings = decodeAgentSettings(`${general}\n${more}\n[process]\n${driverSettings}\n`, 'agent.conf')
   await prepare(folder)
   const keys = await generateAgentKeys(folder, systemRandom)
   const recipient = { self: keys.identity.peer, sealingSecret: keys.sealingSecret }
@@ -236,4 +237,42 @@ test('a valid token admits a machine only while its launch is in progress', asyn
   })
   const refused = { cause: 'not-approved' }
   expect(await Promise.all(responses)).toMatchObject([{ certificate: expect.anything() }, refused, refused])
+})
+
+test("a launch gets its own service's disk and fallback flavors", async () => {
+  const { components, deploy, start } = await createAgent()
+  await start(components.catalogPoller.service)
+  await expect.poll(() => components.catalogPoller.latest()).toBeDefined()
+  await deploy({
+    services: [
+      { name: 'head', kind: 'singleton', flavor: { diskGiB: 500 } },
+      { name: 'worker', kind: 'scalable', flavor: { diskGiB: 20 } },
+    ],
+    machines: [machines('head', 1), { ...machines('worker', 1), fallbackFlavors: ['sold-out'] }],
+  })
+  expect(components.checkLaunch(CLUSTER, 'worker')).toMatchObject({ diskGiB: 20 })
+  expect(components.launchPolicy.limits().fallbackSizesOf?.(CLUSTER, 'worker')).toMatchObject([{ flavor: 'sold-out' }])
+})
+
+test("a cluster's targets and generations outlast a new revision, but not the cluster", async () => {
+  const { components, deploy } = await createAgent('', async (folder) => {
+    const journal = openJournal(join(folder, 'journal.db'))
+    journal.save(EMPTY_STATE, stateWith([], { generations: new Map([[`${CLUSTER}/worker/0`, 3]]) }))
+    journal.close()
+  })
+  const { scaling, reconciler, deployments } = components
+  const remembered = () => [scaling.of(CLUSTER)?.generation, ...reconciler.state().generations.values()]
+  scaling.apply(CLUSTER, { generation: 1, at: 0, targets: [] })
+  await deploy()
+  expect(remembered()).toEqual([1, 3])
+  deployments.forget(CLUSTER)
+  expect(remembered()).toEqual([undefined])
+})
+
+test('clusters sleep only behind a bastion, which can wake them', async () => {
+  const agents = [
+    await createAgent(),
+    await createAgent('', undefined, `bastion = 192.0.2.1:22 ssh-ed25519 ${'A'.repeat(68)}`),
+  ]
+  expect(agents.map(({ components }) => components.sleep !== undefined)).toEqual([false, true])
 })

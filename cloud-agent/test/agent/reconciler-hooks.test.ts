@@ -11,16 +11,20 @@ import { sampleMember } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from '../scaling/memory-entries.ts'
 
 const parties = await drawParties()
-const services = [{ name: 'head', kind: 'singleton', access: 'public' } as const]
+const services = [
+  { name: 'worker', kind: 'scalable' } as const,
+  { name: 'head', kind: 'singleton', access: 'public' } as const,
+]
 const deployment = await openOrder(await signOrder(parties, { services, machines: [machines('head', 1)] }), parties)
 const HEAD = sampleMember(0, { slot: { service: 'head' } })
 
 function createHooks({ isGuest = false, hasPublicMachines = true, refusal = undefined as string | undefined } = {}) {
   const expelled: string[] = []
+  const gone: string[] = []
   const node = {
     mesh: { self: parties.recipient.self },
     issuer: () => ({ issueToken: async () => new Secret('token') }),
-    confirmGone: () => undefined,
+    confirmGone: (peer: string) => void gone.push(peer),
     expel: async (peer: string) => void expelled.push(peer),
   }
   const parts = {
@@ -36,7 +40,7 @@ function createHooks({ isGuest = false, hasPublicMachines = true, refusal = unde
     volumes: { records: () => new Map() },
   } as never
   const deps = { clock: createVirtualClock(), log: silentLog, settings: { hasPublicMachines } } as never
-  return { hooks: createReconcilerHooks(deps, parts, () => parts), expelled }
+  return { hooks: createReconcilerHooks(deps, parts, () => parts), expelled, gone }
 }
 
 test.each([
@@ -58,4 +62,11 @@ test('a fixed machine is expelled from its cluster once it is gone', () => {
   expect(expelled).toEqual([])
   hooks.onChange({ before: { ...HEAD, phase: 'deleting' }, after: { ...HEAD, phase: 'gone' } })
   expect(expelled).toEqual([HEAD.peer])
+})
+
+test('a deleted worker is reported as gone without being expelled, unless it has never joined', () => {
+  const { hooks, expelled, gone } = createHooks()
+  for (const worker of [sampleMember(1), sampleMember(2, { peer: undefined })])
+    hooks.onChange({ before: { ...worker, phase: 'deleting' }, after: { ...worker, phase: 'gone' } })
+  expect([gone, expelled]).toEqual([['peer-1'], []])
 })

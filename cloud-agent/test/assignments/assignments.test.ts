@@ -351,3 +351,15 @@ test('the end of a cluster cancels its jobs only if its owner has said so', () =
     serviceAssignment({ ...deployment, isTerminating: true, ...change }, 'head').working.ending
   expect([endingOf({}), endingOf({ cancelsJobs: true })]).toEqual([{ cancelsJobs: false }, { cancelsJobs: true }])
 })
+
+test('the machines of a running cluster get no notice of its end', () => {
+  expect(serviceAssignment(deployment, 'head').working.ending).toBeUndefined()
+})
+
+test('a machine whose volume is missing still gets the order to cancel its jobs', async () => {
+  const services = [{ name: 'head', kind: 'singleton' as const, volumes: [{ name: 'home', sizeGiB: 1 }] }]
+  const definition = { ...deployment.definition, services }
+  assignments = create({ ...deployment, definition, isTerminating: true, cancelsJobs: true })
+  const [response] = await Promise.all([fetchAssignment('peer-1'), clock.advance(1)])
+  expect(response.ending).toEqual({ cancelsJobs: true })
+})

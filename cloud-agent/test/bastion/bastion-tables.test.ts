@@ -29,13 +29,14 @@ function routesOf(
   previous = '',
   generation = 1,
   change: Partial<InstanceRecord> = {},
+  instance: object = {},
 ): string {
   const slot = { service: 'head', cloud: 'site', slot: 0, generation }
   const record = newRecord({ cluster: 'c', slot, specHash: '', size: { flavor: '', cpus: 1, memoryMiB: 1 } }, 0)
   const routes = planRoutes(parseRoutes(previous), {
     records: [{ ...record, isSingleton: true, phase: 'joined', instance: 'i', address: '10.0.0.99', ...change }],
-    deploymentOf: () => cluster('ada', 'ada'),
-    instanceOf: () => reported && { addresses: reported },
+    deploymentOf: () => ({ ...cluster('ada', 'ada'), network: { range: '198.18.0.0/15' } as never }),
+    instanceOf: () => reported && { addresses: reported, ...instance },
     owner: 'ada',
     ownAddresses: ['10.0.0.2'],
   })
@@ -73,4 +74,12 @@ test.each<Partial<InstanceRecord>>([
   { phase: 'deleting' },
 ])('no route leads to a machine that is private or no member: %j', (change) => {
   expect(routesOf(['10.0.0.5'], '', 1, change)).toBe('')
+})
+
+test('no route leads to an address in the overlay, which any other host may have in the cloud', () => {
+  expect(routesOf(['198.18.0.1', '10.0.0.5'])).toContain(' 10.0.0.5 ')
+})
+
+test("the route to a machine behind another host leads to its forwarded port, not to that host's ssh", () => {
+  expect(routesOf(['10.0.0.5'], '', 1, {}, { forwarded: { port: 2200 } })).toContain(' 10.0.0.5:2200 ')
 })

@@ -104,3 +104,12 @@ describe('a withdrawn image', () => {
     expect(rankImages(images, { defaultImage: 'debian-13', guestImages: [] }).defaultImage).toBe('id-trixie')
   })
 })
+
+test.each([
+  [undefined, 30],
+  [40, undefined],
+])('a root disk is added only to a flavor without one: %s GiB', (diskGiB, added) => {
+  const catalog = { ...CATALOG, flavors: CATALOG.flavors.map((flavor) => ({ ...flavor, diskGiB })) }
+  const check = createCatalogCheck(() => catalog, SETTINGS)
+  expect(check({ ...REQUEST, diskGiB: 30 })).toMatchObject({ diskGiB: added })
+})

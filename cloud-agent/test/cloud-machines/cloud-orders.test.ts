@@ -196,3 +196,18 @@ test('an order deletes only the machine that it names, and a stopped one still h
   await changeCloudMachines(agent.as(owner), 'terminate', await agent.select('vm-0'), true)
   expect([agent.head(), agent.effects]).toMatchObject([stopped, [{ record: worker(0).name }]])
 })
+
+test("the cloud's owner can delete a machine that its user has stopped", async () => {
+  const agent = createAgent([{ ...HEAD, stop: { reason: 'owner', since: NOW } }])
+  await changeCloudMachines(agent.as(owner), 'terminate', await agent.select('vm-head'), true)
+  expect(agent.head()?.phase).toBe('deleting')
+})
+
+test('an unknown volume counts as deleted only if the order is for this cloud', async () => {
+  const [agent, id] = [createAgent(), volumeName('other')]
+  await agent.deleteVolumeAs(owner, { id })
+  await expect(agent.deleteVolumeAs(owner, { id, cloudId: `cld_${'2'.repeat(26)}` })).rejects.toMatchObject({
+    code: 'unknown-client',
+  })
+  expect(agent.deletions).toEqual([])
+})

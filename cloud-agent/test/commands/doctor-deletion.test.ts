@@ -67,3 +67,7 @@ test("deletes the machines of earlier tests, but not the agent's, and stops if i
   expect(await deleteLeftoverMachines(cloud, 'doctor', io)).toBeUndefined()
   expect([...instances.keys()]).toEqual(['agent'])
 })
+
+test('does not confirm the deletion of a machine that it could not find', async () => {
+  expect(await deleteWith(() => ({ find: async () => [] }), false)).toEqual({ remaining: 1 })
+})

@@ -358,3 +358,40 @@ test('only a peer agent can forward a revision, and only one that the owner has 
   await forward({ ...order, user: { login: 'root', groups: ['staff'] } }, peerAgent)
   expect([...deployments.all().values()]).toMatchObject([{ revision: 2, login: 'alice', groups: [] }])
 })
+
+test('a running cluster accepts a revision that is older than the deletions that have been forgotten', async () => {
+  const parties = await drawParties()
+  const deps = deploymentsDeps(parties)
+  const deployments = await openDeployments(deps)
+  await deployments.accept(await signOrder(parties, { now: 4000 }))
+  deps.journal.setEntry(`ended clusters of ${OWNER}`, { clusters: [], signedBefore: 5000 })
+  await deployments.accept(await signOrder(parties, { revision: 2, now: 4500 }))
+  expect(deployments.all().get(CLUSTER)?.isTerminating).toBe(false)
+})
+
+/** Returns the response that a peer agent gets from a cloud that has these machines and two days of costs. */
+async function responseToPeer(request: object, isEnding = false, reported: readonly object[] = []) {
+  const parties = await drawParties()
+  const peerAgent = parties.coordinator.peer
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  await deployments.accept(await signOrder(parties, { peerAgent, isEnding }))
+  const handle = createPeerHandler({
+    deployments,
+    state: () => EMPTY_STATE,
+    costsOf: () => ['2027-01-01', '2027-01-02'].map((day) => ({ day, services: [] })),
+    buildClusterReport: ({ cluster, revision }) => ({ cluster, revision, machines: reported as never }),
+  })
+  return JSON.parse(new TextDecoder().decode(await handle(CLUSTER, encodeJson(request), peerAgent)))
+}
+
+test.each([
+  [false, [], undefined],
+  [true, [{ name: 'head-0' }], 'waiting'],
+  [true, [], 'gone'],
+])('a peer agent learns whether a cluster is gone: ending %s, machines %j', async (isEnding, reported, ending) => {
+  expect((await responseToPeer({ type: 'report' }, isEnding, reported)).cloud.ending).toBe(ending)
+})
+
+test("a peer agent gets the costs of its budget's period", async () => {
+  expect((await responseToPeer({ type: 'costs', since: '2027-01-02' })).days).toMatchObject([{ day: '2027-01-02' }])
+})

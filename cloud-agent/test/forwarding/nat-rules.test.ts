@@ -22,3 +22,8 @@ test('no forwarded port bypasses the bastion', () => {
   const forwardsSsh = (hasBastion: boolean) => formatRules([good], { ...host, hasBastion }).includes('10.0.0.5:22\n')
   expect([forwardsSsh(false), forwardsSsh(true)]).toEqual([true, false])
 })
+
+test('no rule lacks an address or a port, because nft would then keep the previous table', () => {
+  expect(formatRules([good], { ...host, addresses: [] })).not.toContain('dnat to')
+  expect(formatRules([{ port: 42_000, target: '10.0.0.5' }], host)).not.toContain('udp dport')
+})

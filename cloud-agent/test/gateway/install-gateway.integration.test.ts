@@ -9,6 +9,7 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
 import { hostKeyOf } from '@muster/contexts/cluster/host-key.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { expect, test } from 'vitest'
 import { INSTALLED_SETUP, ON_VOLUME } from '../../src/gateway/layout.ts'
@@ -25,11 +26,15 @@ const SETUP: GatewaySetup = {
   driverSettings: {},
 }
 
-/** Every system tool is this script, which logs its call. `gateway check` fails with the content of /etc/rejection. */
+/**
+ * Every system tool is this script, which logs its call. `gateway check` fails with the content of /etc/rejection, and
+ * no service is active while /etc/crashing exists.
+ */
 const TOOL = `#!/usr/local/real-sh
 echo "\${0##*/} $*" >>/etc/calls
 case "\${0##*/} $*" in
   'id '*) echo 999 ;;
+  'systemctl is-active '*) [ ! -e /etc/crashing ] ;;
   *'gateway check') [ ! -e /etc/rejection ] || { read -r line </etc/rejection; echo "$line"; exit 1; } ;;
 esac`
 
@@ -134,4 +139,34 @@ test('an upgrade saves the database first, and goes back to the previous program
     await installGateway({ setup: { ...setup, programs: { 'muster-cloud-agent': '${NEXT}' } } }).catch(() => {})
     report(readFileSync('/etc/calls', 'utf8').match(/before-upgrade|.* gateway install/g))`)
   expect(calls).toEqual(['before-upgrade', `${CURRENT} gateway install`])
+})
+
+test('an upgrade fails if its agent does not stay up, and a new coordinator alone is an upgrade too', () => {
+  const { peer: coordinator } = createIdentity(new Uint8Array(32))
+  const agent = {
+    cloudId: `cld_${'1'.repeat(26)}`,
+    name: 'here',
+    owner: `acc_${'1'.repeat(26)}`,
+    token: 'token',
+    coordinator,
+  }
+  const enrollment = JSON.stringify({ coordinatorUrl: 'https://192.0.2.1', agent, isReplaced: false })
+  const [repeated, crashed, withCoordinator] = runOnGateway(`
+    const install = async (programs) => {
+      write('/etc/calls', '')
+      const outcome = await installGateway({ setup: { ...setup, programs } }).then(() => 'done', ({ message }) => message)
+      report([outcome, readFileSync('/etc/calls', 'utf8').match(/before-upgrade|restart muster-cloud-agent/g)])
+    }
+    await installGateway({ setup, credential })
+    write('${ON_VOLUME.coordinator}/muster.sqlite', '')
+    write('${ON_VOLUME.agent}/enrollment.json', ${JSON.stringify(enrollment)})
+    await install(setup.programs)
+    write('${GATEWAY_PROGRAMS_FOLDER}/${NEXT}', '')
+    write('/etc/crashing', '')
+    await install({ 'muster-cloud-agent': '${NEXT}' })
+    await install({ ...setup.programs, 'muster-coordinator': '${'c'.repeat(64)}' })`)
+  const failure = expect.stringContaining('could not be rolled back')
+  expect(repeated).toEqual(['done', ['restart muster-cloud-agent']])
+  expect(crashed).toEqual([failure, ['before-upgrade', 'restart muster-cloud-agent']])
+  expect(withCoordinator).toEqual([failure, ['before-upgrade']])
 })

@@ -128,6 +128,10 @@ test('each removal replaces all keys once, and the same request completes an int
     await attempt()
     await attempt()
     writeFileSync('${INSTALLED_SETUP}', read('${WORKING_SETUP}'))
+    await attempt()
+    const { programs, ...rest } = JSON.parse(read('${WORKING_SETUP}'))
+    writeFileSync('${WORKING_SETUP}', JSON.stringify({ ...rest, programs: { ...programs, 'muster-coordinator': undefined } }))
+    rmSync('${ON_VOLUME.removal}')
     await attempt()`,
   ) as readonly { privateKey: string; response?: { status: { hostKey: string }; successions: string } }[]
 
@@ -145,6 +149,8 @@ test('each removal replaces all keys once, and the same request completes an int
     { outcome: installation, calls },
     { outcome: installation, calls: [], privateKey },
     { outcome: 'done', calls: [], privateKey, response: { status: { isCredentialExpiring: true } } },
+    // A gateway without a coordinator.
+    { outcome: installation, calls: ['stop muster-cloud-agent muster-own-agent', ...calls.slice(1, 3)] },
   ])
   const { status, successions = '' } = steps[3]?.response ?? {}
   expect(privateKey).not.toBe(stolen.privateKey.reveal())
@@ -173,8 +179,17 @@ test('a failed upgrade gives the coordinator the database from before the first 
     // An attempt that was killed before it could finish.
     await withDatabaseSnapshot(migrate)
     await fail()
+    // A coordinator that cannot make a snapshot.
+    writeFileSync('/usr/local/sbin/runuser', '#!/bin/sh\\nexit 1')
+    await fail()
     report(read('/etc/calls'))`,
   )
   const restored = ['broken', ['current', null]]
-  expect(results).toEqual([...restored, ...restored, 'stop muster-coordinator\n'.repeat(2)])
+  expect(results).toEqual([
+    ...restored,
+    ...restored,
+    'broken',
+    ['migrated', 'migrated'],
+    'stop muster-coordinator\n'.repeat(2),
+  ])
 })

@@ -48,16 +48,21 @@ describe('the state volume', { tags: ['debugfs'] }, () => {
     expect(readFileSync(device).equals(before)).toBe(true)
   })
 
-  test('is not formatted if blkid fails without a message', { tags: ['namespaces'] }, () => {
-    const device = blankDevice()
-    const { stdout, stderr } = runWithOwnMounts(`
+  test.for(['exit 1', 'echo I/O error; exit 2'])(
+    'is not formatted if blkid fails: %s',
+    { tags: ['namespaces'] },
+    (failure) => {
+      const device = blankDevice()
+      writeFileSync(`${device}-blkid`, `#!/bin/sh\n${failure}`, { mode: 0o755 })
+      const { stdout, stderr } = runWithOwnMounts(`
       import { execFileSync } from 'node:child_process'
       import { ensureFilesystem } from ${JSON.stringify(import.meta.resolve('../../src/gateway/state-volume.ts'))}
-      execFileSync('mount', ['--bind', '/bin/false', '/sbin/blkid'])
+      execFileSync('mount', ['--bind', ${JSON.stringify(`${device}-blkid`)}, '/sbin/blkid'])
       await ensureFilesystem(${JSON.stringify(device)}).catch(({ message }) => console.log(message))`)
-    expect(stdout, stderr).toContain("unknown data that is not a gateway's")
-    expect(readFileSync(device).some((byte) => byte !== 0)).toBe(false)
-  })
+      expect(stdout, stderr).toContain("unknown data that is not a gateway's")
+      expect(readFileSync(device).some((byte) => byte !== 0)).toBe(false)
+    },
+  )
 
   test('is found by its serial number, then by its label, then by its path if it is blank and has its size', {
     tags: ['namespaces'],

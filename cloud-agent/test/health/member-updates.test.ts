@@ -76,3 +76,8 @@ test('silence is measured from its start, and resets after the agent itself was 
   expect(silenceOf(['b'], 21_000)).toEqual(new Map([['b', 11_000]]))
   expect(silenceOf(['b'], 3_600_000)).toEqual(new Map([['b', 3_600_000]]))
 })
+
+test('a machine that Muster has stopped is not unreachable, so it gets the full timeout when it starts', () => {
+  const stopped = { ...RECORD, phase: 'joined', peer: 'peer', stop: { reason: 'asleep', since: 0 } } as const
+  expect(memberUpdates([member({ peer: 'coordinator' })], [stopped], new Set(), isWorker).unreachable).toEqual([])
+})

@@ -383,3 +383,62 @@ describe('the instance of a stateful machine', () => {
     expect(new Set(adopted.map(({ slot }) => slot.slot)).size).toBe(2)
   })
 })
+
+test("the end of a cluster leaves another's costs and unadopted instances alone", () => {
+  const listed = { type: 'listed', instances: [...found('clu_a', [{}]), ...found('clu_b', [{}])] } as const
+  const costs = new Map(['clu_a', 'clu_b'].map((cluster) => [cluster, []]))
+  const { state } = follow([listed, { type: 'terminated', cluster: 'clu_a' }], { ...EMPTY_STATE, costs })
+  expect([[...state.costs.keys()], [...(state.orphans?.keys() ?? [])]]).toEqual([['clu_b'], [clusterTag('clu_b')]])
+})
+
+describe('an instance that appears without a record', () => {
+  const appear = (instances: readonly Instance[], desired: StateEvent, from = EMPTY_STATE) =>
+    follow([{ type: 'listed', instances: [] }, desired, { type: 'listed', instances }, desired], from).state
+
+  test('is not adopted again after its data was given up', () => {
+    const instances = found('clu_a', [{ service: 'gone' }])
+    const discarded = new Map(instances.map(({ tags }) => [tags.name, 0]))
+    expect(appear(instances, desiredFor('clu_a', 0), { ...EMPTY_STATE, discarded }).records.size).toBe(0)
+  })
+
+  test('is adopted if it is the worker of an own machine', () => {
+    const size = { flavor: 'whole', cpus: 0, memoryMiB: 0 }
+    const own = { freeSlots: [], unlisted: new Set<string>(), away: new Set<string>(), isQueueKnown: true }
+    const desired = desiredWith([{ count: 1, size, own }], { cloud: 'own' })
+    const event = { type: 'desired-state', desired, readiness: { isReady: () => true } } as const
+    const { records, discarded } = appear(found(SAMPLE_CLUSTER, [{ cloud: 'own' }]), event)
+    expect([records.size, discarded.size]).toEqual([1, 0])
+  })
+
+  test('is listed as an orphan only until it is adopted', () => {
+    const { orphans } = appear(found('clu_a', [{ service: 'gone' }, {}]), desiredFor('clu_a', 0))
+    expect(orphans?.get(clusterTag('clu_a'))?.machines).toMatchObject([{ id: 'clu_a 1' }])
+  })
+})
+
+test.each<[string, Partial<InstanceRecord>]>([
+  ['a worker that has vanished', {}],
+  [
+    'a head whose deletion was confirmed',
+    {
+      isStateful: true,
+      dataSince: 1,
+      phase: 'deleting',
+      termination: { ...terminationOf('scale-down'), isConfirmed: true },
+    },
+  ],
+])('the instance of %s is deleted if it returns', (_, change) => {
+  const record = sampleMember(0, { requestedAt: -1e6, ...change })
+  const events = ([{ type: 'confirmed-gone', instance: 'vm-0' }, { type: 'released' }] as const).map(
+    (event): StateEvent => ({ type: 'record', update: { record: record.name, event } }),
+  )
+  const { removed } = follow([...events, { type: 'listed', instances: [instanceOf(record)] }], stateWith([record]))
+  expect(removed).toEqual(['vm-0'])
+})
+
+test('a list that omits many machines deletes none that it shows as failed', () => {
+  const members = [0, 1, 2, 3, 4].map((slot) => sampleMember(slot))
+  const instances = [instanceOf(sampleMember(), { state: 'failed' })]
+  const { state } = follow([{ type: 'listed', instances }], stateWith(members))
+  expect([...state.records.values()]).toEqual(members)
+})

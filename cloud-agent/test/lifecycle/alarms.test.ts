@@ -81,6 +81,23 @@ describe('a machine that has been unreachable for an hour', () => {
     expect(outcome(record)).toEqual(KEPT)
   })
 
+  test('is kept if it is the worker of an own machine, which may be switched off at any time', () => {
+    const size = { flavor: 'whole', cpus: 0, memoryMiB: 0 }
+    expect(outcome(sampleMember(0, { size, slot: { cloud: 'own' } })).isDeleted).toBe(false)
+  })
+
+  test('is deleted in a cloud that has only guests, whose other machines are reachable', () => {
+    const limits = { ...STATE_INPUTS.limits, userOf: () => ({ account: 'eve', allowance: undefined, isGuest: true }) }
+    const silence = { unreachableSince: since([WORKER]), suspectedSince: new Map() }
+    const { state } = applyUnreachableReport(stateWith(MEMBERS), silence, { ...STATE_INPUTS, limits })
+    expect(state.records.get(WORKER.name)?.phase).toBe('deleting')
+  })
+
+  test("extends an alarm about guests to the owner's launches, if most of her machines are unreachable too", () => {
+    const before = stateWith(MEMBERS, { alarm: { ...alarm('many-silent'), isGuestsOnly: true } })
+    expect(report(before, MEMBERS).alarm).toEqual(alarm('many-silent'))
+  })
+
   test('is not replaced while it has a job', () => {
     const state = stateWith([WORKER], { unreachableSince: since([WORKER]) })
     expect(isLost(state, WORKER, { ...STATE_INPUTS, occupancyOf: () => 'job' })).toBe(false)

@@ -150,3 +150,42 @@ test('a guest cannot keep a worker by canceling a drain that she has begun herse
     { event: { type: 'drain', termination: { reason: 'allowance' } } },
   ])
 })
+
+/** The instances of a guest that get an event, while the access list is void. */
+function endedAbove(machines: number, records: readonly InstanceRecord[]) {
+  const allowance = { ...NO_LIMIT, machines }
+  const updates = enforceAllowances(stateWith(records), {
+    limits: { ...DEFAULT_LIMITS, userOf: () => ({ account: 'alice', allowance, isGuest: true }) },
+    ...{ now: START, isRevocationDeferred: true, isDeployed: () => true },
+    isWorker: ({ slot }) => slot.service === 'worker',
+  })
+  return updates.map(({ record }) => records.find(({ name }) => name === record)?.instance)
+}
+
+const LEAVING = { phase: 'draining', since: START, termination: terminationOf('scale-down') } as const
+
+test.each<[string, number, readonly InstanceRecord[], readonly string[]]>([
+  [
+    'a machine with data outlasts an older one',
+    1,
+    [machine('cache', 0), machine('head', 1, { dataSince: 0 })],
+    ['cache-0'],
+  ],
+  ['a fixed machine outlasts an older worker', 1, [machine('worker', 0), machine('cache', 1)], ['worker-0']],
+  ['a worker outlasts one that is draining', 1, [machine('worker', 0, LEAVING), machine('worker', 1)], ['worker-0']],
+  ['a pending machine displaces none', 1, [machine('cache', 0, { phase: 'pending' }), machine('worker', 1)], []],
+  [
+    'a booting worker delays no other machine',
+    0,
+    [machine('cache', 0), machine('worker', 1, { phase: 'booting' })],
+    ['cache-0', 'worker-1'],
+  ],
+  [
+    "a machine that the cloud's owner has stopped stays",
+    0,
+    [machine('worker', 0, { stop: { reason: 'cloud-owner', since: 0 } })],
+    [],
+  ],
+])('above a limit, %s', (_, limit, records, ended) => {
+  expect(endedAbove(limit, records)).toEqual(ended)
+})

@@ -150,3 +150,16 @@ test('a machine of a stateful service is stateful from its launch', () => {
   const desired = desiredWith([{ isFixed: true, isStateful: true, count: 1 }])
   expect(diffDesiredState(desired, [], SAMPLE_INPUTS).added).toMatchObject([{ isStateful: true }])
 })
+
+test.each([
+  ['a fixed machine', true, joined(0), false],
+  ['a booting worker', false, sampleRecord({ phase: 'booting' }), false],
+  ['a booting worker', false, sampleRecord({ phase: 'booting' }), true],
+])("the removal of %s does not wait for the autoscaler's consent: %#", (_, isFixed, record, hasTargets) => {
+  const { updates } = diffDesiredState(
+    desiredWith([{ isFixed }], { autoscaling: { hasTargets } }),
+    [record],
+    SAMPLE_INPUTS,
+  )
+  expect(updates).toMatchObject([{ event: { termination: { reason: 'scale-down' } } }])
+})

@@ -80,3 +80,8 @@ test('draining workers above the signed bounds are forced, and fixed machines do
     ),
   ).toBe(false)
 })
+
+test("workers above their service's bound do not force the drain of another service's", () => {
+  const workers = Array.from({ length: 20 }, (_, slot) => sampleMember(slot))
+  expect(isForced(draining('gpu'), { bounds: { inCloud: 1, byService: new Map([['gpu', 1]]) } }, workers)).toBe(false)
+})

@@ -213,3 +213,19 @@ describe('a member', () => {
     expect(nextRecord(record, { type: 'terminate', termination: terminationOf('silent') }, RULES).effects).toEqual([])
   })
 })
+
+test.each([
+  ['failed', 'failed'],
+  ['ending', 'deleted'],
+] as const)('a worker whose instance is %s is terminated as %s', (state, reason) => {
+  const seen = { type: 'seen', instance: instanceOf(sampleMember(), { state }) } as const
+  expect(nextRecord(sampleMember(), seen, RULES).record.termination?.reason).toBe(reason)
+})
+
+test('a member whose instance is unknown is searched for until it can be deleted', () => {
+  const event = { type: 'terminate', termination: terminationOf('scale-down') } as const
+  expect(nextRecord(sampleMember(0, { instance: undefined }), event, RULES)).toMatchObject({
+    record: { phase: 'ambiguous' },
+    effects: ['find'],
+  })
+})

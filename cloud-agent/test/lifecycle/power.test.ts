@@ -34,3 +34,11 @@ test('one request reboots a machine once', () => {
   const rebooted = { ...reboot(sampleRecord({ phase: 'joined' }), 5, 5).record, power: undefined }
   expect(reboot(rebooted, 5, 60_000)).toEqual({ record: rebooted, effects: [] })
 })
+
+test.each([
+  ['owner', 'asleep', 'owner'],
+  ['allowance', 'cloud-owner', 'cloud-owner'],
+] as const)('a machine that is stopped for %s and then for %s stays stopped for %s', (first, second, reason) => {
+  const stopped = sampleRecord({ phase: 'joined', stop: { reason: first, since: 0 } })
+  expect(powerOff(stopped, second, 1).record.stop?.reason).toBe(reason)
+})

@@ -118,3 +118,11 @@ test('only a fixed machine preempts, and only a worker that is not cordoned', ()
   expect(isPreempted(proxy, head(LATE))).toBe(false)
   expect(isPreempted(worker(0), head(LATE), [worker(0).name])).toBe(false)
 })
+
+test('preemption caps each worker service at the machines that stay, and leaves the head desired', () => {
+  const records = [worker(0), worker(1), worker(2), head(LATE)]
+  const services = [{ service: 'head', isFixed: true, count: 1 }, { count: 5 }, { service: 'gpu', count: 5 }]
+  const view = { state: stateWith(records), limits: { ...DEFAULT_LIMITS, machines: 3 }, now: NOW }
+  const { desired } = preemptWorkers(desiredWith(services), records, view)
+  expect(desired.services.map(({ count }) => count)).toEqual([1, 2, 0])
+})

@@ -225,3 +225,9 @@ test('a confirmed deletion drains an adopted machine with data, although it has 
   const { updates } = diffDesiredState(desiredWith([], { controls }), [{ ...HEAD, peer: undefined }], SAMPLE_INPUTS)
   expect(updates).toMatchObject([{ event: { type: 'drain' } }])
 })
+
+test("a worker's duplicate from a launch that the journal has forgotten is disposable", () => {
+  const worker = sampleMember(0, { requestedAt: 1_000_000 })
+  const state = { records: new Map([[worker.name, worker]]), discarded: new Map() }
+  expect(isDisposable(state, { name: worker.name, createdAt: 0 }, [])).toBe(true)
+})

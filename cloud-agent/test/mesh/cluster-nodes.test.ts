@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSimulatedHosts } from '@muster/mesh/simulator/hosts.ts'
@@ -95,4 +95,30 @@ test("failing to delete a terminated cluster's files is retried and stops nothin
     undefined,
     expect.stringContaining('ENOTDIR'),
   ])
+})
+
+test('a cluster that is deployed again keeps its files, although their deletion was to be retried', async () => {
+  await using stack = new AsyncDisposableStack()
+  const folder = temporaryFolder(stack)
+  const { clusters, deployments, changeNotifier, begin, nextError } = await startClusters(folder, stack)
+  await begin()
+  rmSync(join(folder, 'mesh'), { recursive: true })
+  writeFileSync(join(folder, 'mesh'), '')
+  const deployed = [...deployments]
+  deployments.clear()
+  const complaint = nextError()
+  changeNotifier.notify()
+  await complaint
+
+  rmSync(join(folder, 'mesh'))
+  const kept = join(folder, 'mesh', CLUSTER, 'kept')
+  mkdirSync(kept, { recursive: true, mode: 0o700 })
+  for (const [cluster, deployment] of deployed) deployments.set(cluster, deployment)
+  await expect
+    .poll(() => {
+      changeNotifier.notify()
+      return clusters.nodeOf(CLUSTER)
+    })
+    .toBeDefined()
+  expect(existsSync(kept)).toBe(true)
 })

@@ -87,6 +87,9 @@ function startAgent(service = WORKER) {
     acceptsSsh: false,
     isRebootDue: false,
     isBudgetSpent: false,
+    hasNode: true,
+    /** Ready machines of a service in another cloud. */
+    readyCount: 0,
   }
   const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
   const occupancy: OccupancyWatch = createOccupancyWatch({
@@ -112,14 +115,14 @@ function startAgent(service = WORKER) {
   const deploymentListeners = new Set<(cluster: string) => void>()
   const controller = createClusterController({
     ...{ ...parts, clock, deploymentListeners, changeNotifier: createNotifier() },
-    clusterNodes: { nodeOf: () => node },
+    clusterNodes: { nodeOf: () => (evidence.hasNode ? node : undefined) },
     assignments: { statusOf },
     occupancy,
     budgets: { isSpent: () => evidence.isBudgetSpent },
     versions: { of: () => ({ version: '1.0.0', warnings: [], isRebootDue: evidence.isRebootDue }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
-    remoteReadinessPoller: { readyCount: () => 0 },
+    remoteReadinessPoller: { readyCount: () => evidence.readyCount },
     remoteDependents: { neededElsewhere: () => new Set() },
     deployments: {
       all: () => new Map([['clu_1', { ...deploymentOf(desired.workers, service), ...changes }]]),
@@ -144,6 +147,7 @@ function startAgent(service = WORKER) {
         parts.reconciler.dispatch({ type: 'record', update: { record: name, event: { type: 'drained' } } })
     },
     dispatch: parts.reconciler.dispatch,
+    scaling: parts.scaling,
     deploymentListeners,
     first,
     events,
@@ -393,3 +397,82 @@ test('a machine is not repaired during an alarm', async () => {
   await clock.advance(7 * MINUTE)
   expect(records()[0]?.repairRebootAt).toBeUndefined()
 })
+
+test.each([{ isPaused: true }, { isTerminating: true }])('a machine is not repaired with %j', async (change) => {
+  const { clock, changes, first, records } = startAgent()
+  await clock.advance(MINUTE)
+  Object.assign(changes, change)
+  first.health = 'failing'
+  await clock.advance(7 * MINUTE)
+  expect(records().map(({ repairRebootAt }) => repairRebootAt)).toEqual([undefined, undefined])
+})
+
+test.each([
+  { health: { conditions: [], probe: 'failing' } },
+  { unitProblem: { unit: 'slurmd.service', state: 'failed' } },
+])('a machine that reports %j is repaired, although the mesh shows no fault', async (report) => {
+  const { clock, evidence, records } = startAgent()
+  Object.assign(evidence, { report })
+  await clock.advance(8 * MINUTE)
+  expect(records()[0]?.repairRebootAt).toBeDefined()
+})
+
+const QUEUE: ClusterService = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } }
+
+test.each([true, false])(
+  "an ending cluster ignores its head's targets, with a mesh node or not: %s",
+  async (hasNode) => {
+    const { clock, changes, evidence, phases, scaling } = startAgent(UNLIMITED)
+    await clock.advance(MINUTE)
+    scaling.apply('clu_1', {
+      generation: 1,
+      at: clock.now(),
+      targets: [{ service: 'worker', count: 2, idle: [], why: [] }],
+    })
+    changes.definition = { services: [QUEUE, UNLIMITED], clouds: [{ name: 'here' }] }
+    Object.assign(changes, { isTerminating: true, machines: [machines('worker', 0)] })
+    evidence.hasNode = hasNode
+    await clock.advance(MINUTE)
+    expect(phases()).toEqual(['draining', 'draining'])
+  },
+)
+
+test('a machine that was declared lost does not wait for its successor in another cloud', async () => {
+  const { clock, changes, phases } = startAgent(UNLIMITED)
+  const phasesAfter = async (change: object) => {
+    await clock.advance(MINUTE)
+    changes.machines = [{ ...machines('worker', 0), leftIn: 1, ...change }, machines('worker', 2, 'there')]
+    await clock.advance(MINUTE)
+    return phases()
+  }
+  expect([await phasesAfter({}), await phasesAfter({ isLost: true })]).toEqual([['joined', 'joined'], []])
+})
+
+test('a vacuum worker that has powered itself off is deleted at once', async () => {
+  const { clock, instances } = startAgent({ ...UNLIMITED, min: 1, vacuum: true })
+  await clock.advance(MINUTE)
+  const stopped = [...instances.values()]
+  for (const instance of stopped) instances.set(instance.id, { ...instance, state: 'stopped' })
+  await clock.advance(2 * MINUTE)
+  expect(stopped).not.toEqual([])
+  expect(stopped.filter(({ id }) => instances.has(id))).toEqual([])
+})
+
+test.each([
+  [1, true],
+  [0, false],
+])(
+  'launches of failing workers are blocked only while their dependency is ready: %i',
+  async (readyCount, isBlocked) => {
+    const { clock, changes, desiredCount, evidence, scaling } = startAgent(UNLIMITED)
+    const conditions = [{ type: 'queue-unusable', message: 'slurmd is not running', since: '2027-01-15T08:00:00Z' }]
+    Object.assign(evidence, { readyCount, report: { received: 'digest', health: { conditions, isInQueue: false } } })
+    desiredCount.workers = 4
+    await clock.advance(MINUTE / 2)
+    const services = [{ name: 'head', kind: 'singleton' } as const, { ...UNLIMITED, dependsOn: ['head'] }]
+    changes.definition = { services, clouds: [{ name: 'here' }] }
+    changes.machines = [machines('head', 1, 'there'), machines('worker', 4)]
+    await clock.advance(3 * MINUTE)
+    expect(scaling.workers.whyBlocked('clu_1', 'worker', clock.now()) !== undefined).toBe(isBlocked)
+  },
+)

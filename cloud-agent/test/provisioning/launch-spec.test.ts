@@ -33,3 +33,22 @@ test.each<[Omit<ClusterService, 'name'>, object]>([
     })
   },
 )
+
+test.each([
+  ['spot', { isSpot: true, keepsDisk: false }],
+  ['on-demand', { isSpot: false, keepsDisk: true }],
+] as const)("a %s machine is launched as one, with its own service's access", async (capacityType, expected) => {
+  const services: ClusterService[] = [
+    { name: 'head', kind: 'singleton', access: 'public' },
+    { name: 'worker', kind: 'per-cloud' },
+  ]
+  const changed = { ...deployment, definition: { ...deployment.definition, services } }
+  const spec = await buildLaunchSpec(sampleRecord({ capacityType }), changed, ENDPOINT)
+  expect(spec).toMatchObject({ ...expected, isPublic: false })
+})
+
+test('no machine is launched while the agent has no address for it to join at', async () => {
+  await expect(buildLaunchSpec(sampleRecord(), deployment, { ...ENDPOINT, addresses: [] })).rejects.toThrow(
+    'no address that machines',
+  )
+})

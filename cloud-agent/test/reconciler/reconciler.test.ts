@@ -441,3 +441,39 @@ test('an agent that stops during a create request does not create a second insta
   await second.stop()
   journal.close()
 })
+
+test('deletes machines even while the journal cannot be written', async () => {
+  const { cloud, instances } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  const failing = { ...journal }
+  const { reconciler, clock, stop } = await startReconciler(cloud, failing)
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  expect(instances.size).toBe(1)
+  failing.save = () => {
+    throw new Error('database or disk is full')
+  }
+  desired(reconciler, 0)
+  await clock.advance(10_000)
+  expect(instances.size).toBe(0)
+  await stop()
+  journal.close()
+})
+
+test('checks whose credentials it has when most machines are missing', async () => {
+  const { cloud, instances } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  let id = 'physics'
+  const { reconciler, clock, stop } = await startReconciler(
+    { ...cloud, account: async () => ({ id, region: undefined }) },
+    journal,
+  )
+  desired(reconciler, 5)
+  await clock.advance(300_000)
+  id = 'chemistry'
+  instances.clear()
+  await clock.advance(120_000)
+  expect(reconciler.state().alarm?.reason).toBe('other-account')
+  await stop()
+  journal.close()
+})

@@ -5,6 +5,7 @@ import {
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import { expect, test } from 'vitest'
 import type { DesiredInstances } from '../../src/lifecycle/diff-desired-state.ts'
+import { terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { desiredWith, SAMPLE_SERVICE, sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
@@ -52,4 +53,12 @@ test("a head's targets neither exceed the signed bounds, nor change a fixed serv
   const targets = services.map(({ service }) => ({ service, count: 1000, idle: [], why: [] }))
   const scaled = scaleDesiredState(desiredWith(services, { bounds }), { ...received(1, 0), targets }, [], 1000)
   expect(scaled.services.map(({ count }) => count)).toEqual([4, 2, 1])
+})
+
+test("while the head is unreachable, neither a draining worker nor another service's machine is a reason to launch", () => {
+  const records = [
+    sampleRecord({ phase: 'draining', termination: terminationOf('scale-down') }),
+    sampleRecord({ phase: 'joined', slot: { service: 'head' } }),
+  ]
+  expect(scaleDesiredState(desiredWith([{}]), received(1, 5), records, 1000 + 120_000).services[0]?.count).toBe(0)
 })

@@ -251,3 +251,32 @@ test('the status names who keeps it awake, and not the login that fetches the st
   world.desired(1)
   expect(await after(undefined)).toEqual([['other-machines', undefined]])
 })
+
+test.each<[string, (cluster: Cluster) => unknown]>([
+  ['a change that the head has not applied', ({ sleep }) => Object.assign(sleep, { isUpToDate: false })],
+  ['a cordon', ({ world, name }) => Object.assign(world, { cordoned: new Set([name]) })],
+  [
+    'a reboot during the last check',
+    ({ world, sleep, name }) => {
+      sleep.use = (isDue) =>
+        void (isDue && world.update({ record: name, event: { type: 'reboot', requestedAt: world.now } }))
+    },
+  ],
+  [
+    'a deployment during the last check',
+    ({ sleep }) => {
+      sleep.use = (isDue) => void (isDue && sleep.deploy(deploymentWith({ sleepAfter: 'never' })))
+    },
+  ],
+  [
+    'a machine that appears during the last check',
+    ({ sleep }) => {
+      sleep.use = (isDue) => void Object.assign(sleep, { hasOtherMachines: () => isDue })
+    },
+  ],
+])('%s prevents its sleep', async (_, cause) => {
+  const cluster = start({ sleepAfter: '10m' })
+  cause(cluster)
+  await cluster.run(12)
+  expect(cluster.sleep.events).toEqual([])
+})

@@ -1,10 +1,10 @@
-import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import { isVolumeName, volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { expect, test } from 'vitest'
 import type { DesiredVolume } from '../../src/volumes/desired-volumes.ts'
 import { desiredFor, nextVolumes, restoredVolumes, type VolumeEvent } from '../../src/volumes/next-volumes.ts'
 import { NO_WORK, type VolumeWork } from '../../src/volumes/volume-calls.ts'
-import type { VolumeRecord } from '../../src/volumes/volume-record.ts'
+import { findVolume, labelOf, type VolumeRecord } from '../../src/volumes/volume-record.ts'
 import { cloudVolume, DESIRED, VOLUME_INPUTS, volumeRecord } from './sample-volume.ts'
 
 const { id } = volumeRecord()
@@ -129,3 +129,22 @@ test.each<Partial<VolumeWork>>([{ releasedBy: ['head'] }, { goneInstances: ['hea
     expect(removed.work.get(id)?.attempts).toMatchObject([{ call: { type: 'wait' } }])
   },
 )
+
+test('a listed volume does not complete a record whose create request is in flight', () => {
+  const requested = volumeRecord({ phase: 'requested', volume: undefined })
+  const before = { ...restoredVolumes([requested]), work: new Map([[id, { ...NO_WORK, isBusy: true }]]) }
+  expect(nextVolumes(before, listed(cloudVolume()), VOLUME_INPUTS).state.records.get(id)).toEqual(requested)
+})
+
+test('a volume whose name tag was edited is adopted under a valid ID', () => {
+  const tags = { name: 'my data', agent: 'me', label: labelOf(volumeRecord()) }
+  expect(recordsAfter([], listed(cloudVolume([], { tags }))).map((record) => isVolumeName(record.id))).toEqual([true])
+})
+
+test('a name refers to an attached volume before an older one, and to a pending one last', () => {
+  const { cluster: _, ...older } = volumeRecord({ id: volumeName('older'), createdAt: -1 })
+  const attached = { ...older, id: volumeName('attached'), createdAt: 0, volume: cloudVolume(['head']) }
+  const pending = volumeRecord({ phase: 'pending', volume: undefined })
+  const winnerOf = (...records: VolumeRecord[]) => findVolume(restoredVolumes(records).records, labelOf(older))?.id
+  expect([winnerOf(older, attached), winnerOf(pending, older)]).toEqual([attached.id, older.id])
+})

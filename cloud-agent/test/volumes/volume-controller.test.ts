@@ -362,3 +362,10 @@ test('only the machine that has a new volume can report that it has formatted it
   await withLab(CLOUD_OWNER, world)
   expect(volumesOf(world, 'lab')).toMatchObject([{ isNew: true }])
 })
+
+test('a volume is not taken for lost because somebody has removed its tags', async () => {
+  const world = await withLab()
+  Object.assign(world.storage.all.get('volume-1') ?? {}, { tags: { name: '', agent: '', label: '' } })
+  await world.run(5)
+  expect([...world.volumes.records().values()]).toMatchObject([{ phase: 'ready' }])
+})
