@@ -1,7 +1,10 @@
-import { addAdministrator } from '@muster/clusters/deploy/administrators.ts'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
+import { ownMachinesOf, withOwnMachine } from '@muster/clusters/definition/own-machines.ts'
+import { addAdministrator, removeAdministrator } from '@muster/clusters/deploy/administrators.ts'
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { type ClusterChange, signCluster } from '@muster/clusters/deploy/sign-cluster.ts'
 import { fetchHistory, followPins } from '@muster/clusters/devices/keyring-history.ts'
 import {
   finishRemoval,
@@ -10,7 +13,7 @@ import {
   replaceSecrets,
   revokeAccess,
 } from '@muster/clusters/devices/remove-device.ts'
-import { linkWith, retireLinkingFile, syncClusters } from '@muster/clusters/devices/sync-clusters.ts'
+import { linkWith, retireLinkingFile, syncCluster, syncClusters } from '@muster/clusters/devices/sync-clusters.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -26,6 +29,7 @@ import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import { hurriedClock } from '../cli/harness/in-process-cli.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
 import { signUp } from '../running/account.ts'
 import { openClientOf } from '../running/own.ts'
 import { until } from '../until.ts'
@@ -97,7 +101,9 @@ async function deployCluster(login: string) {
     const { seed } = await openBundle(browser.party.identity, deployment.bundle)
     return { ...deployment, seed, definition: active.definition }
   }
-  return { muster, browser, cluster, read, token, agents }
+  const sign = async (change: ClusterChange, client = browser) =>
+    await signCluster(client, await readCluster(client, cluster, {}), change, signing())
+  return { muster, sign, browser, cluster, read, token, agents }
 }
 
 test("only her own devices stay without a question, and neither an unused file nor a thief's late device does", async () => {
@@ -250,4 +256,81 @@ test('a cluster that has ended stops trusting a removed device, and does not sta
   expect(await replaceSecrets(browser, [], signing())).toMatchObject([{ error: undefined }])
   expect(await deployment()).toMatchObject({ state: 'ended', revision })
   expect(await isTrusted()).toBe(false)
+})
+
+test('the review names the clusters that run, and those that the stolen device has changed last', async () => {
+  const { browser, cluster, sign, agents } = await deployCluster('ines')
+  const stolen = await link(browser, 'stolen')
+  expect(await review(browser, stolen)).toMatchObject({ running: ['lab'], lastChanged: [] })
+  await sign({}, stolen)
+  expect(await review(browser, stolen)).toMatchObject({ lastChanged: ['lab'] })
+  expect(await syncCluster(browser, cluster, signing())).toBe(false)
+  expect(await syncCluster(browser, cluster, signing(), keyOf(stolen))).toBe(true)
+  await agents.disposeAsync()
+  await endDeployment(browser, cluster, signing())
+  expect(await review(browser, stolen)).toMatchObject({ running: [], lastChanged: [] })
+})
+
+test('what an unlinked device has signed stays valid only for a client that had verified it before', async () => {
+  const { browser, cluster, read, sign } = await deployCluster('iris')
+  const [phone, stolen] = [await link(browser, 'phone'), await link(browser, 'stolen')]
+  await phone.synchronize()
+  await readCluster(phone, cluster, {})
+  await sign({}, stolen)
+  const { signed } = await read()
+  await browser.amend((keyring) => ({ ...keyring, clients: keyring.clients.slice(0, -1) }))
+  await phone.synchronize()
+  expect((await read()).signed).toEqual(signed)
+  await expect(readCluster(phone, cluster, {})).rejects.toMatchObject({ code: 'unverified' })
+})
+
+test('an own machine that she does not recognize is removed, and one that she does stays', async () => {
+  const { browser, read, sign } = await deployCluster('jane')
+  const stolen = await link(browser, 'stolen')
+  const { definition: before } = await read()
+  const services = [...before.services, { name: 'worker', kind: 'scalable', max: 0 } as const]
+  const machines = ['desk', 'planted'].map((name) => ({ name, key: name.padEnd(43, 'A') }))
+  await sign(
+    { definition: { version: 2, definition: machines.reduce(withOwnMachine, { ...before, services }) } },
+    stolen,
+  )
+  const plan = await review(browser, stolen)
+  const kept = new Set(plan.suspects.filter(({ name }) => name === 'desk').map(({ id }) => id))
+  await revokeAccess(browser, plan, { kept }, signing())
+  expect(ownMachinesOf((await read()).definition)).toMatchObject([{ name: 'desk' }])
+})
+
+test('a revoked ssh key leaves a cluster with its next revision, and cannot be added again', async () => {
+  const { browser, read, sign } = await deployCluster('kate')
+  const [own, stolen] = [sshKeyOf('laptop'), sshKeyOf('stolen')]
+  const roster = { users: [{ name: 'kate', uid: 2000, admin: true, keys: [own, stolen] }], former: [] }
+  const state = { ...(await read()).state, roster }
+  await sign({ state })
+  await browser.amend((keyring) => ({ ...keyring, revokedSshKeys: [keyFingerprint(stolen)] }))
+  await sign({})
+  expect((await read()).state.roster?.users).toMatchObject([{ keys: [own] }])
+  await expect(sign({ state })).rejects.toMatchObject({ code: 'user-refused' })
+})
+
+test('a co-administrator is added or removed without the others, and a mistyped name is not reported as removed', async () => {
+  const { browser, cluster } = await deployCluster('lise')
+  for (const login of ['otto', 'fritz']) {
+    const { accountId, party } = await openClientOf((await signUp(coordinator.url, login)).api)
+    await addAdministrator(browser, cluster, { accountId, login, clients: [party.keys] }, signing())
+  }
+  const remove = (login: string) => removeAdministrator(browser, cluster, login, signing())
+  expect([await remove('oto'), await remove('fritz')]).toEqual([false, true])
+  const { active } = await readCluster(browser, cluster, {})
+  expect(active?.signed.authority.access?.administrators).toMatchObject([{ login: 'otto' }])
+})
+
+test('a device that was unlinked earlier still loses its ssh keys when it is removed', async () => {
+  const laptop = await openClientOf((await signUp(coordinator.url, 'mary')).api)
+  const stolen = await link(laptop, 'stolen')
+  const fingerprint = `SHA256:${'A'.repeat(43)}`
+  await stolen.amend((keyring) => withOwnSshKeys(keyring, stolen.party.signer, [fingerprint]))
+  const plan = await review(laptop, stolen)
+  await laptop.amend((keyring) => ({ ...keyring, clients: keyring.clients.slice(0, 1) }))
+  await revoke(laptop, plan)
+  expect(laptop.keyring().revokedSshKeys).toEqual([fingerprint])
 })

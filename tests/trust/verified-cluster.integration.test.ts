@@ -203,3 +203,16 @@ test('a copy that is missing, or has another deployment under the same revision,
   for (const lie of [{ deployment }, { definition: undefined, deployment: undefined }])
     await expect(readLie(browser, cluster, lie)).rejects.toMatchObject({ code: 'rolled-back' })
 })
+
+test("a client accepts another's later revision of the same definition, and an ending one without its bundle", async () => {
+  const browser = await linkBrowser(bob)
+  const { id, signed } = await deploy(bob, 'later')
+  const cluster = { id, name: 'later' }
+  await readCluster(browser, cluster, {})
+  const before = await signed()
+  const { value } = readStatement('deployment', DeploymentClaims, decodeToken(before.deployment ?? ''))
+  const claims = { ...value, revision: value.revision + 1, state: { ...value.state, isEnding: true } }
+  const deployment = encodeBase64url(signStatement('deployment', claims, browser.party.signer))
+  expect((await readLie(browser, cluster, { deployment })).deployment?.bundle).toBe(before.bundle)
+  expect((await readLie(browser, cluster, { deployment, bundle: undefined })).deployment?.state.isEnding).toBe(true)
+})

@@ -1,6 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
 import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueWorker } from '../../src/autoscaler/autoscaler.ts'
+import { nextBlackHoles } from '../../src/autoscaler/black-holes.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -74,4 +75,28 @@ test('old workers and workers with a successful job are not black holes', () => 
       workers.map((slot) => worker(slot, 9, 9)),
     ),
   ).toMatchObject({ idle: [] })
+})
+
+test('a black hole is forgotten only when a later worker in its own cloud completes a job', () => {
+  const [hole, healthy] = [worker(0, 3, 3), worker(1, 1, 0)]
+  const countAfter = (earlier: readonly QueueWorker[], later: QueueWorker) => {
+    const state = nextBlackHoles(INITIAL_AUTOSCALER_STATE.blackHoles, [hole, ...earlier], 0)
+    return nextBlackHoles(state, [later], MINUTE).found.length
+  }
+  expect([countAfter([], healthy), countAfter([healthy], healthy), countAfter([], { ...healthy, cloud: 'b' })]).toEqual(
+    [0, 1, 1],
+  )
+})
+
+test('a second black hole is removed although it has joined before the first was found', () => {
+  const poll = createHead()
+  poll(1, [worker(0, 3, 3), worker(1, 0, 0)])
+  expect(poll(3, [worker(1, 3, 3)]).idle).toEqual([1])
+})
+
+test('an old worker does not count as new after the queue was unreadable', () => {
+  const blackHoles = nextBlackHoles(INITIAL_AUTOSCALER_STATE.blackHoles, [worker(0, 0, 0)], 0)
+  const input = { now: 61 * MINUTE, startedAt: 0, definition: DEFINITION, queue: undefined, clouds: new Map() }
+  const { state } = decideScaling(input, { ...INITIAL_AUTOSCALER_STATE, blackHoles })
+  expect(nextBlackHoles(state.blackHoles, [worker(0, 9, 9)], 62 * MINUTE).found).toEqual([])
 })

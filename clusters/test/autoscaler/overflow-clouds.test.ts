@@ -140,3 +140,18 @@ test('a cloud stays open for a worker that its owner has drained', () => {
   step(0, clouds)
   expect(step(60, clouds)['torino']?.state).toBe('open')
 })
+
+test('a cloud whose fixed services are ready is open, and is not closed for its start timeout', () => {
+  const torino = cloud('torino', {}, { ...overflow({ state: 'opening', since: START }), isReady: true })
+  expect(step(16, [cloud('cern'), torino])['torino']?.state).toBe('open')
+})
+
+test.each([
+  [FIVE, 1],
+  [[], 0],
+])('a cloud that stays empty is closed, which is a failure only during a shortage: %j', (shortages, failures) => {
+  const torino = cloud('torino', {}, { ...overflow({ state: 'open', since: START }), isReady: true })
+  const clouds = [cloud('cern', {}, { quota: 0 }), torino]
+  step(0, clouds, { shortages })
+  expect(step(16, clouds, { shortages })['torino']).toMatchObject({ state: 'closed', failures })
+})

@@ -25,9 +25,9 @@ const BLACK_HOLE = worker({ ended: 3, failed: 3 })
 const JOBS = { waiting: [{ slots: 1, jobs: 1 }] }
 
 /** A head with two services in two clouds. It decides at a given minute. */
-function createHead({ max = 20, surge = 0 } = {}) {
+function createHead({ min = 0, max = 20, surge = 0 } = {}) {
   const services = [
-    { name: 'small', kind: 'scalable', max, slotsPerVm: 2, idleSeconds: 60 },
+    { name: 'small', kind: 'scalable', min, max, slotsPerVm: 2, idleSeconds: 60 },
     { name: 'large', kind: 'scalable', max: 5, slotsPerVm: 16, idleSeconds: 3600 },
   ] as const
   const definition = { services: [...services], clouds: [{ name: 'a' }, { name: 'b' }] }
@@ -137,4 +137,61 @@ test('after a canceled move, a machine above max goes only while jobs are pendin
   const replacing = { b: { provisioning: 1, allowed: 2 } }
   expect(countsOf({ ...JOBS, workers: workers.slice(0, 2), agents: replacing, leaving: 'a' })).toEqual([1, 2])
   expect(countsOf({ ...JOBS, workers: inB, agents: { a: { provisioning: 1, allowed: 1 } } })).toEqual([0, 2])
+})
+
+test('an unusable worker goes although jobs are pending, and does not hide an idle one', () => {
+  expect(removedWithin(10, { ...JOBS, workers: [worker()], agents: UNUSABLE })).toEqual(['small-a-0'])
+  expect(removedWithin(2, { workers: [worker(), worker({ slot: 1 })], agents: UNUSABLE })).toEqual(['small-a-1'])
+})
+
+test('an idle worker lowers the count only once, and takes no busy one along in any cloud', () => {
+  const workers = [BUSY, worker(), worker({ cloud: 'b', usedSlots: 2 })]
+  const decide = createHead()
+  decide(0, { workers })
+  const expected = { removed: ['small-a-0'], counts: [1, 1] }
+  expect(decide(1, { workers })).toEqual(expected)
+  expect(decide(1.5, { workers, agents: { a: { live: 1 } } })).toEqual(expected)
+})
+
+test("a removed worker that its agent still counts is removed again, whatever another cloud's workers do", () => {
+  const workers = [worker(), worker({ cloud: 'b', usedSlots: 2 })]
+  const decide = createHead()
+  for (const minute of [0, 1]) decide(minute, { workers })
+  expect(decide(1.5, { workers }).counts).toEqual([0, 1])
+})
+
+test('a worker is not taken for one that had its slot more than a minute ago', () => {
+  const decide = createHead()
+  for (const minute of [0, 1]) decide(minute, { workers: [worker()] })
+  expect(decide(3, { workers: [worker({ usedSlots: 2 })], agents: { a: { live: 0 } } }).removed).toEqual([])
+})
+
+test('an idle worker stays while a moving one relies on its job slots', () => {
+  const workers = [worker({ usedSlots: 2 }), worker({ cloud: 'b' })]
+  const decide = createHead()
+  decide(0, { workers })
+  expect(decide(2, { workers, agents: { a: { moveRequested: [0] } } }).removed).toEqual(['small-a-0'])
+})
+
+test('a black hole is removed while another worker of its cloud moves', () => {
+  const workers = [BLACK_HOLE, BUSY, worker({ cloud: 'b' })]
+  expect(removedWithin(0, { workers, agents: { a: { moveRequested: [1] } } })).toEqual(['small-a-0', 'small-a-1'])
+})
+
+test('a pending job keeps an idle worker while another service is suspended', () => {
+  const scene = { workers: [worker({ service: 'large', slots: 16 })], agents: { a: { isSuspended: true } } }
+  const decide = createHead()
+  decide(0, scene)
+  expect(decide(61, { ...scene, waiting: [{ slots: 16, jobs: 1 }] }).removed).toEqual([])
+})
+
+test('a machine above max goes once the evacuated cloud is empty', () => {
+  const workers = [0, 1, 2].map((slot) => ({ ...BUSY, cloud: 'b', slot }))
+  expect(createHead({ max: 2, surge: 1 })(0, { ...JOBS, workers, leaving: 'a' }).counts).toEqual([0, 2])
+})
+
+test('the minimum is met by a worker that has just become idle, so that an overdue one can go', () => {
+  const decide = createHead({ min: 1 })
+  decide(0, { workers: [worker({ usedSlots: 2 }), worker({ slot: 1 })] })
+  expect(decide(1, { workers: [worker(), worker({ slot: 1 })] }).removed).toEqual(['small-a-1'])
 })

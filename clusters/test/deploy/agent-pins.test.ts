@@ -2,6 +2,7 @@ import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { describe, expect, test } from 'vitest'
 import {
   agentFingerprint,
+  agentKeyOf,
   agentPins,
   findAgentChanges,
   isAgentAccepted,
@@ -82,4 +83,9 @@ test('no deployment starts while an agent lacks consent', async () => {
   await expect(startDeployment({} as OwnerClient, draft, approval, { now: 0 })).rejects.toThrow(
     'south has a different cloud agent',
   )
+})
+
+test('the key that is shown for a cloud is the one that consent names', () => {
+  const keys = { peer: 'n', sealing: 'key' }
+  expect([agentKeyOf(keys), agentKeyOf({})]).toEqual([agentFingerprint(keys), undefined])
 })

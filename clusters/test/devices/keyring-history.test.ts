@@ -63,3 +63,8 @@ test('of two resets by one device, the later one counts', () => {
   const history = historyOf('lost: lost', 'me: me', 'thief: thief', 'me: me')
   expect(findKeyringBeforeReset(history, 'me')).toBe(history[2]?.value)
 })
+
+test("a device's entries include none of another device, whose ssh keys would be revoked with it", () => {
+  const value = keyringOf({ ...clientOf('desk'), sshKeys: 'of the desk' }, clientOf('stolen'))
+  expect(entriesOf([{ by: 'desk', value }], clientOf('stolen'))).toEqual([clientOf('stolen')])
+})

@@ -190,6 +190,8 @@ describe('the plan', () => {
     const capacity = { cpus: 1, memoryMiB: 1, diskGiB: 1, architecture: 'arm64' }
     expect(severities({ roster: undefined }, { takenUids: [1000] })).toEqual([])
     expect(severities({ roster: undefined }, { takenUids: [2500] })).toEqual(['error'])
+    const withOtherUser = { roster: { users: [], former: [{ name: 'ada', uid: 2000 }] } }
+    expect(severities(withOtherUser, { takenUids: [2500] })).toEqual(['error'])
     expect(severities({ definition: RENTED }, { takenUids: [2500], capacity })).toEqual(['error', 'error'])
     expect(severities({}, { takenUids: [2500], capacity })).toEqual(['warning', 'warning'])
   })

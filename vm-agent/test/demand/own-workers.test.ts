@@ -67,6 +67,8 @@ const pollCondor: Poll = ({ count, cpus, memoryMiB, gpus, machines }, nodes) => 
 interface Scene {
   /** The state of each own machine. `starting` is online, without a worker in the queue. @default all online */
   readonly states?: readonly (HostState | 'starting')[]
+  /** Whether the workers that are starting have joined the cluster. */
+  readonly haveJoined?: boolean
   readonly isBusy?: boolean
   /** Idle workers in the cloud. */
   readonly rented?: number
@@ -123,7 +125,10 @@ function decide(poll: Poll, jobs: Jobs, scene: Scene) {
     ),
     ...Array.from({ length: rented }, (_, slot) => ({ ...RENTED, cloud: 'aws', slot, isBusy: false })),
   ]
-  const members = nodes.map((node) => {
+  const joined = OWN.map((size, slot) => ({ ...size, cloud: 'own', slot, isBusy })).filter(
+    ({ slot }) => scene.haveJoined && states[slot] === 'starting',
+  )
+  const members = [...nodes, ...joined].map((node) => {
     const slot = { service: 'worker', cloud: node.cloud, slot: node.slot, generation: 0 }
     return { role: 'worker', status: 'alive', slot, address: addressOf(node), isDraining: false } as const
   })
@@ -157,6 +162,7 @@ describe.each([
     ['a parallel job overflows as a whole', { cpus: 4, machines: 2 }, BUSY, [2]],
     ['own workers do not count toward "max"', { count: 60, memoryMiB: 12_000 }, BUSY, [20]],
     ['jobs wait for a worker that is starting', { count: 40 }, { states: ['online', 'starting'], forMs: 100_000 }, [0]],
+    ['also once it has joined', { count: 40 }, { states: ['online', 'starting'], haveJoined: true }, [0]],
     ['but not forever', { count: 4 }, { states: ['paused', 'starting', 'failed'], forMs: 300_000 }, [1]],
     ['jobs that do not start on idle own workers overflow', { count: 8 }, { forMs: 150_000 }, [2]],
     ['or are reported, if nothing else fits', { cpus: 32 }, { forMs: 150_000 }, [0], 'did not start'],
