@@ -274,5 +274,5 @@ test('clusters sleep only behind a bastion, which can wake them', async () => {
     await createAgent(),
     await createAgent('', undefined, `bastion = 192.0.2.1:22 ssh-ed25519 ${'A'.repeat(68)}`),
   ]
-  expect(agents.map(({ components }) => components.sleep !== undefined)).toEqual([false, true])
+  expect(agents.map(({ components }) => Boolean(components.sleep))).toEqual([false, true])
 })

@@ -365,7 +365,7 @@ test('a running cluster accepts a revision that is older than the deletions that
   const deployments = await openDeployments(deps)
   await deployments.accept(await signOrder(parties, { now: 4000 }))
   deps.journal.setEntry(`ended clusters of ${OWNER}`, { clusters: [], signedBefore: 5000 })
-  await deployments.accept(await signOrder(parties, { revision: 2, now: 4500 }))
+  expect(await deployments.accept(await signOrder(parties, { revision: 2, now: 5000 }))).toBeUndefined()
   expect(deployments.all().get(CLUSTER)?.isTerminating).toBe(false)
 })
 

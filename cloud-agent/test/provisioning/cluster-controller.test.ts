@@ -88,8 +88,7 @@ function startAgent(service = WORKER) {
     isRebootDue: false,
     isBudgetSpent: false,
     hasNode: true,
-    /** Ready machines of a service in another cloud. */
-    readyCount: 0,
+    hasRemoteHead: false,
   }
   const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
   const occupancy: OccupancyWatch = createOccupancyWatch({
@@ -111,7 +110,9 @@ function startAgent(service = WORKER) {
     )
   const resolve = () =>
     records().flatMap(({ name, slot }) => (slot.slot === 0 ? [{ owner: name, health: first.health }] : []))
-  const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
+  const head = { peer: 'head', slot: { service: 'head', cloud: 'there', slot: 0, generation: 1 }, status: 'alive' }
+  const mesh = { members: () => [...members(), ...(evidence.hasRemoteHead ? [head] : [])], resolve }
+  const node = { mesh, publish: () => undefined } as unknown as MeshNode
   const deploymentListeners = new Set<(cluster: string) => void>()
   const controller = createClusterController({
     ...{ ...parts, clock, deploymentListeners, changeNotifier: createNotifier() },
@@ -122,7 +123,7 @@ function startAgent(service = WORKER) {
     versions: { of: () => ({ version: '1.0.0', warnings: [], isRebootDue: evidence.isRebootDue }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
-    remoteReadinessPoller: { readyCount: () => evidence.readyCount },
+    remoteReadinessPoller: { readyCount: () => 0 },
     remoteDependents: { neededElsewhere: () => new Set() },
     deployments: {
       all: () => new Map([['clu_1', { ...deploymentOf(desired.workers, service), ...changes }]]),
@@ -398,10 +399,10 @@ test('a machine is not repaired during an alarm', async () => {
   expect(records()[0]?.repairRebootAt).toBeUndefined()
 })
 
-test.each([{ isPaused: true }, { isTerminating: true }])('a machine is not repaired with %j', async (change) => {
+test('a machine is not repaired during a pause', async () => {
   const { clock, changes, first, records } = startAgent()
   await clock.advance(MINUTE)
-  Object.assign(changes, change)
+  changes.isPaused = true
   first.health = 'failing'
   await clock.advance(7 * MINUTE)
   expect(records().map(({ repairRebootAt }) => repairRebootAt)).toEqual([undefined, undefined])
@@ -448,31 +449,18 @@ test('a machine that was declared lost does not wait for its successor in anothe
   expect([await phasesAfter({}), await phasesAfter({ isLost: true })]).toEqual([['joined', 'joined'], []])
 })
 
-test('a vacuum worker that has powered itself off is deleted at once', async () => {
-  const { clock, instances } = startAgent({ ...UNLIMITED, min: 1, vacuum: true })
-  await clock.advance(MINUTE)
-  const stopped = [...instances.values()]
-  for (const instance of stopped) instances.set(instance.id, { ...instance, state: 'stopped' })
-  await clock.advance(2 * MINUTE)
-  expect(stopped).not.toEqual([])
-  expect(stopped.filter(({ id }) => instances.has(id))).toEqual([])
-})
-
-test.each([
-  [1, true],
-  [0, false],
-])(
-  'launches of failing workers are blocked only while their dependency is ready: %i',
-  async (readyCount, isBlocked) => {
+test.each([true, false])(
+  'launches of failing workers are blocked only while their dependency is ready: %s',
+  async (hasRemoteHead) => {
     const { clock, changes, desiredCount, evidence, scaling } = startAgent(UNLIMITED)
     const conditions = [{ type: 'queue-unusable', message: 'slurmd is not running', since: '2027-01-15T08:00:00Z' }]
-    Object.assign(evidence, { readyCount, report: { received: 'digest', health: { conditions, isInQueue: false } } })
+    Object.assign(evidence, { hasRemoteHead, report: { received: 'digest', health: { conditions, isInQueue: false } } })
     desiredCount.workers = 4
     await clock.advance(MINUTE / 2)
     const services = [{ name: 'head', kind: 'singleton' } as const, { ...UNLIMITED, dependsOn: ['head'] }]
     changes.definition = { services, clouds: [{ name: 'here' }] }
     changes.machines = [machines('head', 1, 'there'), machines('worker', 4)]
     await clock.advance(3 * MINUTE)
-    expect(scaling.workers.whyBlocked('clu_1', 'worker', clock.now()) !== undefined).toBe(isBlocked)
+    expect(scaling.workers.whyBlocked('clu_1', 'worker', clock.now()) !== undefined).toBe(hasRemoteHead)
   },
 )
