@@ -205,7 +205,12 @@ test('a co-administrator whom she does not recognize is removed', async () => {
   const stolen = await link(browser, 'stolen')
   const added = { accountId: mallory.accountId, login: 'mallory', clients: [mallory.party.keys] }
   await addAdministrator(stolen, cluster, added, signing())
-  await revoke(browser, await review(browser, stolen))
+  await mallory.synchronize()
+  const administered = { ...cluster, owner: 'erin', isAdministered: true } as const
+  await signCluster(mallory, await readCluster(mallory, administered, {}), {}, signing())
+  const plan = await review(browser, stolen)
+  expect(plan.lastChanged).toEqual(['lab'])
+  await revoke(browser, plan)
   expect((await readCluster(browser, cluster, {})).active?.signed.authority.access?.administrators ?? []).toEqual([])
 })
 
@@ -333,4 +338,16 @@ test('a device that was unlinked earlier still loses its ssh keys when it is rem
   await laptop.amend((keyring) => ({ ...keyring, clients: keyring.clients.slice(0, 1) }))
   await revoke(laptop, plan)
   expect(laptop.keyring().revokedSshKeys).toEqual([fingerprint])
+})
+
+test('a device that the stolen one has once listed with a false sealing key keeps its own', async () => {
+  const stolen = await openClientOf((await signUp(coordinator.url, 'nora')).api, 'stolen')
+  const laptop = await openClientOf(stolen.api)
+  await stolen.synchronize()
+  const entry = { ...stolen.party.keys, signing: keyOf(laptop), name: 'laptop', addedAt: new Date().toISOString() }
+  await stolen.amend((keyring) => ({ ...keyring, clients: [...keyring.clients, entry] }))
+  await stolen.amend((keyring) => ({ ...keyring, clients: keyring.clients.slice(0, 1) }))
+  await linkWith(stolen, laptop, signing())
+  await revoke(laptop, await review(laptop, stolen))
+  expect(laptop.keyring().clients).toMatchObject([laptop.party.keys])
 })
