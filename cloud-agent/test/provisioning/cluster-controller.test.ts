@@ -87,6 +87,8 @@ function startAgent(service = WORKER) {
     acceptsSsh: false,
     isRebootDue: false,
     isBudgetSpent: false,
+    hasNode: true,
+    hasRemoteHead: false,
   }
   const statusOf = () => ({ at: clock.now(), context: undefined, summary: undefined, ...evidence.report })
   const occupancy: OccupancyWatch = createOccupancyWatch({
@@ -108,11 +110,13 @@ function startAgent(service = WORKER) {
     )
   const resolve = () =>
     records().flatMap(({ name, slot }) => (slot.slot === 0 ? [{ owner: name, health: first.health }] : []))
-  const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
+  const head = { peer: 'head', slot: { service: 'head', cloud: 'there', slot: 0, generation: 1 }, status: 'alive' }
+  const mesh = { members: () => [...members(), ...(evidence.hasRemoteHead ? [head] : [])], resolve }
+  const node = { mesh, publish: () => undefined } as unknown as MeshNode
   const deploymentListeners = new Set<(cluster: string) => void>()
   const controller = createClusterController({
     ...{ ...parts, clock, deploymentListeners, changeNotifier: createNotifier() },
-    clusterNodes: { nodeOf: () => node },
+    clusterNodes: { nodeOf: () => (evidence.hasNode ? node : undefined) },
     assignments: { statusOf },
     occupancy,
     budgets: { isSpent: () => evidence.isBudgetSpent },
@@ -145,6 +149,7 @@ function startAgent(service = WORKER) {
         parts.reconciler.dispatch({ type: 'record', update: { record: name, event: { type: 'drained' } } })
     },
     dispatch: parts.reconciler.dispatch,
+    scaling: parts.scaling,
     deploymentListeners,
     first,
     events,
@@ -394,3 +399,69 @@ test('a machine is not repaired during an alarm', async () => {
   await clock.advance(7 * MINUTE)
   expect(records()[0]?.repairRebootAt).toBeUndefined()
 })
+
+test('a machine is not repaired during a pause', async () => {
+  const { clock, changes, first, records } = startAgent()
+  await clock.advance(MINUTE)
+  changes.isPaused = true
+  first.health = 'failing'
+  await clock.advance(7 * MINUTE)
+  expect(records().map(({ repairRebootAt }) => repairRebootAt)).toEqual([undefined, undefined])
+})
+
+test.each([
+  { health: { conditions: [], probe: 'failing' } },
+  { unitProblem: { unit: 'slurmd.service', state: 'failed' } },
+])('a machine that reports %j is repaired, although the mesh shows no fault', async (report) => {
+  const { clock, evidence, records } = startAgent()
+  Object.assign(evidence, { report })
+  await clock.advance(8 * MINUTE)
+  expect(records()[0]?.repairRebootAt).toBeDefined()
+})
+
+const QUEUE: ClusterService = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } }
+
+test.each([true, false])(
+  "an ending cluster ignores its head's targets, with a mesh node or not: %s",
+  async (hasNode) => {
+    const { clock, changes, evidence, phases, scaling } = startAgent(UNLIMITED)
+    await clock.advance(MINUTE)
+    scaling.apply('clu_1', {
+      generation: 1,
+      at: clock.now(),
+      targets: [{ service: 'worker', count: 2, idle: [], why: [] }],
+    })
+    changes.definition = { services: [QUEUE, UNLIMITED], clouds: [{ name: 'here' }] }
+    Object.assign(changes, { isTerminating: true, machines: [machines('worker', 0)] })
+    evidence.hasNode = hasNode
+    await clock.advance(MINUTE)
+    expect(phases()).toEqual(['draining', 'draining'])
+  },
+)
+
+test('a machine that was declared lost does not wait for its successor in another cloud', async () => {
+  const { clock, changes, phases } = startAgent(UNLIMITED)
+  const phasesAfter = async (change: object) => {
+    await clock.advance(MINUTE)
+    changes.machines = [{ ...machines('worker', 0), leftIn: 1, ...change }, machines('worker', 2, 'there')]
+    await clock.advance(MINUTE)
+    return phases()
+  }
+  expect([await phasesAfter({}), await phasesAfter({ isLost: true })]).toEqual([['joined', 'joined'], []])
+})
+
+test.each([true, false])(
+  'launches of failing workers are blocked only while their dependency is ready: %s',
+  async (hasRemoteHead) => {
+    const { clock, changes, desiredCount, evidence, scaling } = startAgent(UNLIMITED)
+    const conditions = [{ type: 'queue-unusable', message: 'slurmd is not running', since: '2027-01-15T08:00:00Z' }]
+    Object.assign(evidence, { hasRemoteHead, report: { received: 'digest', health: { conditions, isInQueue: false } } })
+    desiredCount.workers = 4
+    await clock.advance(MINUTE / 2)
+    const services = [{ name: 'head', kind: 'singleton' } as const, { ...UNLIMITED, dependsOn: ['head'] }]
+    changes.definition = { services, clouds: [{ name: 'here' }] }
+    changes.machines = [machines('head', 1, 'there'), machines('worker', 4)]
+    await clock.advance(3 * MINUTE)
+    expect(scaling.workers.whyBlocked('clu_1', 'worker', clock.now()) !== undefined).toBe(hasRemoteHead)
+  },
+)
