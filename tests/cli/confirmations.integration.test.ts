@@ -207,14 +207,18 @@ test('machine replace asks before it replaces a worker, and confirms the loss on
 })
 
 test('a head moves to another cloud only if the old one is declared gone, and its loss is confirmed', async () => {
-  const [{ name, agent, refuses }, spare, other] = [await defineCluster(), await defineCluster(), await defineCluster()]
+  const [{ name, agent, refuses }, skipped, other] = [
+    await defineCluster(),
+    await defineCluster(),
+    await defineCluster(),
+  ]
   const file = cli.file(
     `${name}.yaml`,
     `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: ${name} }
 services: [{ name: head, type: fixed }]
-clouds: [{ agent: ${name} }, { agent: ${spare.name} }, { agent: ${other.name} }]`,
+clouds: [{ agent: ${name} }, { agent: ${skipped.name} }, { agent: ${other.name} }]`,
   )
   await succeeds(`up ${file} --yes`)
   await agent[Symbol.asyncDispose]()
@@ -436,4 +440,11 @@ test('the prompt for a replacement promises only the volumes of its own service'
   await succeeds(`up ${write({ head: ', volumes: [{ name: data, mount: /data, sizeGiB: 1 }]' })} --yes`)
   const promptFor = async (machine: string) => (await muster(`machine replace ${name}/${machine}`, ['n'])).stderr
   expect(await promptFor(`worker-${name}-0`)).toContain('The files on its own disk are lost')
+})
+
+test('up remembers which machines have no data, for a down that cannot ask their agent', async () => {
+  const { name, write } = await defineCluster()
+  await succeeds(`up ${write()} --yes`)
+  const { clusters } = JSON.parse(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8'))
+  expect(clusters[name].deployed.stateless).toEqual({ worker: expect.any(Number) })
 })

@@ -1,9 +1,11 @@
 // @module-tag ssh
 
+import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CliDeps } from '@muster/cli/deps.ts'
 import { loadCarryOver, saveCarryOver } from '@muster/cli/files/carry-over.ts'
+import { readRevokedSshKeys, readStoredRecords, updateStoredRecords } from '@muster/cli/files/key-file.ts'
 import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
@@ -27,9 +29,10 @@ import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { withRevokedSshKeys } from '@muster/protocol/orders/ssh-keys.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { MAX_CLIENTS } from '@muster/protocol/wire/accounts/keyring.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, assert, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { startFakeAgent } from '../cli/harness/fake-cloud-agent.ts'
 import type { HereOptions } from '../cli/harness/in-process-cli.ts'
@@ -194,8 +197,10 @@ test('after a finished removal, another device of the same name can be removed',
   expect((await laptop.run(['remove', '--yes', name])).stderr).toContain('Multiple devices')
   expect(await laptop.run(['remove', '--yes', '--', second.signing])).toMatchObject({ code: 0 })
   expect((await laptop.json('list')).clients).toMatchObject([{ isThis: true }])
-  // Only the latest removal can be repeated.
+  // Only the latest removal can be repeated, and that changes nothing on a gateway.
+  await laptop.addGateway()
   expect(await laptop.run(['remove', '--', second.signing])).toMatchObject({ code: 0 })
+  expect([laptop.requests('lockOut'), laptop.requests('replaceKeys')]).toEqual([[], []])
   expect((await laptop.run(['remove', 'nobody'])).stderr).toContain('No browser or CLI is named')
 })
 
@@ -258,11 +263,15 @@ test('after a reset, a recovery waits for the agent, removes the lost devices, a
 test('a recovery that is repeated removes no device that was linked in between', async () => {
   const { api, laptop, createComputer } = await createOwner('ava')
   const { key } = await laptop.json('export --new-key recovery')
+  const lost = await laptop.key()
   const { cloud } = await api.clouds.create({ name: 'site' })
   await api.clouds.change(cloud.id, { gateway: { id: GATEWAY, address: '192.0.2.1', hasCoordinator: false } })
   const replacement = await createComputer('replacement')
   const recover = () => replacement.run('recover --yes --keep all --recovery-key -', { stdin: key })
-  expect((await recover()).stdout).toContain('the removal is not finished')
+  const [first, second] = [await recover(), await recover()]
+  for (const { stdout } of [first, second]) expect(stdout).toContain('the removal is not finished')
+  const keys: string[] = [lost, await replacement.key()]
+  expect(keys.map((one) => first.stderr.includes(`(${one.slice(0, 8)}, linked on`))).toEqual([true, false])
   const phone = await openClientOf(replacement.api, 'phone')
   await replacement.run(`link #client=${phone.link()} --yes`)
   expect((await recover()).stdout).toContain('the removal is not finished')
@@ -290,14 +299,20 @@ test('no device is removed, and no list of devices is replaced, without a yes an
   const { password, laptop, createComputer, link } = await createOwner('cleo')
   const { signing } = await link('desktop')
   const { clients } = await laptop.json('list')
-  await laptop.run(`remove -- ${signing}`, { responses: ['n'] })
+  expect((await laptop.run(`remove -- ${signing}`, { responses: ['n'] })).stderr).toMatch(
+    /as if it was stolen.*Remove ".*Nothing was changed/s,
+  )
+  expect((await laptop.run('remove --yes')).stderr).toContain('Name the device to remove')
   expect(await laptop.run(`remove -- ${signing}`)).toMatchObject({ code: 64 })
   expect((await laptop.run(['remove', '--yes', ''])).stderr).toContain('No browser or CLI is named ""')
   expect((await laptop.run(['remove', '--yes', clients[1].name])).stderr).toContain('Multiple devices')
   const stranger = await createComputer('stranger')
   const history = await fetchHistory(laptop.api, {})
+  // The gateway that she names is taken over first, which fails here.
+  await stranger.run('recover --cloud nowhere --yes --password-stdin', { stdin: password })
   expect(await stranger.run('recover --password-stdin', { stdin: password })).toMatchObject({ code: 64 })
   expect(await fetchHistory(laptop.api, {})).toEqual(history)
+  expect((await laptop.run('recover --cloud nowhere')).stderr).toContain('No cloud credentials')
   expect((await stranger.run('recover', { responses: ['n'] })).stderr).toMatch(/Replace the list.*Nothing was changed/s)
   expect((await laptop.json('list')).clients).toEqual(clients)
 })
@@ -313,6 +328,7 @@ test("a linking file overwrites no file and no other gateway's record, and its k
   await laptop.run(`export ${file}`)
   expect(readFileSync(file, 'utf8')).not.toContain('clouds.yaml')
   const [, { signing: fileKey }] = (await laptop.json('list')).clients
+  expect(laptop.requests('authorize').at(-1)).toContain(`"client":"${fileKey}"`)
   const [busy, desktop] = [await createComputer('busy'), await createComputer('desktop')]
   await busy.addGateway('gw00000000aa')
   expect((await busy.run(`import ${file}`)).stderr).toContain('already has another gateway in site')
@@ -387,6 +403,33 @@ test("a computer with the cloud's credentials replaces the one that the thief co
   expect(laptop.requests('install'), stdout + stderr).toEqual([expect.stringContaining('"credential"')])
 })
 
+/** Ctrl-C as soon as a recovery waits for an agent. */
+function interruptWhileWaiting(): HereOptions {
+  const stop = new AbortController()
+  const clock: Clock = {
+    ...systemClock,
+    sleep(ms, signal) {
+      if (ms === AGENT_POLL_MS) stop.abort()
+      return systemClock.sleep(ms, signal)
+    },
+  }
+  return { clock, signal: stop.signal }
+}
+
+test('a device that is linked again after a reset does not count as lost', async () => {
+  const { api, password, laptop, createComputer } = await createOwner('elke')
+  const phone = await openClientOf(api, 'phone')
+  const linkPhone = `link #client=${phone.link()} --yes`
+  await laptop.run(linkPhone)
+  const { reportOwnerKeys } = await enrollAgent(api)
+  const replacement = await createComputer('replacement')
+  await replacement.run('recover --yes --password-stdin', { stdin: password, ...interruptWhileWaiting() })
+  await replacement.run(linkPhone)
+  await reportOwnerKeys(keysFingerprint((await fetchHistory(api, {})).at(-1)?.value.clients ?? []))
+  expect(await replacement.run('recover --yes --keep all')).toMatchObject({ code: 0 })
+  expect((await replacement.json('list')).clients).toMatchObject([{ isThis: true }, { name: 'phone' }])
+})
+
 test.each([
   ['own', false],
   ['site', true],
@@ -396,15 +439,7 @@ test.each([
   const { cloud } = await api.clouds.create({ name: 'north' })
   const gateway = { id: GATEWAY, address: '192.0.2.1', hasCoordinator: false, ...(hasOwnCloud && { hasOwnCloud }) }
   await api.clouds.change(cloud.id, { gateway })
-  const stop = new AbortController()
-  const clock: Clock = {
-    ...systemClock,
-    sleep(ms, signal) {
-      if (ms === AGENT_POLL_MS) stop.abort()
-      return systemClock.sleep(ms, signal)
-    },
-  }
-  const options = { stdin: password, clock, signal: stop.signal }
+  const options = { stdin: password, ...interruptWhileWaiting() }
   const { stdout, stderr } = await (await createComputer('replacement')).run('recover --yes --password-stdin', options)
   expect(stdout + stderr).toContain(`Run this on the host of the agent of ${name}:`)
 })
@@ -420,4 +455,34 @@ test('a gateway that fails gets no linking file made, and none used up', async (
   await desktop.run(`import ${file}`)
   const names = (await laptop.json('list')).clients.map(({ name }: { name: string }) => name)
   expect(names.filter((name: string) => name.includes('.muster'))).toEqual(['desktop.muster'])
+})
+
+test('a device of a deleted coordinator can be removed at the next one, and its name repeats that removal', async () => {
+  const { laptop } = await createOwner('fay')
+  const earlier = await createOwner('fay')
+  const stolen = await earlier.link('stolen')
+  await earlier.laptop.run('list')
+  const [record] = Object.values(await readStoredRecords(earlier.laptop.deps))
+  assert(record !== undefined)
+  const clients = record.keyring.clients.map((one) => (one.signing === stolen.signing ? { ...one, name: 'old' } : one))
+  await updateStoredRecords(laptop.deps, { 'pin:gone acc': { ...record, keyring: { ...record.keyring, clients } } })
+  for (const _ of ['first', 'repeated']) {
+    const { code, stderr } = await laptop.run('remove --yes old')
+    expect(code, stderr).toBe(0)
+  }
+  expect(await readRevokedSshKeys(laptop.deps)).toEqual([keyFingerprint(sshKeyOf('stolen'))])
+})
+
+test('a linking file is not reported as used up because the list of devices is full', async () => {
+  const { api, laptop, createComputer } = await createOwner('fern')
+  const file = join(laptop.cli.folder, 'desktop.muster')
+  await laptop.run(`export ${file}`)
+  const browser = await openClientOf(api, 'browser')
+  await laptop.run(`link #client=${browser.link()} --yes`)
+  const others = Array.from({ length: MAX_CLIENTS - 3 }, (_, index) => {
+    const key = hash('sha256', `${index}`, 'base64url')
+    return { name: 'other', signing: key, sealing: browser.party.keys.sealing, addedAt: '2026-01-01T00:00:00Z' }
+  })
+  await browser.amend((keyring) => ({ ...keyring, clients: [...keyring.clients, ...others] }))
+  expect((await (await createComputer('desktop')).run(`import ${file}`)).stderr).toContain('error[too-large]')
 })

@@ -135,6 +135,18 @@ test('an ssh key that both laptops have is replaced', async () => {
   expect(await laptop.run('device', 'remove', '--yes', '--', await laptop.ownKey())).toMatchObject({ code: 64 })
 })
 
+test('a user whom she does not recognize is named before the removal, and leaves her file', async () => {
+  const world = await start()
+  const { laptop } = world
+  const stolen = await (await link(world, 'stolen')).ownKey()
+  await laptop.json('cluster', 'user', 'add', 'lab', 'mallory', '--key', sshKeyOf('mallory'))
+  const readFile = () => readFileSync(join(laptop.cli.folder, 'lab.yaml'), 'utf8')
+  expect(readFile()).toContain(sshKeyOf('mallory'))
+  const { stderr } = await laptop.run('device', 'remove', '--yes', '--keep', 'none', '--', stolen)
+  expect(stderr).toContain('These entries will go too: 1 (mallory)')
+  expect(readFile()).not.toContain(sshKeyOf('mallory'))
+})
+
 test('a removal fails, and names the machine, while one has not applied its new secrets', async () => {
   const world = await start()
   const stolen = await (await link(world, 'stolen')).ownKey()
@@ -324,6 +336,8 @@ test('after "down" has deleted its coordinator, a computer can still be removed'
   expect((await down.cli.run(['device', 'list'])).stdout).toContain('before "muster down"')
   // Neither the review of her desktop nor the confirmation can be skipped.
   for (const flags of [['--yes'], ['--keep', 'all']]) expect(await down.remove(...flags)).toMatchObject({ code: 64 })
+  // A coordinator at which she is not signed in may still be running.
+  expect((await down.remove('--keep', 'all', '--yes', '--server', world.api.baseUrl)).stderr).toContain('not signed in')
   expect(down.keysOf('ada')).toEqual(NAMES.map(sshKeyOf))
   await saveCarryOver(down.deps, 'gateways', 'gw', { since: { account: 'acc', epoch: 0 }, kept: { key: 'known' } })
   expect(await down.remove('--keep', 'all', '--yes')).toMatchObject({ code: 0 })

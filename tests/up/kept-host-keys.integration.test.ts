@@ -1,6 +1,10 @@
+import { PassThrough } from 'node:stream'
 import { openOwnerClient } from '@muster/cli/auth/owner-client.ts'
 import { openServer } from '@muster/cli/auth/server.ts'
+import type { CliDeps } from '@muster/cli/deps.ts'
+import { readEnvironment } from '@muster/cli/environment.ts'
 import { loadCarryOver, saveCarryOver } from '@muster/cli/files/carry-over.ts'
+import { createTerminal } from '@muster/cli/terminal/terminal.ts'
 import { findGatewayHostKey, keepHostKeys } from '@muster/cli/up/kept-host-keys.ts'
 import type { DownPlan } from '@muster/cli/up/plan-down.ts'
 import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
@@ -10,8 +14,10 @@ import { backupPaths } from '@muster/gateway/access/gateway-records.ts'
 import { sealFor } from '@muster/protocol/orders/sealed.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createLaptop } from '../../cli/test/jobs/laptop.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { createCommandLine } from '../cli/harness/command-line.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { signUp } from '../running/account.ts'
 
@@ -26,13 +32,24 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
+function createComputer(variables: NodeJS.ProcessEnv): CliDeps {
+  const cli = createCommandLine()
+  onTestFinished(() => cli[Symbol.dispose]())
+  const streams = { input: new PassThrough(), output: new PassThrough(), errors: new PassThrough() }
+  return {
+    environment: readEnvironment(variables, { home: cli.folder, hostname: 'laptop', workingFolder: cli.folder }),
+    terminal: createTerminal(streams, { isQuiet: true, isJson: false }),
+    ...{ fetch, clock: systemClock, random: systemRandom, signal: new AbortController().signal, server: undefined },
+  }
+}
+
 /** A linked computer with the backup of the gateway `gw`, and a running cluster `lab`. */
 async function createOwner() {
   owners += 1
   const { accounts } = (await signUp(coordinator.url, `ada-${owners}`)).api
   const { token } = await accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const variables = { MUSTER_SERVER: coordinator.url, MUSTER_TOKEN: token }
-  const { deps } = createLaptop(variables)
+  const deps = createComputer(variables)
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   const recipients = [client.party.keys.sealing]
@@ -44,7 +61,7 @@ async function createOwner() {
   return {
     deps,
     now: { account: client.accountId, epoch: 0 },
-    createUnlinked: () => createLaptop(variables).deps,
+    createUnlinked: () => createComputer(variables),
     /** @returns whether the keys of the gateway and of the cluster are kept */
     async takeDown(owner?: string, computer = deps) {
       const control = { cluster: { name: 'lab', owner }, verified }

@@ -237,6 +237,7 @@ test.each([
   { args: '--gateway gw00000000cc', pool: undefined, staying: ['site'] },
   { args: '--cloud north --all', pool: ['north'], staying: ['site'] },
   { args: '--cloud site --all', pool: undefined, staying: ['site', 'north'] },
+  { args: `--gateway ${GATEWAY} --all`, pool: undefined, staying: ['site', 'north'] },
   { args: 'pool', pool: ['north'], staying: ['site'] },
   { args: 'pool', pool: ['site'], staying: ['site', 'north'] },
   { args: 'lab', pool: ['north'], staying: ['site', 'north'] },
@@ -327,6 +328,15 @@ test('removing a gateway by its ID spares her own gateway and clusters, and the 
   expect(server.machines()).toHaveLength(3)
   expect(await muster('down lab --yes --delete-data')).toMatchObject({ code: 0 })
   expect(server.machines().map(({ request }) => request.name)).toEqual([gatewayInstanceTags(second, 1).name])
+})
+
+test("a stranger's gateway does not stay for the sake of her gateways in other clouds", async () => {
+  const { server, muster, addGateway, addSecondCloud, rememberGateway } = await startProject()
+  await rememberGateway()
+  const north = await addSecondCloud()
+  await addGateway('gw00000000aa')
+  await muster('down --cloud site --gateway gw00000000aa --yes --delete-data')
+  expect([server.machines().length, north.machines().length]).toEqual([0, 1])
 })
 
 test('in the folder of a cluster that is not running, down leaves her only other cluster alone', async () => {
@@ -661,11 +671,23 @@ test('a cluster that did not come from up is deleted only by its name, and keeps
   expect(readFileSync(join(cli.folder, 'config/muster/clusters.json'), 'utf8')).toContain(CLUSTER)
 })
 
+test('a cluster that did not come from up keeps no gateway that it does not use', async () => {
+  const { laptop, muster, agent, addSecondCloud, rememberGateway } = await startLiveCluster()
+  await rememberGateway('', { pool: { file: 'pool.yaml', clouds: [] } })
+  rmSync(gatewaysFolder(laptop), { recursive: true })
+  const north = await addSecondCloud()
+  expect(await muster('down pool --yes')).toMatchObject({ code: 0 })
+  expect([agent.state?.isEnding, north.machines()]).toEqual([false, []])
+})
+
 test('a cluster that runs on her gateway counts as hers, although another computer has deployed it', async () => {
   const { server, cli, muster, agent } = await startLiveCluster()
   await agent[Symbol.asyncDispose]()
   rmSync(join(cli.folder, 'config/muster/clusters.json'))
-  expect(await muster('down --all --yes --delete-data')).toMatchObject({ code: 0 })
+  expect(await muster('down --all --yes --delete-data')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('Deleting the cluster lab'),
+  })
   expect(server.machines()).toEqual([])
 })
 

@@ -170,6 +170,16 @@ test('a cluster that somebody has deployed again does not count as deleted', asy
   await expect(terminateMachines(...(args as Parameters<typeof terminateMachines>))).rejects.toThrow('is running again')
 })
 
+test('a kept volume is named although its agent has stopped reporting the cluster', async () => {
+  const before = { clouds: [{ name: 'site', volumes: [{ name: 'lab.home', state: 'kept' }] }] }
+  const ended = { state: 'ended', clouds: [{ name: 'site' }], status: { machines: [], services: [] } }
+  const control = { newEvents: async () => [], terminate: async () => undefined, deployment: async () => ended }
+  const ending = { before, deleteData: [], lost: [], removed: [], cancelsJobs: false }
+  const args = [createComputer().deps, control, ending, { forget: [] }] as unknown
+  const kept = await terminateMachines(...(args as Parameters<typeof terminateMachines>))
+  expect(kept).toMatchObject([{ name: 'lab.home', cloud: 'site' }])
+})
+
 test('a confirmation for one head does not cover another', async () => {
   const { deployment } = storedCluster(['site', 'north'], {})
   const confirmation = confirmDeletion(createComputer().deps, deployment as unknown as Deployment, [HEAD], {
