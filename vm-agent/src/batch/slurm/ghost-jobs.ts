@@ -4,7 +4,7 @@ import type { SlurmNode } from './node.ts'
 
 /**
  * Ends the jobs that exist only in the head's queue. A head that was replaced or restored lists the jobs that have ended
- * since its last save as running, which would keep their worker forever.
+ * since its last save as running, which would keep their worker forever. So does one that was down while the worker rebooted.
  */
 export interface GhostJobCheck {
   /** Call it when the head may have been replaced. */
@@ -22,7 +22,7 @@ interface ListedJob {
 const INTERVAL_MS = 30_000
 /** The interval for a node that is allocated without any process, which can be legitimate and last long. */
 const ALLOCATED_INTERVAL_MS = 120_000
-/** How long a job may have only its extern step. Slurm starts the script as soon as the prolog has ended. */
+/** How long a job may have no step other than its extern step. Slurm starts the script as soon as the prolog has ended. */
 const SCRIPT_TIMEOUT_MS = 120_000
 const FORMAT = '--Format=JobID:|,BatchFlag:|,Requeue:|,HetJobOffset:|,BatchHost:|,Reason:|'
 
@@ -60,10 +60,13 @@ export function createGhostJobCheck(deps: Pick<DrainDeps, 'clock' | 'log' | 'run
     signal: AbortSignal,
   ) => {
     const missingMs = (id: string) => comparedAt - (missingSince.get(id) ?? comparedAt)
+    const stepsOf = (id: string) => steps.filter((step) => step.startsWith(`${id}.`))
     // Slurm takes any step for a sign of life, even the one that waits for the head to end the job.
-    const hasOnlyExtern = (id: string) => steps.filter((step) => step.startsWith(`${id}.`)).join() === `${id}.extern`
+    const hasOnlyExtern = (id: string) => stepsOf(id).join() === `${id}.extern`
     for (const { id, mayRequeue } of missing) {
-      if (!hasOnlyExtern(id) || missingMs(id) < stretched(clock, SCRIPT_TIMEOUT_MS)) continue
+      // With power saving on, Slurm 24.11 also keeps a job from before its node's boot for all of `ResumeTimeout`.
+      const hasEnded = hasOnlyExtern(id) || stepsOf(id).length === 0
+      if (!hasEnded || missingMs(id) < stretched(clock, SCRIPT_TIMEOUT_MS)) continue
       log.warn({ job: id }, 'ending a job that the head lists as running, although its script has ended')
       await run(mayRequeue ? ['scontrol', 'requeue', id] : ['scancel', id], signal)
     }

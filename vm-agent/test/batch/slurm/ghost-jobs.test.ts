@@ -42,6 +42,16 @@ test('a job without its script is requeued, even beside the scripts of other job
   expect(await startWorker()(2.5, { steps: '[7.extern] [71.batch] [17.batch]' })).toEqual(['scontrol requeue 7'])
 })
 
+test('a job from before a reboot is requeued if the head keeps it although slurmd has registered again', async () => {
+  const changesIn = startWorker()
+  expect(await changesIn(2, { steps: '' })).toEqual(Array(3).fill('sh -c kill -HUP 10'))
+  expect(await changesIn(0.5)).toContain('scontrol requeue 7')
+})
+
+test('a job that has lost its script is left to the head while one of its steps runs', async () => {
+  expect(new Set(await startWorker()(10, { steps: '[7.extern] [7.0]' }))).toEqual(new Set(['sh -c kill -HUP 10']))
+})
+
 test.each([{ steps: undefined }, { state: 'S' }, { steps: '[7.batch]' }])('no job is ended with %j', async (change) => {
   expect(await startWorker()(10, change)).toEqual([])
 })
