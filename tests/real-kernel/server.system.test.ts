@@ -48,12 +48,17 @@ describe('a cluster on one Debian 12 server', { tags: ['qemu-machines', 'deboots
     const startedAt = systemClock.monotonic()
     await server.run('systemctl poweroff --no-block')
     await until('the power to go off', () => !server.isOn() || undefined, SLOW)
-    // The worker and the head get a minute each.
+    // The containers get a minute to stop, and the emulated host another.
     expect(systemClock.monotonic() - startedAt).toBeLessThan(120_000)
     await server.cutPower()
     laptop.endLogins()
     server.start()
-    await eventually('test -s run-0 && test -e run-1')
+    // Under emulation, a login every few seconds would slow the boot down.
+    const hasRunAgain = 'cd /var/lib/muster-server/volumes/*/home/ada && test -s run-0 && test -e run-1'
+    await until('the second run', () => server.must(hasRunAgain).catch(() => undefined), {
+      ...SLOW,
+      timeoutMs: 3_000_000,
+    })
   })
 
   test('down ends the NFS server, and keeps the home', async () => {
