@@ -379,6 +379,7 @@ async function responseToPeer(request: object, isEnding = false, reported: reado
   const handle = createPeerHandler({
     deployments,
     state: () => EMPTY_STATE,
+    vacuumUsageOf: () => [],
     costsOf: () => ['2027-01-01', '2027-01-02'].map((day) => ({ day, services: [] })),
     buildClusterReport: ({ cluster, revision }) => ({ cluster, revision, machines: reported as never }),
   })
