@@ -1,4 +1,4 @@
-import { match } from 'node:assert/strict'
+import { doesNotMatch, match } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { lastPin } from '@muster/clouds/hypervisors/console-text.ts'
@@ -41,6 +41,8 @@ export async function showPin(laptop: Laptop, machine: Workstation, cluster: str
 export async function pairByPin(laptop: Laptop, machine: Workstation): Promise<void> {
   const pin = await showPin(laptop, machine, 'lab')
   match(await laptop.run(`muster pair ${pin} --cluster lab --yes`), /is the node .* and has run a job/)
+  const boot = await machine.must("journalctl --output=cat --unit='muster-*' | grep muster-bootstrap:")
+  doesNotMatch(boot, /fetching the agent/, "the worker takes its host's agent")
 }
 
 /** Lets Slurm give an unresponsive worker up after one minute instead of twenty. It applies at the next `muster up`. */

@@ -1,4 +1,6 @@
 import { dirname } from 'node:path'
+import { WORK_FOLDER } from '@muster/contexts/bootstrap/layout.ts'
+import { PATHS } from '@muster/image-hooks/layout.ts'
 import type { ProxyVariables } from '../../apply/packages/proxy.ts'
 import { HOST_ADDRESS_FILE } from '../../machine/network-facts.ts'
 
@@ -8,6 +10,8 @@ export const SHARED_FOLDER = dirname(HOST_ADDRESS_FILE)
 export const BOOT_SCRIPT = `${SHARED_FOLDER}/boot.sh`
 /** Where a container has the files of the host's GPU driver. */
 export const GPU_FOLDER = '/run/muster-gpu'
+/** Where a worker has its host's agent. If the cluster runs the same one, that saves a download of over 100 MB. */
+export const HOST_AGENT_FILE = '/run/muster-host-agent'
 /** The container's network. RFC 7335 reserves it for translation within a host, so no LAN has these addresses. */
 export const NETWORK = { gateway: '192.0.0.1', address: '192.0.0.2', prefixLength: 29 } as const
 
@@ -56,6 +60,11 @@ fi
 # With BBR, a download from a container stalls for minutes in pasta 0.0~git20250503.
 congestion=/proc/sys/net/ipv4/tcp_congestion_control
 ! grep -qx bbr $congestion || echo reno >$congestion
+# The bootstrap takes it for a finished download, and verifies it.
+if [ -f ${HOST_AGENT_FILE} ] && [ ! -e ${PATHS.agent} ]; then
+  install -d -m 700 ${WORK_FOLDER}
+  cp ${HOST_AGENT_FILE} "${WORK_FOLDER}/$(openssl dgst -sha256 -r ${HOST_AGENT_FILE} | cut -d ' ' -f 1)"
+fi
 ssh-keygen -A >/dev/null
 cd /
 exec sh ${SHARED_FOLDER}/user-data

@@ -1,7 +1,8 @@
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { PATHS } from '@muster/image-hooks/layout.ts'
 import { BASE } from './base-image.ts'
 import type { GpuAccess } from './gpus.ts'
-import { GPU_FOLDER, NETWORK, SHARED_FOLDER } from './guest-files.ts'
+import { GPU_FOLDER, HOST_AGENT_FILE, NETWORK, SHARED_FOLDER } from './guest-files.ts'
 import { KERNEL_MODULES } from './host-facts.ts'
 import type { Argv } from './host-programs.ts'
 
@@ -25,6 +26,8 @@ const CUT_OFF_GRACE_SECONDS = 10
 const ABORT_SECONDS = 55
 /** Low, so that the programs of the machine's user come first. The default is 100. */
 const WEIGHT = 20
+
+const SHARE_AGENT = `[ ! -f ${PATHS.agent} ] || set -- "$@" --bind-ro=${PATHS.agent}:${HOST_AGENT_FILE}`
 
 /** One boot of a container. */
 export interface ContainerSpec {
@@ -150,6 +153,7 @@ run_container() {
   set -e
   mount -t ext4 -o loop,noatime disk.raw root
   [ ! -e /dev/fuse ] || set -- --bind=/dev/fuse
+  ${spec.isFixed ? '' : SHARE_AGENT}
   exec systemd-nspawn --directory="$PWD/root" --bind-ro="$PWD/shared:${SHARED_FOLDER}" "$@" \\
     ${quote(nspawnOptions(spec))}
 }
