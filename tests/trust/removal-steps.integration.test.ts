@@ -6,6 +6,7 @@ import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { type ClusterChange, signCluster } from '@muster/clusters/deploy/sign-cluster.ts'
 import { fetchHistory, followPins } from '@muster/clusters/devices/keyring-history.ts'
+import { formatRemovalEffects } from '@muster/clusters/devices/open-steps.ts'
 import {
   finishRemoval,
   planRemoval,
@@ -183,7 +184,9 @@ test('a cluster gets new secrets once for each removal, and again for an agent w
     const stolen = await link(browser, name)
     const canOpen = async () => (await openBundle(stolen.party.identity, (await read()).bundle).catch(() => 0)) !== 0
     expect(await canOpen()).toBe(true)
-    await revoke(browser, await review(browser, stolen))
+    const plan = await review(browser, stolen)
+    expect(formatRemovalEffects(plan, []).join()).toContain('other work may be interrupted')
+    await revoke(browser, plan)
     await replace()
     expect(await canOpen()).toBe(false)
   }

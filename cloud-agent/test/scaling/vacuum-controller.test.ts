@@ -5,15 +5,17 @@ import { expect, test } from 'vitest'
 import { type AgentState, EMPTY_STATE, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
-import { vacuumUsageOf } from '../../src/scaling/vacuum-peers.ts'
+import { createVacuumPeers, vacuumUsageOf } from '../../src/scaling/vacuum-peers.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
 const PILOT = { name: 'worker', kind: 'scalable', max: 20, vacuum: true, fizzleSeconds: 60 } as const
 const CLUSTER = 'clu_1'
+const isLost = ({ name }: InstanceRecord) => name === 'lost'
 
 function createCloud(journal = createMemoryEntries()) {
   const clock = createVirtualClock()
@@ -30,13 +32,14 @@ function createCloud(journal = createMemoryEntries()) {
       records: readonly InstanceRecord[],
       change: Parameters<typeof sampleDeployment>[0] = {},
       peers: ReadonlyMap<string, VacuumUsage> = new Map(),
+      workers = scaling.workers,
     ) {
       state = { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
       const definition = { services: [PILOT], clouds: [{ name: 'here' }] }
       scaleVacuumServices(sampleDeployment({ definition, ...change }), {
         clock,
-        scaling,
-        reconciler: { state: () => state, isLost: () => false, dispatch: (event) => void reported.push(event) },
+        scaling: { ...scaling, workers },
+        reconciler: { state: () => state, isLost, dispatch: (event) => void reported.push(event) },
         catalogPoller: { current: () => undefined },
         vacuumPeers: { usageOf: () => peers },
         events: { add: ({ text }) => void events.push(text) },
@@ -85,6 +88,69 @@ test('machines above the share stay, unless the clouds together exceed "max" and
   const countBeside = (count: number) =>
     createCloud().fill(records, { definition }, new Map([['first', { service: 'worker', count, isBlocked: false }]]))
   expect([0, 14, 20].map(countBeside)).toEqual([8, 8, 2])
+})
+
+const proxy = (change: Partial<InstanceRecord>) => worker({ slot: { ...worker().slot, service: 'proxy' }, ...change })
+const LEAVING = { phase: 'deleting', termination: terminationOf('stopped') } as const
+
+test("pilots get what the cluster's other live machines leave of this cloud's own maximum", () => {
+  const definition = {
+    services: [PILOT],
+    clouds: [
+      { name: 'other', max: 0 },
+      { name: 'here', max: 4 },
+    ],
+  }
+  const others = [proxy({ name: 'proxy' }), proxy({ name: 'lost' }), proxy({ name: 'leaving', ...LEAVING })]
+  const pilots = ['a', 'b', 'c'].map((name) => worker({ name }))
+  expect(createCloud().fill([...others, ...pilots], { definition })).toBe(3)
+  expect(createCloud().fill([...others, ...pilots.slice(2)], { definition })).toBe(2)
+})
+
+test('while pilots cannot work, those that run stay, and only the trial is launched', () => {
+  const whyBlocked = (_cluster: string, _service: string, _now: number, record?: string) =>
+    record === 'trial' ? undefined : 'the last workers were unusable'
+  const pending = ['trial', 'waiting'].map((name) => worker({ name, phase: 'pending' }))
+  const records = [worker({ name: 'running' }), ...pending, proxy({ name: 'proxy' })]
+  const workers = { ...openScalingTargets(createMemoryEntries()).workers, whyBlocked }
+  expect(createCloud().fill([...records, worker({ name: 'leaving', ...LEAVING })], {}, undefined, workers)).toBe(2)
+})
+
+test('above the share, a launch that is still pending is given up, and a leaving pilot is not replaced', () => {
+  const definition = { services: [PILOT], clouds: [{ name: 'first' }, { name: 'here' }] }
+  const records = [worker(), worker({ name: 'pending', phase: 'pending' }), worker({ name: 'leaving', ...LEAVING })]
+  const peers = new Map([['first', { service: 'worker', count: 5, isBlocked: false }]])
+  expect(createCloud().fill(records, { definition }, peers)).toBe(1)
+})
+
+test("a cloud reports the service's own live machines, and the launches that nothing blocks", () => {
+  const definition = { services: [PILOT], clouds: [{ name: 'here' }] }
+  const own = [worker(), worker({ name: 'pending', phase: 'pending' })]
+  const records = [...own, worker({ name: 'lost' }), worker({ name: 'leaving', ...LEAVING }), proxy({ name: 'proxy' })]
+  const state = { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
+  const usage = vacuumUsageOf(sampleDeployment({ definition, machines: [machines('worker', 0)] }), {
+    clock: createVirtualClock(),
+    scaling: openScalingTargets(createMemoryEntries()),
+    reconciler: { state: () => state, isLost, bootTimeoutMs: () => 0, dispatch: () => undefined },
+    catalogPoller: { current: () => undefined },
+    launchPolicy: { limits: () => DEFAULT_LIMITS },
+  })
+  expect(usage).toEqual([{ service: 'worker', count: 2, isBlocked: false }])
+})
+
+test('another service that is blocked in a cloud causes no overflow, and a lost poll does not end one', async () => {
+  const [clock, stop] = [createVirtualClock(), new AbortController()]
+  const clouds = ['first', 'here'].map((name) => ({ name, agents: [{ peer: name, addresses: [] }] }))
+  const deployment = sampleDeployment({ definition: { services: [PILOT], clouds } })
+  const services = ['gpu', 'worker'].map((service) => ({ service, count: 0, isBlocked: service === 'gpu' }))
+  const responses = [{ type: 'vacuum', services }]
+  const sendToPeer = (async () => responses.pop()) as SendToPeer
+  const peers = createVacuumPeers({ clock, sendToPeer, deployments: () => new Map([[CLUSTER, deployment]]) })
+  const running = peers.service.run({ signal: stop.signal, ready: () => undefined }).catch(() => undefined)
+  await clock.advance(15_000)
+  expect([...peers.usageOf(CLUSTER, 'worker').values()]).toEqual([services[1]])
+  stop.abort()
+  await running
 })
 
 test('a cloud without quota reports that it is blocked, although no launch has failed', () => {
