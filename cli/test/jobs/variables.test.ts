@@ -74,6 +74,7 @@ const PIXI = 'workspace = { channels = [], platforms = ["linux-64"] }\n'
 
 describe.each([
   ['environment.yml', 'variables', `dependencies: []\nvariables: ${TABLE.replaceAll(' =', ':')}`],
+  ['environment.yml', 'merge key', `dependencies: []\nvariables:\n  <<: ${TABLE.replaceAll(' =', ':')}`],
   ['pixi.toml', 'activation', `${PIXI}activation.env = ${TABLE}`],
   ['pixi.toml', 'target', `${PIXI}target.linux-64.activation.env = ${TABLE}`],
   ['pixi.toml', 'feature', `${PIXI}environments.default = ["a"]\nfeature.a.activation.env = ${TABLE}`],

@@ -247,7 +247,7 @@ export function readOptional(project: Project, path: string): string {
 /** Parses a file. In YAML every value is a string, so that 3.10 does not become 3.1. */
 export function parseTable(format: 'TOML' | 'YAML', text: string, path: string): Table {
   try {
-    const options = { schema: 'failsafe', uniqueKeys: false, logLevel: 'error' } as const
+    const options = { schema: 'failsafe', merge: true, uniqueKeys: false, logLevel: 'error' } as const
     return tableAt(format === 'TOML' ? parseToml(text) : parseYaml(text, options))
   } catch (error) {
     if (!(error instanceof Error)) throw error
