@@ -3,6 +3,7 @@ import { sumOf } from '@muster/clusters/planning/spread-machines.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterControl } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import type { DownFlags, DownPlan } from './plan-down.ts'
 
@@ -12,12 +13,13 @@ export async function findUnrestored(
   { coordinator, deleted, stored, removed }: DownPlan,
   { keepDefinition }: DownFlags,
 ): Promise<readonly string[]> {
-  const isForgotten = keepDefinition !== true || removed.some(({ hasCoordinator }) => hasCoordinator)
+  const isLast = removed.some(({ hasCoordinator }) => hasCoordinator)
+  const isForgotten = keepDefinition !== true || isLast
   const phrases =
     deleted.length === 0
       ? []
       : ['whatever was done by hand on the machines, outside their volumes, such as packages, groups and "at" jobs']
-  for (const { control, deployment } of stored) {
+  for (const { control, deployment, saved } of stored) {
     const { id, name, owner, definition } = control.cluster
     const own = deployment === undefined ? [] : [...describeUnrestored(definition, deployment)]
     if (coordinator.state === 'ready' && owner === undefined && isForgotten) {
@@ -27,9 +29,24 @@ export async function findUnrestored(
       })
       if (shares?.length !== 0) own.push('the access of its co-administrators, and of all it is shared with')
     }
+    // Otherwise they are saved in the definition file.
+    if (deployment !== undefined && saved === undefined && !isLast) own.push(...(await findUnlistedUsers(control)))
     phrases.push(...own.map((phrase) => `${name}: ${phrase}`))
   }
   return phrases
+}
+
+/** Describes the users who were added to the running cluster, and whom its definition does not list. */
+async function findUnlistedUsers(control: ClusterControl): Promise<readonly string[]> {
+  // A cluster that does not verify must still be removable.
+  const current = await control.verified().catch((error: unknown) => {
+    if (!(error instanceof CodedError)) throw error
+  })
+  const listed = new Set(control.cluster.definition.users?.map(({ name }) => name))
+  const names = (current?.deployment?.state.roster?.users ?? [])
+    .map(({ name }) => name)
+    .filter((name) => !listed.has(name))
+  return names.length === 0 ? [] : [`the accounts of ${names.join(', ')}, unless the file for "muster up" lists them`]
 }
 
 /** Lists the parts of a deployment that commands have set, and that no definition holds. */

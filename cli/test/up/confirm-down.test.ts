@@ -138,7 +138,10 @@ test('a gateway that runs another coordinator than the one in use loses what onl
 function storedCluster(clouds: readonly string[], { isOnline = true, hasData = true }) {
   const machines = [{ ...HEAD, name: 'head-0', phase: 'joined', hasData }]
   return {
-    control: { cluster: { id: 'lab', name: 'lab', owner: 'bob', definition: { services: [] } } },
+    control: {
+      cluster: { id: 'lab', name: 'lab', owner: 'bob', definition: { services: [], users: [{ name: 'ada' }] } },
+      verified: async () => ({ deployment: { state: { roster: { users: [{ name: 'ada' }, { name: 'emmy' }] } } } }),
+    },
     deployment: { state: 'running', machines: [], clouds: clouds.map((name) => ({ name, isOnline, machines })) },
   }
 }
@@ -175,6 +178,12 @@ test.each([
   const stored = [storedCluster(clouds, { isOnline, hasData: false })]
   const confirmation = createComputer().confirm({ yes: true }, { gateway: OTHER_GATEWAY, machines, stored })
   await expect(confirmation).rejects.toThrow('the disks of 1 machine in site')
+})
+
+test('users whom no file on this computer can keep are named', async () => {
+  const { notes, confirm } = createComputer()
+  await confirm({ yes: true }, { gateway: OTHER_GATEWAY, stored: [storedCluster([], {})] })
+  expect(notes).toContainEqual(expect.stringMatching(/will not bring back.*the accounts of emmy,/s))
 })
 
 test('a cluster that somebody has deployed again does not count as deleted', async () => {
