@@ -48,7 +48,7 @@ export default defineConfig({
     coverage: {
       provider: 'v8',
       include: [
-        '{protocol,contexts,clusters,runtime,mesh,vm-agent,clouds,cloud-agent,image-hooks,coordinator,gateway,local-vm,cli}/src/**',
+        '{protocol,contexts,clusters,runtime,mesh,vm-agent,clouds,cloud-agent,image-hooks,coordinator,gateway,local-vm,jobs,cli}/src/**',
       ],
     },
     // Vitest starts projects in alphabetical order, so the slower integration tests begin before the unit tests.

@@ -2,8 +2,8 @@ import type { GatewayLogins } from '@muster/gateway/deps.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import type { Environment } from './environment.ts'
-import type { Terminal } from './terminal/terminal.ts'
+import type { Environment } from '@muster/runtime/workstation/environment.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 
 /** Shared dependencies of all commands. */
 export interface CliDeps {

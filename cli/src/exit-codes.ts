@@ -14,8 +14,8 @@ import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-mac
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError, type CliErrorCode, isAbort } from '@muster/runtime/workstation/cli-error.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
-import { CliError, type CliErrorCode, isAbort } from './cli-error.ts'
 
 const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   usage: EXIT.usage,

@@ -31,7 +31,7 @@ async function main(args: readonly string[]): Promise<number> {
     await listen(args[2], command, deps)
     return 0
   }
-  const { readEnvironment } = await import('./environment.ts')
+  const { readEnvironment } = await import('@muster/runtime/workstation/environment.ts')
   const environment = readEnvironment(process.env, {
     home: homedir(),
     hostname: hostname(),

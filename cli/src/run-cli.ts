@@ -1,17 +1,17 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { type Command, CommanderError } from 'commander'
-import type { CommandHost } from './command-host.ts'
-import { createProgramFor } from './program.ts'
-import type { CliInputs } from './run-command.ts'
-import { suggestCommands } from './suggest-commands.ts'
 import {
   columnsOf,
   createTerminal,
   type ScreenOrFile,
   type Terminal,
   type TerminalStreams,
-} from './terminal/terminal.ts'
-import { wrapHelp, wrapText } from './terminal/wrap.ts'
+} from '@muster/runtime/workstation/terminal/terminal.ts'
+import { wrapHelp, wrapText } from '@muster/runtime/workstation/terminal/wrap.ts'
+import { type Command, CommanderError } from 'commander'
+import type { CommandHost } from './command-host.ts'
+import { createProgramFor } from './program.ts'
+import type { CliInputs } from './run-command.ts'
+import { suggestCommands } from './suggest-commands.ts'
 
 /** The width of help that goes to a file or a pager. */
 const DEFAULT_HELP_COLUMNS = 80

@@ -7,13 +7,13 @@ import {
   TIMEOUT_FACTOR_VARIABLE,
 } from '@muster/protocol/time/timeout-factor.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { createTerminal, type Terminal, type TerminalStreams } from '@muster/runtime/workstation/terminal/terminal.ts'
 import type { Command } from 'commander'
 import type { GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
 import { gatewayDeps } from './gateway/gateway-deps.ts'
 import { printAlerts, renewSignIn, replaceRejectedToken } from './gateway/upkeep.ts'
 import { reportError } from './terminal/report-error.ts'
-import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
 /** Process-level inputs, supplied by the entry point. */
 export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server' | 'fetch'> {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { saveSignIn } from '../src/auth/credentials.ts'
 import { openServer } from '../src/auth/server.ts'
 import type { CliDeps } from '../src/deps.ts'
-import { createLaptop } from './jobs/laptop.ts'
+import { createLaptop } from './laptop.ts'
 
 const SERVER = 'https://muster.example.org'
 

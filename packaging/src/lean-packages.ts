@@ -21,7 +21,7 @@ function narrowImports(): Plugin {
       onLoad(
         {
           filter:
-            /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator|gateway|local-vm|cli)\/src\/.*\.ts$/,
+            /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator|gateway|local-vm|jobs|cli)\/src\/.*\.ts$/,
         },
         ({ path }) => {
           const text = readFileSync(path, 'utf8')

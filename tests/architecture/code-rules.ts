@@ -82,7 +82,7 @@ export const requestsUseTheTransport: Rule = (file) => {
   }))
 }
 
-const PLANS_A_JOB = /^cli\/src\/jobs\/((software|submit)\/|laptop\/scripts\.ts)/
+const PLANS_A_JOB = /^jobs\/src\/((software|submit)\/|laptop\/scripts\.ts)/
 /** What these modules offer without revealing a file's content. */
 const WITHOUT_CONTENT: Readonly<Record<string, RegExp>> = {
   fs: /^(existsSync|[lf]?statSync|globSync)$/,
@@ -121,7 +121,7 @@ export const jobsPassTheGate: Rule = (file) => {
         if (one.type === 'Property' && nameOf(one.key) === 'variables') offsets.push(one.start)
     },
   })
-  const message = 'use cli/src/jobs/laptop/gate.ts or variables.ts'
+  const message = 'use jobs/src/laptop/gate.ts or variables.ts'
   return offsets.map((offset) => ({ path: file.path, line: lineAt(file, offset), message }))
 }
 

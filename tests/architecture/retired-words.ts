@@ -42,7 +42,7 @@ interface Exception {
 const EXCEPTIONS: readonly Exception[] = [
   {
     name: /^question$/,
-    path: /^(cli\/src\/terminal\/terminal|cloud-agent\/src\/commands\/read-token|tests\/acceptance\/)/,
+    path: /^(runtime\/src\/workstation\/terminal\/terminal|cloud-agent\/src\/commands\/read-token|tests\/acceptance\/)/,
     reason: "a method of Node's readline",
   },
   { name: /^IconQuestionMark$/, path: /^coordinator\/web/, reason: 'an icon from Tabler' },

@@ -23,6 +23,7 @@ const EVERYTHING = [
   'coordinator/web',
   'gateway',
   'local-vm',
+  'jobs',
   'cli',
   'image-hooks',
   'packaging',
@@ -54,10 +55,11 @@ export const WORKSPACES: readonly Workspace[] = [
   { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
   { folder: 'gateway', packageName: '@muster/gateway', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
   { folder: 'local-vm', packageName: '@muster/local-vm', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
+  { folder: 'jobs', packageName: '@muster/jobs', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
   {
     folder: 'cli',
     packageName: '@muster/cli',
-    mayImport: [...PURE_PACKAGES, 'runtime', 'clouds', 'gateway', 'local-vm'],
+    mayImport: [...PURE_PACKAGES, 'runtime', 'clouds', 'gateway', 'local-vm', 'jobs'],
   },
   { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: [...PURE_PACKAGES, 'runtime'] },
   // Builds the executables by passing the other packages' sources to a bundler.

@@ -59,7 +59,7 @@ test('on macOS, npm start serves the pages, and names what needs Linux', async (
 })
 
 test('on macOS, npm test runs unit tests, and names what needs Linux', async () => {
-  const args = ['integration', '--project', 'integration*', 'cli/test/platform', 'cli/test/jobs/upload']
+  const args = ['integration', '--project', 'integration*', 'cli/test/platform', 'jobs/test/upload']
   const results = join(folder, 'results.jsonl')
   expect(await outputOf(startOnMac('tests/run/test.ts', args, { MUSTER_TEST_RESULTS: results }))).toContain(
     'need Linux',

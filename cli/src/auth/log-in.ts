@@ -1,6 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { asStep } from '../steps.ts'
 import { runDeviceFlow } from './device-flow.ts'

@@ -2,7 +2,7 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { accountOf, findServer, openServer } from './server.ts'
 

@@ -1,6 +1,6 @@
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
 import { readBytes } from '../files/text-file.ts'

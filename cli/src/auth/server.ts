@@ -4,7 +4,7 @@ import { DEFAULT_TIMEOUT_MS, type Fetch } from '@muster/protocol/api/requester.t
 import { Secret } from '@muster/protocol/secret.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { version } from '../version.ts'
 import { loadCredentials } from './credentials.ts'

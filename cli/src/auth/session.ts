@@ -3,7 +3,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Credentials, Session } from '@muster/protocol/wire/accounts/accounts.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { connect } from './server.ts'
 

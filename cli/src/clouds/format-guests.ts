@@ -1,8 +1,8 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { formatAllowance, formatUsage } from '@muster/clusters/planning/format-catalog.ts'
 import type { CloudGuest, GuestState } from '@muster/clusters/sharing/cloud-guests.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 import { formatTable } from '../terminal/table.ts'
-import type { Terminal } from '../terminal/terminal.ts'
 
 const NOTES: Readonly<Record<GuestState, string>> = {
   open: '',

@@ -2,7 +2,7 @@ import { parseBudget } from '@muster/clusters/costs/parse-budget.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { parseMemory } from '../option-parsers.ts'
 
 /** Raw values of the limit flags of `share cloud`. */

@@ -3,7 +3,7 @@ import { type ListedVolume, listVolumes } from '@muster/clusters/operations/volu
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
 import { findCloud } from './cloud.ts'

@@ -4,7 +4,7 @@ import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { withUser } from '@muster/clusters/planning/plan-users.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { MAX_USERS } from '@muster/protocol/wire/clusters/users.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 
 /** Maximum size of a class list. */
 export const MAX_LIST_BYTES = 2 ** 20

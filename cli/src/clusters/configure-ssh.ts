@@ -5,17 +5,18 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { requirePosix } from '@muster/runtime/workstation/platform.ts'
 import {
   definesHost,
   includeClusters,
+  isInvited,
   removeSshFiles,
   sshFilesOf,
   updateFile,
 } from '@muster/runtime/workstation/ssh-config.ts'
 import { findServer } from '../auth/server.ts'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { requirePosix } from '../platform/platform.ts'
 import { acceptInvitation } from '../ssh/accept-invitation.ts'
 import {
   formatHosts,
@@ -25,7 +26,7 @@ import {
   parseRefreshing,
   type SshTarget,
 } from '../ssh/format-config.ts'
-import { INVITATION_PREFIX, isInvited, keyId, parseInvitation } from '../ssh/invitation.ts'
+import { INVITATION_PREFIX, keyId, parseInvitation } from '../ssh/invitation.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 import { openCluster } from './cluster-control.ts'
 import { findSshTarget } from './ssh-target.ts'

@@ -1,8 +1,8 @@
 import { type DataLoss, formatDataLoss, requireConfirmed } from '@muster/clusters/operations/data-loss.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 /** The flags that decide whether data may be destroyed. */

@@ -7,7 +7,7 @@ import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnosti
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { checkContext, isValid, reportDiagnostics } from '../contexts/check-context.ts'
 import type { CliDeps } from '../deps.ts'
 /** The context files of a definition. */

@@ -1,7 +1,7 @@
 import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 /**

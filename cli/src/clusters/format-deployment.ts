@@ -21,9 +21,9 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
+import type { Style, Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
+import { wrapText } from '@muster/runtime/workstation/terminal/wrap.ts'
 import { formatTable } from '../terminal/table.ts'
-import type { Style, Terminal } from '../terminal/terminal.ts'
-import { wrapText } from '../terminal/wrap.ts'
 import { differenceText } from './format-difference.ts'
 
 /** Formats a plan: first what changes in a running cluster, then the details, and the costs next to the prompt. */

@@ -1,6 +1,6 @@
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { Style, Terminal } from '../terminal/terminal.ts'
+import type { Style, Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 
 const SIGNS: Readonly<Record<DefinitionDifference['change'], readonly [string, Style]>> = {
   added: ['+', 'green'],

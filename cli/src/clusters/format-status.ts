@@ -5,10 +5,10 @@ import { formatCounts, sumCounts } from '@muster/clusters/status/state-counts.ts
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterHost, ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { NextStep, State, Status } from '@muster/protocol/wire/clusters/status.ts'
+import type { Style, Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 import type { CliDeps } from '../deps.ts'
 import { describeAge } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
-import type { Style, Terminal } from '../terminal/terminal.ts'
 
 type Output = Pick<CliDeps, 'terminal' | 'clock'>
 

@@ -5,7 +5,7 @@ import { formatMachineDetails, machineActivity } from '@muster/clusters/status/m
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterHost, ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { formatFields } from '../terminal/table.ts'
 import { type ClusterControl, openCluster } from './cluster-control.ts'

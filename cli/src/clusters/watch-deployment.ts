@@ -11,7 +11,7 @@ import type {
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { State, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { countsLine, countsTable, nextStepLines, statusText } from './format-status.ts'
 import { formatLiveMachines, formatLoggedMachines } from './machine-progress.ts'

@@ -7,7 +7,7 @@ import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { DeployedCloud, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { VmAgentRelease } from '@muster/protocol/wire/clusters/upkeep.ts'
 import { isUpgrade } from '@muster/protocol/wire/releases/version.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import type { DeploymentSource } from './watch-deployment.ts'
 

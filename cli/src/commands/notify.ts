@@ -7,10 +7,10 @@ import {
   type NotificationChannel,
 } from '@muster/protocol/wire/accounts/notifications.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { Argument, type Command } from 'commander'
 import { readSecretLine } from '../auth/read-secret.ts'
 import { openServer } from '../auth/server.ts'
-import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'

@@ -1,14 +1,14 @@
 import { findCoordinatorGateway } from '@muster/gateway/gateway-session.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError, isAbort } from '@muster/runtime/workstation/cli-error.ts'
+import { openBrowser } from '@muster/runtime/workstation/platform.ts'
 import type { Command } from 'commander'
 import { findServer } from '../auth/server.ts'
-import { CliError, isAbort } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { type PagesOptions, servePages } from '../gateway/serve-pages.ts'
 import { integerOption } from '../option-parsers.ts'
-import { openBrowser } from '../platform/platform.ts'
 
 const HELP = `
 If the coordinator runs on your gateway, this signs the browser in, links it to your account, and keeps an ssh tunnel

@@ -1,6 +1,6 @@
 import { RIGHTS } from '@muster/protocol/wire/accounts/sharing.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { Argument, type Command, Option } from 'commander'
-import { CliError } from '../cli-error.ts'
 import { type CloudShareOptions, shareOrListCloud, unshareOrLeaveCloud } from '../clouds/share-cloud.ts'
 import { ADMINISTER } from '../clusters/administrators.ts'
 import { findCluster } from '../clusters/find-cluster.ts'

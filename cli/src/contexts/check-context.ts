@@ -10,7 +10,7 @@ import type { ReadableText } from '@muster/contexts/userdata/encoding/readable-t
 import { readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
 import { type ContextHeading, readHeading } from '@muster/contexts/userdata/heading.ts'
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readBytes, STANDARD_INPUT } from '../files/text-file.ts'
 import { DEFAULT_FACTS } from './default-facts.ts'

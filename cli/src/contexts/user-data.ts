@@ -13,8 +13,8 @@ import {
   MAX_CHANNEL_CHARS,
   type Release,
 } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { connect, decodeServer, findServer, openServer } from '../auth/server.ts'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readBytes, STANDARD_INPUT } from '../files/text-file.ts'
 import {

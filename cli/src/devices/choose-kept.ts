@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Suspect } from '@muster/clusters/devices/suspects.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 const MAX_ATTEMPTS = 3

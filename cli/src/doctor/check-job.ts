@@ -1,14 +1,15 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { openConnection } from '@muster/jobs/cluster/connection.ts'
+import { endOf } from '@muster/jobs/cluster/job-status.ts'
+import { finishJob } from '@muster/jobs/results/finish.ts'
+import { followJob } from '@muster/jobs/results/follow.ts'
+import { planJob } from '@muster/jobs/submit/plan-job.ts'
+import { submitJob } from '@muster/jobs/submit/submit.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import type { CliDeps } from '../deps.ts'
-import { openConnection } from '../jobs/cluster/connection.ts'
-import { endOf } from '../jobs/cluster/job-status.ts'
-import { finishJob } from '../jobs/results/finish.ts'
-import { followJob } from '../jobs/results/follow.ts'
-import { planJob } from '../jobs/submit/plan-job.ts'
-import { submitJob } from '../jobs/submit/submit.ts'
+import { jobsDeps } from '../jobs-deps.ts'
 import { asStep } from '../steps.ts'
 import type { Check } from '../terminal/checks.ts'
 
@@ -30,7 +31,7 @@ export async function checkJob(outer: CliDeps, host: string, yes: boolean): Prom
   await mkdir(folder, { recursive: true })
   await using _cleanup = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) }
   await writeFile(join(folder, 'input.txt'), content)
-  const deps = asStep({ ...outer, environment: { ...environment, workingFolder: folder } })
+  const deps = jobsDeps(asStep({ ...outer, environment: { ...environment, workingFolder: folder } }))
   await using connection = await openConnection(deps, host)
   const request = { argv: ['cp', 'input.txt', 'result.txt'], flags: { software: 'none' } }
   const run = await submitJob(deps, connection, await planJob(deps, host, request))

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { createFile } from '@muster/runtime/files/durable-file.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 
 /** Fails early if the `--out` file exists, before any resource is created. @throws {CliError} bad-file */
 export function requireNewFile(file: string | undefined): void {

@@ -4,7 +4,7 @@ import { getAsset, getAssetKeys, isSea } from 'node:sea'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 
 /** Locations of the built-in templates in the checkout. `packaging` embeds them in the executable. */
 const TEMPLATES = {

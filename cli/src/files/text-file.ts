@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises'
 import { readUpTo } from '@muster/runtime/files/read-file.ts'
-import { CliError } from '../cli-error.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 
 /** File name that stands for standard input. */
 export const STANDARD_INPUT = '-'

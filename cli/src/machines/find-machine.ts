@@ -1,7 +1,7 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
 /** Lists the account's machines, newest first. */

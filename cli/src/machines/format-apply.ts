@@ -12,10 +12,10 @@ import {
   type Refused,
   type WireChange,
 } from '@muster/protocol/wire/orders/order-messages.ts'
+import type { Style, Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 import type { CliDeps } from '../deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatFields } from '../terminal/table.ts'
-import type { Style, Terminal } from '../terminal/terminal.ts'
 
 const STYLE: Readonly<Record<WireChange['action'], Style>> = {
   create: 'green',

@@ -1,7 +1,7 @@
 import { lastPin } from '@muster/clouds/hypervisors/console-text.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type Pin, parsePin } from '@muster/protocol/pairing/pin.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { AS_ROOT, parseSshUrl, runInTerminal } from '../ssh/ssh-host.ts'
 import { installCommand } from './own-cloud.ts'

@@ -7,8 +7,8 @@ import { promisify } from 'node:util'
 import type { Architecture, Computer } from '@muster/gateway/deps.ts'
 import { readAttachedFile } from '@muster/runtime/files/attached-files.ts'
 import { DELTA_SUFFIX, type Delta, decodeDelta, readDelta } from '@muster/runtime/files/executable-delta.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { npmEnvironment, restoreExecutable } from '@muster/runtime/workstation/node-package.ts'
-import { CliError } from '../cli-error.ts'
 
 /** A program that the CLI uploads to a gateway. */
 export type LinuxProgram = 'muster-cloud-agent' | 'muster-coordinator' | 'muster-agent'

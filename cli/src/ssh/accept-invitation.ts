@@ -3,18 +3,18 @@ import { devNull } from 'node:os'
 import { dirname, join } from 'node:path'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import {
   definesHost,
+  INVITED_HEADER,
   includeClusters,
   listSshHosts,
   sshFilesOf,
   updateFile,
 } from '@muster/runtime/workstation/ssh-config.ts'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState } from '../files/up-state.ts'
 import { formatHosts, formatKnownHosts, type SshTarget } from './format-config.ts'
-import { INVITED_HEADER } from './invitation.ts'
 
 /** Names that an invitation cannot choose, because `MACHINE.NAME` would match real hosts. */
 const DOMAINS = /^(..|\d+|com|org|net|edu|gov|mil|int|info|dev|app|cloud|cern|lan|internal|local(host|domain)?)$/

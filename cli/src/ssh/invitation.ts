@@ -1,20 +1,15 @@
 import { isIP } from 'node:net'
-import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { BastionHostKey, BastionRoute } from '@muster/protocol/wire/clusters/bastion.ts'
 import { ClusterLabel } from '@muster/protocol/wire/clusters/labels.ts'
 import { Port } from '@muster/protocol/wire/clusters/network.ts'
 import { ClusterUser, type UserAccount } from '@muster/protocol/wire/clusters/users.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
-import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { Value } from 'typebox/value'
-import { CliError } from '../cli-error.ts'
 import type { SshTarget } from './format-config.ts'
 
 /** How an invitation starts. The rest is `NAME=VALUE,…`, which needs no quotes in a shell. */
 export const INVITATION_PREFIX = 'muster-invitation:'
-/** The first line of ssh settings that come from an invitation. */
-export const INVITED_HEADER = '# Written by "muster cluster ssh-config", from an invitation.'
 const MAX_CHARS = 16_384
 const KEY_TYPE = 'ssh-ed25519 '
 /** Starts the name of the field with a service's host key. */
@@ -75,9 +70,4 @@ export function parseInvitation(text: string): Invitation {
   }
   const head = { service: login, ...(bastion === undefined ? endpoint : { address, bastion }) }
   return { cluster, user, head, hostKeys, keyIds: keys.split(':'), isInvited: true }
-}
-
-/** Whether this computer knows an ssh host from an invitation, and so has no coordinator for it. */
-export async function isInvited(home: string, host: string): Promise<boolean> {
-  return (await readIfPresent(sshFilesOf(join(home, '.ssh', 'config'), host).entry)).startsWith(INVITED_HEADER)
 }

@@ -14,7 +14,7 @@ import { MAX_SERVER_MESSAGE_CHARS, SERVER_PROGRAMS_FOLDER } from '@muster/protoc
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { executableDigest } from '@muster/runtime/files/executable-delta.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { findShipped, programFinder } from '../platform/linux-programs.ts'
 import { openRootShell, type RootShell } from './root-shell.ts'

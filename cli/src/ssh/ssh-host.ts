@@ -1,9 +1,9 @@
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { promisify } from 'node:util'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { readSshSettings } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireSsh } from './ssh-login.ts'
 
@@ -40,17 +40,6 @@ export function parseSshUrl(text: string): SshHost {
 export function loginHint({ host, user, port }: SshHost): string {
   const options = port === undefined ? '' : `-p ${port} `
   return `Check that "ssh ${options}${user === undefined ? '' : `${user}@`}${host}" works.`
-}
-
-/** Returns the settings with which ssh would connect to a host, by lower-case keyword. Empty if ssh fails. */
-export async function readSshSettings(
-  { environment, signal }: CliDeps,
-  host: string,
-  options: readonly string[] = [],
-): Promise<ReadonlyMap<string, string>> {
-  const printing = promisify(execFile)('ssh', [...options, '-G', '--', host], { env: environment.childEnv, signal })
-  const { stdout } = await printing.catch(() => ({ stdout: '' }))
-  return new Map(Array.from(stdout.matchAll(/^(\S+) (.*)$/gm), ([, keyword = '', value = '']) => [keyword, value]))
 }
 
 /** Returns the IPv4 address to which ssh connects for a machine, or undefined if this computer cannot resolve it. */

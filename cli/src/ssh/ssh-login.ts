@@ -5,12 +5,12 @@ import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { WAKE_TIMEOUT_SECONDS } from '@muster/protocol/wire/clusters/bastion.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { explainHop, PROBE_OPTIONS } from '@muster/runtime/workstation/explain-hop.ts'
+import { requirePosix } from '@muster/runtime/workstation/platform.ts'
+import { findWakeNotice } from '@muster/runtime/workstation/ssh-failure.ts'
 import type { CliDeps } from '../deps.ts'
-import { requirePosix } from '../platform/platform.ts'
-import { explainHop, PROBE_OPTIONS } from './explain-hop.ts'
 import { findLocalKeys, type LocalKey } from './public-keys.ts'
-import { findWakeNotice } from './wake.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
 const ATTEMPT_TIMEOUT_MS = 40_000

@@ -1,6 +1,7 @@
-import { printable } from '@muster/protocol/encoding/printable.ts'
-import { isWaitNotice, JOB_VARIABLE, NO_WAKE_VARIABLE, SLEEP_MESSAGES } from '@muster/protocol/wire/clusters/bastion.ts'
+import { JOB_VARIABLE, NO_WAKE_VARIABLE, SLEEP_MESSAGES } from '@muster/protocol/wire/clusters/bastion.ts'
 import type { CliDeps } from '../deps.ts'
+
+type WithEnvironment = Pick<CliDeps, 'environment'>
 
 /** Makes ssh fail on a sleeping cluster, and not count as use of one that is awake. */
 export function withoutWaking(deps: CliDeps): CliDeps {
@@ -8,11 +9,11 @@ export function withoutWaking(deps: CliDeps): CliDeps {
 }
 
 /** Makes a sleeping cluster boot a worker while its head wakes up. That worker never has a GPU. */
-export function announcingJob(deps: CliDeps, { gpus }: { readonly gpus?: unknown }): CliDeps {
+export function announcingJob<Deps extends WithEnvironment>(deps: Deps, { gpus }: { readonly gpus?: unknown }): Deps {
   return gpus === undefined ? withVariable(deps, JOB_VARIABLE) : deps
 }
 
-function withVariable(deps: CliDeps, name: string): CliDeps {
+function withVariable<Deps extends WithEnvironment>(deps: Deps, name: string): Deps {
   const { environment } = deps
   return { ...deps, environment: { ...environment, childEnv: { ...environment.childEnv, [name]: '1' } } }
 }
@@ -21,10 +22,4 @@ function withVariable(deps: CliDeps, name: string): CliDeps {
 export function findSleepState(problem: string): 'asleep' | 'starting' | undefined {
   if (problem.endsWith(SLEEP_MESSAGES.asleep)) return 'asleep'
   return problem.endsWith(SLEEP_MESSAGES.waking) ? 'starting' : undefined
-}
-
-/** Finds the gateway's message that a login waits for its cluster, in the errors of ssh. */
-export function findWakeNotice(errors: string): string | undefined {
-  const line = errors.split(/\r?\n/).find(isWaitNotice)
-  return line && printable(line)
 }

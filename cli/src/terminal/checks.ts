@@ -1,6 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { Terminal } from './terminal.ts'
-import { wrapText } from './wrap.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
+import { wrapText } from '@muster/runtime/workstation/terminal/wrap.ts'
 
 /** One finding of a `doctor` command. */
 export interface Check {

@@ -2,8 +2,8 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { isAbort } from '../cli-error.ts'
-import type { Terminal } from './terminal.ts'
+import { isAbort } from '@muster/runtime/workstation/cli-error.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 
 /** Prints an error with its code and hint to standard error, as one JSON object with --json. */
 export function reportError(terminal: Terminal, error: unknown): void {

@@ -1,6 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 import Table from 'cli-table3'
-import type { Terminal } from './terminal.ts'
 
 /** Minimum column width. */
 const MIN_WIDTH = 4

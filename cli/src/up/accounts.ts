@@ -4,7 +4,7 @@ import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { isSshUrl } from '../ssh/ssh-host.ts'
 

@@ -4,7 +4,7 @@ import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import type { GatewaySettings } from '@muster/gateway/access/gateway-records.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { NamedAccount } from './accounts.ts'
 /** Where an account's credentials would be sent now. It sends no request. */
 export async function readEndpoint(

@@ -2,7 +2,7 @@ import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import type { CloudSurvey } from '@muster/clusters/planning/plan-gateways.ts'
 import type { GatewaySettings } from '@muster/gateway/access/gateway-records.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 
 /** Settings of any driver that determine where a gateway is, or how it signs in. They apply when it is set up. */
 const FIXED_SETTINGS: ReadonlySet<string> = new Set([

@@ -16,7 +16,7 @@ import type {
   ImageSpec,
 } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 
 /** The flags that change a definition. */
 export interface SizeFlags {

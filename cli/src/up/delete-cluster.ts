@@ -4,7 +4,7 @@ import { type CloudVolume, keptVolumes } from '@muster/clusters/operations/volum
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { ClusterControl } from '../clusters/cluster-control.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import { confirmDataLoss, type DataFlags } from '../clusters/confirm-data-loss.ts'

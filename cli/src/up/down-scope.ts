@@ -3,7 +3,7 @@ import { clusterTag, instanceName, parseInstanceName } from '@muster/clouds/clou
 import { hasRemovable, type Inventory, nameOfVolume } from '@muster/gateway/inventory.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { SavedCluster } from '../files/up-state.ts'
 
 /** A cluster that this computer or the coordinator knows. */

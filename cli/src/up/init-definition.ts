@@ -1,6 +1,6 @@
 import { relative } from 'node:path'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { formatSizes } from './choose-sizes.ts'
 import { saveDefinition } from './definition.ts'

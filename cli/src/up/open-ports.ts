@@ -1,6 +1,6 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import type { GatewayFlags, GatewayTarget, Known, Target } from './targets.ts'
 

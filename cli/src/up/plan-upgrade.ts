@@ -5,7 +5,7 @@ import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifes
 import { compareVersions, isUpgrade } from '@muster/protocol/wire/releases/version.ts'
 import { executableSize } from '@muster/runtime/files/executable-delta.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readVmAgent } from '../platform/linux-programs.ts'
 import { version } from '../version.ts'

@@ -1,6 +1,6 @@
 import { withRetries } from '@muster/protocol/errors/transient.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadUpState } from '../files/up-state.ts'
 import type { UpFlags } from './propose.ts'

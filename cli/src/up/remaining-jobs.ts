@@ -1,11 +1,11 @@
+import { type Connection, listHosts, openConnection } from '@muster/jobs/cluster/connection.ts'
+import { endOf } from '@muster/jobs/cluster/job-status.ts'
+import { listRuns } from '@muster/jobs/cluster/runs.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { isInvited } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../deps.ts'
-import { type Connection, listHosts, openConnection } from '../jobs/cluster/connection.ts'
-import { endOf } from '../jobs/cluster/job-status.ts'
-import { listRuns } from '../jobs/cluster/runs.ts'
-import { isInvited } from '../ssh/invitation.ts'
 import { withoutWaking } from '../ssh/wake.ts'
 
 const TIMEOUT_MS = 30_000

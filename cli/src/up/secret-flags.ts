@@ -1,4 +1,4 @@
-import { CliError } from '../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
 import { readBytes } from '../files/text-file.ts'

@@ -9,8 +9,8 @@ import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { DEFAULT_VM_SIZE } from '@muster/protocol/wire/orders/computers.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { installHint } from '@muster/runtime/workstation/platform.ts'
 import type { CliDeps } from '../deps.ts'
-import { installHint } from '../platform/platform.ts'
 import type { Check } from '../terminal/checks.ts'
 
 /** Space for a stock image and a first boot, and for a VM with a desktop or a notebook. */

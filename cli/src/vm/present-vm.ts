@@ -3,8 +3,8 @@ import { describeVm } from '@muster/local-vm/vm/lifecycle.ts'
 import { findLink } from '@muster/local-vm/vm/open-usage.ts'
 import type { Vm } from '@muster/local-vm/vm/vm-folder.ts'
 import { usageLines } from '@muster/protocol/wire/machines/usage.ts'
+import { browserCommand, openBrowser, openSecretUrl, pathForBrowser } from '@muster/runtime/workstation/platform.ts'
 import type { CliDeps } from '../deps.ts'
-import { browserCommand, openBrowser, openSecretUrl, pathForBrowser } from '../platform/platform.ts'
 import { vmDeps } from './vm-deps.ts'
 
 /** Prints how to use a running VM, and opens its web page if it has one. */

@@ -2,7 +2,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { removeImages } from '../../src/commands/vm/delete.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 const STATE = '.local/state/muster'
 const imageOf = (letter: string) => `${letter.repeat(32)}-debian.qcow2`

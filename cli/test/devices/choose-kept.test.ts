@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { chooseKept, parseKept } from '../../src/devices/choose-kept.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 const SUSPECTS = ['bob', 'emmy', 'emmy', 'muster on desk'].map((name, index) => ({
   id: `${index + 1}`,

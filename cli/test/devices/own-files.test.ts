@@ -3,7 +3,7 @@ import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.
 import { encodeHostKey } from '@muster/contexts/cluster/host-key.ts'
 import { expect, test } from 'vitest'
 import { updateDefinitionFiles } from '../../src/devices/own-files.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 const sshKeyOf = (name: string) => encodeHostKey(hash('sha256', name, 'base64url'))
 const user = (name: string, ...keys: readonly string[]) => ({ name, keys: keys.map(sshKeyOf) })

@@ -2,7 +2,7 @@ import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { expect, test } from 'vitest'
 import { recoverMachines } from '../../src/devices/recover-machines.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 test('a recovery names the machines that do not trust this computer, also after a mistyped PIN', async () => {
   const { deps } = createLaptop()

@@ -1,10 +1,10 @@
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { expect, test } from 'vitest'
-import { CliError } from '../../src/cli-error.ts'
 import { checkCluster } from '../../src/clusters/definition-file.ts'
 import { differenceText } from '../../src/clusters/format-difference.ts'
 import { redact } from '../../src/files/redact.ts'
 import { readTranscript, withTranscript } from '../../src/files/transcript.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 test.each([
   'password: two hush words',

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { runCli } from '../../src/run-cli.ts'
-import { createLaptop } from './laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 /** Runs the command in the cluster's home, as sshd would. */
 const SSH = `#!/bin/sh -e

@@ -1,11 +1,11 @@
 import { linkSync, statSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
+import { openCredentialFinder } from '@muster/jobs/laptop/credential-files.ts'
+import { listProjectFiles } from '@muster/jobs/laptop/project-files.ts'
 import { expect, test } from 'vitest'
 import { readPassphrase } from '../../src/auth/read-secret.ts'
 import { readParameterOptions } from '../../src/contexts/parameters.ts'
-import { openCredentialFinder } from '../../src/jobs/laptop/credential-files.ts'
-import { listProjectFiles } from '../../src/jobs/laptop/project-files.ts'
-import { createLaptop } from './laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 test.each([
   ...['clouds.yaml', 'sub/Secure.yml', '.clouds.yaml.swp', 'lab-openrc.sh', '.aws/config', '.env', 'secret-key'].map(

@@ -1,7 +1,7 @@
+import { formatProgress } from '@muster/jobs/cluster/job-status.ts'
 import { expect, test } from 'vitest'
-import { formatProgress } from '../../src/jobs/cluster/job-status.ts'
-import { formatWait } from '../../src/jobs/results/explain-wait.ts'
 import { formatRefreshing, parseRefreshing } from '../../src/ssh/format-config.ts'
+import { formatWait } from '../../src/status/explain-wait.ts'
 
 test('the cluster and coordinator of an ssh host are read back from its configuration', () => {
   const refresh = ['muster', 'cluster', 'ssh-config', 'bob/lab', '--refresh', '--server', 'https://example.org/a%20b']

@@ -1,11 +1,11 @@
 import { existsSync, globSync, lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { EVENTS } from '@muster/jobs/cluster/requests.ts'
+import { completeDownload } from '@muster/jobs/results/download.ts'
 import { Value } from 'typebox/value'
 import { describe, expect, test } from 'vitest'
-import { EVENTS } from '../../src/jobs/cluster/requests.ts'
-import { completeDownload } from '../../src/jobs/results/download.ts'
+import { createLaptop } from '../laptop.ts'
 import { createCluster } from './cluster.ts'
-import { createLaptop } from './laptop.ts'
 
 /** Makes the results too large to travel without rsync. */
 const LARGE = 'truncate -s 2M large.dat'

@@ -11,9 +11,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { openConnection } from '@muster/jobs/cluster/connection.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
-import { openConnection } from '../../src/jobs/cluster/connection.ts'
 import { createCluster } from './cluster.ts'
 
 function age(files: readonly string[], days: number): void {

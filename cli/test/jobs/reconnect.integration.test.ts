@@ -1,9 +1,9 @@
 import { join, relative } from 'node:path'
+import { openConnection, reconnecting } from '@muster/jobs/cluster/connection.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { expect, test } from 'vitest'
 import { reportDetached } from '../../src/commands/jobs/run.ts'
-import { openConnection, reconnecting } from '../../src/jobs/cluster/connection.ts'
-import { createLaptop } from './laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 const DENIED = 'muster-ssh@gateway: Permission denied (publickey).'
 const DOWN = 'ssh: connect to host gateway port 22: Connection refused'

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { createLaptop } from '../laptop.ts'
 import { createCluster } from './cluster.ts'
-import { createLaptop } from './laptop.ts'
 
 const QUERIES = `git rev-parse HEAD; git branch --show-current; git describe --always --dirty; git describe --tags --always
 git log -1 --format=%s; git show -s --format=%ci; git rev-parse --show-prefix; git status --short; git diff --full-index`

@@ -1,8 +1,8 @@
 import { globSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { createRun, RUN, START } from '@muster/jobs/test/worker.ts'
 import { describe, expect, test } from 'vitest'
 import { createCluster } from './cluster.ts'
-import { createRun, RUN, START } from './worker.ts'
 
 /** A sweep in which each task runs its own script. */
 function createSweep(scripts: Readonly<Record<string, string>>, plan: object = {}, batch?: 'htcondor') {

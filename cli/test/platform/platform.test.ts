@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { browserCommand, pathForBrowser, userFolders } from '@muster/runtime/workstation/platform.ts'
 import { isSharedWithOthers } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { programFinder } from '../../src/platform/linux-programs.ts'
-import { browserCommand, pathForBrowser, userFolders } from '../../src/platform/platform.ts'
 
 test('Windows keeps credentials in the local profile, and has no file modes', () => {
   expect(userFolders('windows', { LOCALAPPDATA: '/local' }, '/home').configFolder).toBe('/local/muster')

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { createTerminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 import { expect, test } from 'vitest'
 import { type Screen, watchScreen } from '../../src/status/screen.ts'
-import { createTerminal } from '../../src/terminal/terminal.ts'
 
 const SCREEN: Screen = { parts: ['lab: ready'], json: {}, fingerprint: 1 }
 

@@ -9,7 +9,7 @@ import {
   findKeptHostKeys,
   recordHostKeys,
 } from '../../src/up/kept-host-keys.ts'
-import { createLaptop } from '../jobs/laptop.ts'
+import { createLaptop } from '../laptop.ts'
 
 const GATEWAY_KEY = { key: 'kept' }
 

@@ -1,9 +1,12 @@
+import { execFile } from 'node:child_process'
 import { mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
+import { promisify } from 'node:util'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { replaceFile } from '../files/durable-file.ts'
 import { readIfPresent } from '../files/read-file.ts'
 import { systemCode } from '../files/system-error.ts'
+import type { Environment } from './environment.ts'
 import { OperationError } from './operation-error.ts'
 
 /** The files of one cluster, in a folder next to the user's ssh configuration. */
@@ -85,4 +88,23 @@ export async function removeSshFiles(files: SshFiles): Promise<void> {
 /** Quotes a path for ssh, which expands tokens that start with a percent sign. */
 export function quote(text: string): string {
   return `"${text.replaceAll('%', '%%')}"`
+}
+
+/** The first line of ssh settings that come from an invitation. */
+export const INVITED_HEADER = '# Written by "muster cluster ssh-config", from an invitation.'
+
+/** Whether this computer knows an ssh host from an invitation, and so has no coordinator for it. */
+export async function isInvited(home: string, host: string): Promise<boolean> {
+  return (await readIfPresent(sshFilesOf(join(home, '.ssh', 'config'), host).entry)).startsWith(INVITED_HEADER)
+}
+
+/** Returns the settings with which ssh would connect to a host, by lower-case keyword. Empty if ssh fails. */
+export async function readSshSettings(
+  { environment, signal }: { readonly environment: Pick<Environment, 'childEnv'>; readonly signal: AbortSignal },
+  host: string,
+  options: readonly string[] = [],
+): Promise<ReadonlyMap<string, string>> {
+  const printing = promisify(execFile)('ssh', [...options, '-G', '--', host], { env: environment.childEnv, signal })
+  const { stdout } = await printing.catch(() => ({ stdout: '' }))
+  return new Map(Array.from(stdout.matchAll(/^(\S+) (.*)$/gm), ([, keyword = '', value = '']) => [keyword, value]))
 }

@@ -41,3 +41,9 @@ export function crowdedAddressHint(errors: string): string {
     ? " Somebody who shares your address may also be blocking logins: try another network, such as a phone's hotspot."
     : ''
 }
+
+/** Finds the gateway's message that a login waits for its cluster, in the errors of ssh. */
+export function findWakeNotice(errors: string): string | undefined {
+  const line = errors.split(/\r?\n/).find(isWaitNotice)
+  return line && printable(line)
+}

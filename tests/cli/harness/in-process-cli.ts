@@ -1,8 +1,8 @@
 import { PassThrough, Readable, Writable } from 'node:stream'
-import { readEnvironment } from '@muster/cli/environment.ts'
 import { runCli } from '@muster/cli/run-cli.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import { readEnvironment } from '@muster/runtime/workstation/environment.ts'
 
 /** Options for running `muster` in this process. */
 export interface HereOptions {

@@ -7,10 +7,10 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Context, ContextFormat } from '@muster/protocol/wire/contexts/contexts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
 import { readNewPassphrase } from '../../auth/read-secret.ts'
 import { openServer } from '../../auth/server.ts'
-import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import {
   type CheckedContext,

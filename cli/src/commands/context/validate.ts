@@ -1,6 +1,6 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
-import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import {
   type CheckedContext,

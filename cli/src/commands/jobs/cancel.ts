@@ -1,11 +1,11 @@
+import { endOf } from '@muster/jobs/cluster/job-status.ts'
+import { findRun, type ListedRun } from '@muster/jobs/cluster/runs.ts'
+import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { endOf } from '../../jobs/cluster/job-status.ts'
-import { findRun, type ListedRun } from '../../jobs/cluster/runs.ts'
-import { connectToCluster, formatJobCommand } from '../../jobs/cluster/select-cluster.ts'
 import { addClusterOption, parseJobId } from './options.ts'
 
 /** `muster cancel` */

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
+import { findRun } from '@muster/jobs/cluster/runs.ts'
+import { connectToCluster } from '@muster/jobs/cluster/select-cluster.ts'
+import type { JobsDeps } from '@muster/jobs/deps.ts'
+import { finishJob } from '@muster/jobs/results/finish.ts'
+import { followJob } from '@muster/jobs/results/follow.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
-import type { CliDeps } from '../../deps.ts'
-import { findRun } from '../../jobs/cluster/runs.ts'
-import { connectToCluster } from '../../jobs/cluster/select-cluster.ts'
-import { finishJob } from '../../jobs/results/finish.ts'
-import { followJob } from '../../jobs/results/follow.ts'
+import { jobsDeps } from '../../jobs-deps.ts'
 import { addClusterOption, parseJobId } from './options.ts'
 import { reportDetached } from './run.ts'
 
@@ -29,7 +30,9 @@ export function addLogs(parent: Command, host: CommandHost): void {
     .option('--fetch', 'Only fetch the files that the job has written so far')
     .option('--out <path>', 'Folder for the results (default: the one that the job came from)')
     .option('--yes', 'Download very large results without confirmation')
-  command.action((job: string | undefined, flags: Flags) => host.run(command, (deps) => logs(deps, job, flags)))
+  command.action((job: string | undefined, flags: Flags) =>
+    host.run(command, (deps) => logs(jobsDeps(deps), job, flags)),
+  )
 }
 
 function parseTaskName(text: string): string {
@@ -37,7 +40,7 @@ function parseTaskName(text: string): string {
   throw new InvalidArgumentError('Expected the name of a task, such as "a" for data/a.csv.')
 }
 
-async function logs(deps: CliDeps, job: string | undefined, flags: Flags): Promise<ExitCode> {
+async function logs(deps: JobsDeps, job: string | undefined, flags: Flags): Promise<ExitCode> {
   const { task, fetch, out: to, yes } = flags
   await using connection = await connectToCluster(deps, flags.cluster)
   const run = await findRun(deps, connection, job)

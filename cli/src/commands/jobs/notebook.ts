@@ -1,18 +1,19 @@
+import type { Connection } from '@muster/jobs/cluster/connection.ts'
+import { endOf, type JobStatus } from '@muster/jobs/cluster/job-status.ts'
+import { serveNotebook } from '@muster/jobs/cluster/notebook-tunnel.ts'
+import { listRuns, type Run } from '@muster/jobs/cluster/runs.ts'
+import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
+import type { JobsDeps } from '@muster/jobs/deps.ts'
+import { projectOf } from '@muster/jobs/laptop/local-state.ts'
+import { finishJob } from '@muster/jobs/results/finish.ts'
+import { type FollowOptions, followJob } from '@muster/jobs/results/follow.ts'
+import { planJob, type SubmitFlags } from '@muster/jobs/submit/plan-job.ts'
+import { submitJob } from '@muster/jobs/submit/submit.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
-import type { CliDeps } from '../../deps.ts'
-import type { Connection } from '../../jobs/cluster/connection.ts'
-import { endOf, type JobStatus } from '../../jobs/cluster/job-status.ts'
-import { serveNotebook } from '../../jobs/cluster/notebook-tunnel.ts'
-import { listRuns, type Run } from '../../jobs/cluster/runs.ts'
-import { connectToCluster, formatJobCommand } from '../../jobs/cluster/select-cluster.ts'
-import { projectOf } from '../../jobs/laptop/local-state.ts'
-import { finishJob } from '../../jobs/results/finish.ts'
-import { type FollowOptions, followJob } from '../../jobs/results/follow.ts'
-import { planJob, type SubmitFlags } from '../../jobs/submit/plan-job.ts'
-import { submitJob } from '../../jobs/submit/submit.ts'
+import { jobsDeps } from '../../jobs-deps.ts'
 import { announcingJob } from '../../ssh/wake.ts'
 import { addSubmitOptions } from './options.ts'
 import { cancelAndFinish } from './run.ts'
@@ -33,10 +34,10 @@ export function addNotebook(parent: Command, host: CommandHost): void {
   const command = addSubmitOptions(parent.command('notebook'), `${DEFAULT_HOURS}h`)
     .option('--no-browser', 'Only print the address')
     .addHelpText('after', HELP)
-  command.action((flags: Flags) => host.run(command, (deps) => notebook(deps, flags)))
+  command.action((flags: Flags) => host.run(command, (deps) => notebook(jobsDeps(deps), flags)))
 }
 
-async function notebook(deps: CliDeps, flags: Flags): Promise<ExitCode> {
+async function notebook(deps: JobsDeps, flags: Flags): Promise<ExitCode> {
   await using connection = await connectToCluster(announcingJob(deps, flags), flags.cluster)
   const run = await findOrSubmit(deps, connection, flags)
   const seen = { setup: 0, stdout: 0, stderr: 0 }
@@ -51,7 +52,7 @@ async function notebook(deps: CliDeps, flags: Flags): Promise<ExitCode> {
   return EXIT.done
 }
 
-async function findOrSubmit(deps: CliDeps, connection: Connection, flags: Flags): Promise<Run> {
+async function findOrSubmit(deps: JobsDeps, connection: Connection, flags: Flags): Promise<Run> {
   const { terminal } = deps
   const here = projectOf(deps, deps.environment.workingFolder)
   const own = (await listRuns(deps, connection)).filter(({ isNotebook, project }) => isNotebook && project === here)
@@ -74,7 +75,7 @@ async function findOrSubmit(deps: CliDeps, connection: Connection, flags: Flags)
 
 /** Follows the job and keeps a tunnel to its server, which changes if the job is requeued. */
 async function attach(
-  deps: CliDeps,
+  deps: JobsDeps,
   connection: Connection,
   run: Run,
   { browser }: Flags,

@@ -1,5 +1,5 @@
+import { parseGpus, parseTime } from '@muster/jobs/cluster/resources.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseGpus, parseTime } from '../../jobs/cluster/resources.ts'
 import { collect, integerOption, memoryOption } from '../../option-parsers.ts'
 
 /** Adds `--cluster`. */

@@ -1,22 +1,23 @@
+import type { Connection } from '@muster/jobs/cluster/connection.ts'
+import { endOf } from '@muster/jobs/cluster/job-status.ts'
+import { findRun, type Run } from '@muster/jobs/cluster/runs.ts'
+import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
+import type { JobsDeps } from '@muster/jobs/deps.ts'
+import { requireUnrecorded } from '@muster/jobs/laptop/variables.ts'
+import { finishJob } from '@muster/jobs/results/finish.ts'
+import { type FollowOptions, followJob } from '@muster/jobs/results/follow.ts'
+import { readSummary } from '@muster/jobs/results/summary.ts'
+import { chooseStreams, forwardToJob, type JobStreams } from '@muster/jobs/submit/job-streams.ts'
+import { type JobRequest, planJob, type SubmitFlags } from '@muster/jobs/submit/plan-job.ts'
+import { readRecord } from '@muster/jobs/submit/run-record.ts'
+import { submitJob } from '@muster/jobs/submit/submit.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { type Command, Option } from 'commander'
-import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
-import type { CliDeps } from '../../deps.ts'
-import type { Connection } from '../../jobs/cluster/connection.ts'
-import { endOf } from '../../jobs/cluster/job-status.ts'
-import { findRun, type Run } from '../../jobs/cluster/runs.ts'
-import { connectToCluster, formatJobCommand } from '../../jobs/cluster/select-cluster.ts'
-import { requireUnrecorded } from '../../jobs/laptop/variables.ts'
-import { finishJob } from '../../jobs/results/finish.ts'
-import { type FollowOptions, followJob } from '../../jobs/results/follow.ts'
-import { readSummary } from '../../jobs/results/summary.ts'
-import { chooseStreams, forwardToJob, type JobStreams } from '../../jobs/submit/job-streams.ts'
-import { type JobRequest, planJob, type SubmitFlags } from '../../jobs/submit/plan-job.ts'
-import { readRecord } from '../../jobs/submit/run-record.ts'
-import { submitJob } from '../../jobs/submit/submit.ts'
+import { jobsDeps } from '../../jobs-deps.ts'
 import { integerOption } from '../../option-parsers.ts'
 import { announcingJob } from '../../ssh/wake.ts'
 import { addSubmitOptions, parseJobId } from './options.ts'
@@ -74,10 +75,12 @@ export function addRun(parent: Command, host: CommandHost): void {
       option.conflicts(sweeps.filter((other) => other !== option).map((other) => other.attributeName())),
     )
   command.optionsGroup('Options:')
-  command.action((argv: readonly string[], flags: Flags) => host.run(command, (deps) => run(deps, argv, flags)))
+  command.action((argv: readonly string[], flags: Flags) =>
+    host.run(command, (deps) => run(jobsDeps(deps), argv, flags)),
+  )
 }
 
-async function run(deps: CliDeps, argv: readonly string[], flags: Flags): Promise<ExitCode> {
+async function run(deps: JobsDeps, argv: readonly string[], flags: Flags): Promise<ExitCode> {
   const { terminal } = deps
   if (argv.length === 0 && flags.retry === undefined)
     throw new CliError('usage', 'There is no command to run', { hint: USAGE_HINT })
@@ -99,7 +102,7 @@ async function run(deps: CliDeps, argv: readonly string[], flags: Flags): Promis
 
 /** Repeats a run with the folder as it is now. A new command or option replaces the recorded one; lists add up. */
 async function planRetry(
-  deps: CliDeps,
+  deps: JobsDeps,
   connection: Connection,
   argv: readonly string[],
   flags: Flags,
@@ -142,7 +145,7 @@ async function planRetry(
 
 /** Connects a job to this terminal until it ends, or the user leaves. */
 async function attach(
-  deps: CliDeps,
+  deps: JobsDeps,
   connection: Connection,
   run: Run & { readonly path: string },
   streams: JobStreams,
@@ -172,10 +175,10 @@ async function attach(
     : await finishJob(deps, connection, run, status, { yes, isAttended: isSession })
 }
 
-const isInterrupted = ({ signal }: CliDeps) => String(signal.reason).includes('Ctrl-C')
+const isInterrupted = ({ signal }: JobsDeps) => String(signal.reason).includes('Ctrl-C')
 
 /** SIGINT is meant for the command. SIGTERM is not: it also comes when the laptop shuts down. */
-async function confirmCancel(deps: CliDeps, job: string): Promise<boolean> {
+async function confirmCancel(deps: JobsDeps, job: string): Promise<boolean> {
   const { terminal } = deps
   if (!isInterrupted(deps) || !terminal.isInteractive) return isInterrupted(deps)
   terminal.note('')
@@ -186,7 +189,7 @@ async function confirmCancel(deps: CliDeps, job: string): Promise<boolean> {
 
 /** Cancels a job after Ctrl-C, and fetches what it has written. Another Ctrl-C ends the process. */
 export async function cancelAndFinish(
-  interrupted: CliDeps,
+  interrupted: JobsDeps,
   connection: Connection,
   run: Run,
   options: FollowOptions & { readonly yes: boolean | undefined; readonly isInterrupting?: boolean },
@@ -204,7 +207,7 @@ export async function cancelAndFinish(
 }
 
 /** Tells the user how to return to a job. */
-export async function reportDetached(deps: CliDeps, { host, isKeyRefused }: Connection, job: string): Promise<void> {
+export async function reportDetached(deps: JobsDeps, { host, isKeyRefused }: Connection, job: string): Promise<void> {
   const [follow, cancel] = await Promise.all(
     ['logs', 'cancel'].map((name) => formatJobCommand(deps, host, `${name} ${job}`)),
   )

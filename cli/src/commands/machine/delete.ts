@@ -1,9 +1,9 @@
 import { ownMachinesOf, ownWorkerName } from '@muster/clusters/definition/own-machines.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
-import { CliError } from '../../cli-error.ts'
 import {
   addCloudOwnerOptions,
   type CloudOwnerOptions,

@@ -1,7 +1,7 @@
 import { drainedMachinesAfter, findMachine } from '@muster/clusters/operations/drain-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { isAbort } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
-import { isAbort } from '../../cli-error.ts'
 import type { ClusterControl } from '../../clusters/cluster-control.ts'
 import { type AddressedMachines, MACHINE_ADDRESS, openMachines } from '../../clusters/machine-address.ts'
 import type { CommandHost } from '../../command-host.ts'

@@ -3,7 +3,7 @@ import { findEntry as findInMarket } from '@muster/contexts/context/find-entry.t
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
-import { CliError } from '../../cli-error.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { findCluster } from '../../clusters/find-cluster.ts'
 import { findContext } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'

@@ -1,0 +1,80 @@
+import { join } from 'node:path'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
+import type { ComputerDeps } from '../deps.ts'
+import { isLocalCluster, listLoginScripts, openLocalConnection } from './local-connection.ts'
+import type { Method, Requests, ResultOf } from './requests.ts'
+import type { Session } from './session.ts'
+import { openSshConnection } from './ssh-connection.ts'
+import type { ProgramRequest } from './transport.ts'
+
+/** Requests, a shell and rsync on one cluster. Every method can throw a {@link CliError}: cluster-unreachable or job-failed. */
+export interface Connection extends AsyncDisposable {
+  /** The name that this computer knows the cluster by. */
+  readonly host: string
+  /** Formats what the user types to run a command on the head. */
+  formatCommand(command: string): string
+  /** Whether the gateway has refused the user's key at the last attempt. */
+  isKeyRefused(): boolean
+  /** Makes one request to Muster's program on the head. */
+  readonly call: Session['call']
+  /** Runs a shell command on the head. */
+  execute(command: string, request: ProgramRequest): Promise<void>
+  /** Runs rsync in a local folder. */
+  rsync(args: readonly string[], request: ProgramRequest): Promise<void>
+  /** Runs a command on this process's terminal, until it exits or the connection is lost. */
+  session(command: string, signal: AbortSignal): Promise<void>
+  /** Forwards a Unix socket to a loopback port of a worker. Never resolves. */
+  forward(ports: { local: string; node: string; remote: number }, signal: AbortSignal): Promise<void>
+}
+
+const RETRY_MS = { first: 1000, max: 15_000 } as const
+
+/** Lists the clusters that are set up on this computer. */
+export async function listHosts(deps: ComputerDeps): Promise<readonly string[]> {
+  return [...(await listLoginScripts(deps)), ...(await listSshHosts(join(deps.environment.home, '.ssh', 'config')))]
+}
+
+/**
+ * Prepares a connection: through ssh, unless the cluster's login node is this computer.
+ *
+ * @param isForeign - whether the host is one that Muster has not set up
+ */
+export async function openConnection(deps: ComputerDeps, host: string, isForeign = false): Promise<Connection> {
+  return (await isLocalCluster(deps, host)) ? openLocalConnection(deps, host) : openSshConnection(deps, host, isForeign)
+}
+
+/** Makes a request, and repeats it after a lost connection. */
+export function request<M extends Method>(
+  deps: ComputerDeps,
+  connection: Connection,
+  method: M,
+  params: Requests[M],
+): Promise<ResultOf<M>> {
+  return reconnecting(deps, connection.host, () => connection.call(method, params, deps.signal))
+}
+
+/** Repeats `work` until the connection lasts. `work` calls `onConnected` if it has a sign of that before it ends. */
+export async function reconnecting<T>(
+  { terminal, clock, signal }: ComputerDeps,
+  name: string,
+  work: (onConnected: () => void) => Promise<T>,
+): Promise<T> {
+  let failures = 0
+  const onConnected = () => {
+    if (failures > 0) terminal.note(`Reconnected to ${name}.`)
+    failures = 0
+  }
+  for (;;) {
+    try {
+      return await work(onConnected)
+    } catch (error) {
+      if (!(error instanceof CliError && error.code === 'cluster-unreachable')) throw error
+      // Wait first: Ctrl-C also ends ssh, possibly before this process has seen it.
+      await clock.sleep(Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max), signal)
+      if (failures === 0) terminal.note(`Lost the connection to ${name}. Reconnecting…`)
+      if (failures === 3) terminal.note(`Still trying. ${error.message}`)
+      failures += 1
+    }
+  }
+}

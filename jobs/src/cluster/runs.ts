@@ -1,0 +1,63 @@
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { type Static, Type } from 'typebox'
+import { Value } from 'typebox/value'
+import type { ComputerDeps } from '../deps.ts'
+import { projectOf } from '../laptop/local-state.ts'
+import type { Connection } from './connection.ts'
+import { JobStatus, sanitizeStatus } from './job-status.ts'
+
+const RunInfo = Type.Object({
+  project: Type.String(),
+  folder: Type.String(),
+  /** For display only. */
+  command: Type.String(),
+  isNotebook: Type.Boolean(),
+  /** Epoch milliseconds. */
+  submittedAt: Type.Integer({ minimum: 0, maximum: 8e15 }),
+})
+
+/** The description of a run that is stored with it on the cluster. */
+export type RunInfo = Static<typeof RunInfo>
+
+/** One submission by `muster run` or `muster notebook`. */
+export interface Run {
+  /** The name of its folder on the cluster. Unlike a job ID, it is known before the submission and never repeats. */
+  readonly name: string
+  /** Its ID in the batch system. */
+  readonly job: string
+  /** Whether its copy of the folder is still on the cluster. */
+  readonly hasFiles: boolean
+}
+
+/** A run as the cluster lists it. */
+const ListedRun = Type.Object({
+  ...RunInfo.properties,
+  name: Type.String({ pattern: '^\\d[\\w-]{1,63}$' }),
+  job: Type.String({ pattern: '^\\d{1,10}$' }),
+  hasFiles: Type.Boolean(),
+  status: JobStatus,
+})
+export type ListedRun = Static<typeof ListedRun>
+
+/** Lists the user's runs on a cluster, newest first. @param only - a job ID */
+export async function listRuns(
+  { signal }: ComputerDeps,
+  connection: Connection,
+  only?: string,
+): Promise<readonly ListedRun[]> {
+  const runs = await connection.call('list_runs', { job: only }, signal)
+  return runs
+    .filter((run) => Value.Check(ListedRun, run))
+    .map((run) => ({ ...run, status: sanitizeStatus(run.status) }))
+}
+
+/** Finds a job by its ID, or else the latest one from this folder, or else the latest. @throws {CliError} not-found */
+export async function findRun(deps: ComputerDeps, connection: Connection, job: string | undefined): Promise<ListedRun> {
+  const runs = await listRuns(deps, connection, job)
+  const here = projectOf(deps, deps.environment.workingFolder)
+  const run = runs.find(({ project }) => job === undefined && project === here) ?? runs[0]
+  if (run !== undefined) return run
+  throw new CliError('not-found', `You have no ${job === undefined ? 'jobs' : `job ${job}`} on ${connection.host}`, {
+    hint: 'Run "muster jobs" to list the jobs that "muster run" has submitted.',
+  })
+}

@@ -1,0 +1,75 @@
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { requirePosix } from '@muster/runtime/workstation/platform.ts'
+import { type Static, Type } from 'typebox'
+import type { ComputerDeps } from '../deps.ts'
+import { projectOf, statePath } from '../laptop/local-state.ts'
+import { findProjectRoot } from '../laptop/project-root.ts'
+import { type Connection, listHosts, openConnection } from './connection.ts'
+
+/** The options that are the same for every job on a cluster, and so are remembered. */
+const SiteOptions = Type.Partial(Type.Object({ account: Type.String(), installOn: Type.String() }))
+type SiteOptions = Readonly<Static<typeof SiteOptions>>
+
+/** The cluster that a folder last ran on. A foreign one is a host that Muster has not set up. */
+const LastCluster = Type.Object({ host: Type.String(), isForeign: Type.Boolean() })
+
+/** `[USER@]HOST`, which neither ssh nor rsync can take for an option or a path. */
+const SSH_HOST = /^\w[\w.@-]{0,200}$/
+
+const lastClusterFile = (deps: ComputerDeps) =>
+  statePath(deps, `${projectOf(deps, findProjectRoot(deps.environment))}.cluster`)
+
+/**
+ * Connects to the host that is named by `--cluster` or MUSTER_CLUSTER, or else the one that this folder last ran on,
+ * or else the only cluster that is set up. It needs no coordinator.
+ *
+ * @throws {CliError} not-found, usage, unsupported-platform
+ */
+export async function connectToCluster(deps: ComputerDeps, named: string | undefined): Promise<Connection> {
+  requirePosix(deps.environment, 'Running jobs')
+  const hosts = await listHosts(deps)
+  const last = decodeJson(LastCluster, await readIfPresent(lastClusterFile(deps)))
+  const remembered = last?.isForeign ? last.host : hosts.find((one) => one === last?.host)
+  const host = named ?? deps.environment.cluster ?? remembered ?? (hosts.length === 1 ? hosts[0] : undefined)
+  if (host !== undefined) {
+    if (SSH_HOST.test(host)) return await openConnection(deps, host, !hosts.includes(host))
+    throw new CliError('usage', `"${printable(host)}" is not the name of a cluster or an ssh host`, {
+      hint: 'Use NAME or USER@HOST. Set a port or a jump host in ~/.ssh/config.',
+    })
+  }
+  if (hosts.length > 0) {
+    throw new CliError('usage', `You have several clusters: ${hosts.join(', ')}`, {
+      hint: 'Choose one with --cluster or MUSTER_CLUSTER.',
+    })
+  }
+  throw new CliError('not-found', 'No cluster is set up on this computer', {
+    hint: 'Create one with "muster up", or name any Slurm or HTCondor cluster that ssh reaches with --cluster HOST. On a login node, use --cluster localhost.',
+  })
+}
+
+/** Makes a cluster the default for this folder, and these options the defaults for the cluster. */
+export async function rememberCluster(deps: ComputerDeps, host: string, used: SiteOptions): Promise<void> {
+  const { account, installOn } = { ...(await readSiteOptions(deps, host)), ...used }
+  const files = new Map<string, unknown>([
+    [lastClusterFile(deps), { host, isForeign: !(await listHosts(deps)).includes(host) }],
+    [statePath(deps, `${host}.site.json`), { account, installOn }],
+  ])
+  for (const [file, value] of files)
+    if ((await readIfPresent(file)) !== JSON.stringify(value)) await replaceFile(file, JSON.stringify(value))
+}
+
+/** Returns the options that were last used on a cluster. */
+export async function readSiteOptions(deps: ComputerDeps, host: string): Promise<SiteOptions> {
+  return decodeJson(SiteOptions, await readIfPresent(statePath(deps, `${host}.site.json`))) ?? {}
+}
+
+/** Formats a command for one job, with `--cluster` if it could be needed. */
+export async function formatJobCommand(deps: ComputerDeps, host: string, command: string): Promise<string> {
+  const hosts = await listHosts(deps)
+  const isDefault = hosts.length === 1 && hosts[0] === host
+  return `muster ${command}${isDefault ? '' : ` --cluster ${host}`}`
+}

@@ -1,0 +1,278 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { userInfo } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { explainHop, hasGateway, PROBE_OPTIONS } from '@muster/runtime/workstation/explain-hop.ts'
+import { PORTABLE_RSYNC } from '@muster/runtime/workstation/platform.ts'
+import { findWakeNotice, NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
+import type { ComputerDeps } from '../deps.ts'
+import { readStore } from '../laptop/local-state.ts'
+import type { Connection } from './connection.ts'
+import { isAlive, keepLogin, throughSocket } from './kept-login.ts'
+import { createSession } from './session.ts'
+import {
+  findStoppedBatchSystem,
+  isDiskFull,
+  type ProgramRequest,
+  SSH_FAILED,
+  start,
+  summarizeErrors,
+} from './transport.ts'
+
+/** rsync's exit codes for a broken connection: socket, data stream, signal, timeouts, and ssh's own. */
+const RSYNC_DISCONNECTED = [10, 12, 20, 30, 35, SSH_FAILED]
+/** Errors that a later attempt would meet again, although their exit code is that of a broken connection. */
+const LASTING =
+  /Permission denied|authentication failures|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
+/** Attempts after a login has worked. A head or a gateway that has just been replaced has no host key and no users yet. */
+const MAX_REFUSED_LOGINS = 20
+/** The same for a gateway that refuses the key without an outage, as after the user's removal. They take half a minute. */
+const MAX_REFUSED_KEYS = 6
+/** Drops what the user's shell prints before rsync starts, which would corrupt its protocol. */
+const SKIP_NOISE = {
+  // cat would fail on the non-blocking output that rsync gives its remote shell by default.
+  options: ['--blocking-io', '--rsync-path=echo;echo muster-rsync;rsync'],
+  local: ['sh', '-c', '"$@" | { while read -r line && [ "$line" != muster-rsync ]; do :; done; exec cat; }', 'sh'],
+} as const
+/** A login that takes longer may be waiting for its cluster to wake. */
+const SLOW_LOGIN_MS = 2000
+/** Means that the program has not started, and that the next attempt logs in again. */
+const STALE_LOGIN = new CliError('cluster-unreachable', 'The kept ssh connection does not respond', {
+  hint: 'Try again.',
+})
+
+/**
+ * Prepares a connection, which is opened on first use and kept for later commands.
+ *
+ * @param isForeign - whether the host is one that Muster has not set up
+ */
+export async function openSshConnection(deps: ComputerDeps, host: string, isForeign: boolean): Promise<Connection> {
+  const { environment, terminal } = deps
+  const config = join(environment.home, '.ssh', 'config')
+  const common = [
+    // ssh ignores HOME, which "ssh-config" honors.
+    ...(environment.home === accountHome() || !existsSync(config) ? [] : ['-F', config]),
+    // After a laptop wakes up, the dead connection is noticed within half a minute.
+    ...[
+      '-T',
+      '-oServerAliveInterval=10',
+      `-oServerAliveCountMax=${stretched(deps.clock, 3)}`,
+      '-oRemoteCommand=none',
+      '-oLogLevel=ERROR',
+    ],
+    // Whatever the user's configuration says: root on the cluster could use her keys and her screen.
+    ...['-oForwardAgent=no', '-oForwardX11=no', '-oPermitLocalCommand=no'],
+    ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
+  ]
+  const { socket, options: sharing } = await keepLogin(deps, common, host, isForeign)
+  const isKept = () => socket !== undefined && existsSync(socket)
+  const options = [...common, '-oClearAllForwardings=yes', ...sharing]
+  /** Undefined until the first success. */
+  let failures: number | undefined
+  let [hasSeenOutage, isKeyRefused] = [false, false]
+
+  function onLogin(): void {
+    failures = 0
+    hasSeenOutage = false
+    isKeyRefused = false
+  }
+
+  async function execute(
+    program: 'ssh' | 'rsync',
+    args: readonly string[],
+    request: ProgramRequest,
+    responded?: AbortSignal,
+  ): Promise<void> {
+    const ended = new AbortController()
+    // The login below reports any failure.
+    announceWake(AbortSignal.any([ended.signal, responded ?? ended.signal])).catch(() => undefined)
+    const { code, errors } = await start(deps, program, args, request).finally(() => ended.abort())
+    if (code === 0) return onLogin()
+    const reason = summarizeErrors(errors) || `${program} exited with ${code}`
+    // The login works, but the site has not started rsync.
+    const isRefused = code !== SSH_FAILED && isKept() && errors.includes('(0 bytes received so far)')
+    const isBroken = program === 'ssh' ? code === SSH_FAILED : RSYNC_DISCONNECTED.includes(code) && !isRefused
+    if (isBroken && !isForeign) await explainLogin(errors, request)
+    throw explainFailure({
+      program,
+      host,
+      reason,
+      isPassing: isBroken && !LASTING.test(reason),
+      isNew: isForeign && failures === undefined,
+    })
+  }
+
+  /** ssh discards the errors of its proxy when it shares a connection, so another login has to show them. */
+  function probe(request: ProgramRequest) {
+    return start(deps, 'ssh', [...PROBE_OPTIONS, ...common, host, 'true'], request)
+  }
+
+  async function announceWake(signal: AbortSignal): Promise<void> {
+    if (isKept() || !(await hasGateway(environment.home, host))) return
+    await deps.clock.sleep(SLOW_LOGIN_MS, signal)
+    const onErrors = (text: string) => {
+      const notice = findWakeNotice(text)
+      if (notice !== undefined) terminal.note(notice)
+    }
+    if (!isKept()) await probe({ signal, onErrors })
+  }
+
+  /** Throws if the login to a cluster of Muster's has failed for a known reason. */
+  async function explainLogin(errors: string, { signal = deps.signal }: ProgramRequest): Promise<void> {
+    const hop = await explainHop(
+      environment.home,
+      host,
+      parseSshFailure(errors).reason === NO_REASON ? (await probe({ signal })).errors : errors,
+    )
+    isKeyRefused = hop?.isKeyRefused === true
+    if (hop === undefined) return
+    hasSeenOutage ||= hop.isPassing
+    const limit = isKeyRefused && !hasSeenOutage ? MAX_REFUSED_KEYS : MAX_REFUSED_LOGINS
+    if (failures !== undefined && !hop.isPassing) failures += 1
+    const isPassing = hop.isPassing || (failures !== undefined && failures < limit)
+    throw new CliError(isPassing ? 'cluster-unreachable' : 'job-failed', hop.message, { hint: hop.hint })
+  }
+
+  /** Fails within seconds if the kept login is dead, as after a change of network or a new head. */
+  async function startProgram(command: string, { signal = deps.signal, onLine, ...request }: ProgramRequest) {
+    const [responded, dead] = [new AbortController(), new AbortController()]
+    const wasKept = socket !== undefined && isKept()
+    async function checkLogin(path: string): Promise<void> {
+      await deps.clock.sleep(SLOW_LOGIN_MS, responded.signal)
+      if (!(await isAlive(deps, path, responded.signal))) dead.abort()
+    }
+    function onOutput(line: string): void {
+      responded.abort()
+      onLogin()
+      onLine?.(line)
+    }
+    const running = { ...request, signal: AbortSignal.any([signal, dead.signal]), onLine: onOutput }
+    if (!wasKept) return await execute('ssh', [...options, host, command], running, responded.signal)
+    checkLogin(socket).catch(() => undefined)
+    try {
+      // Reading the configuration may look up the head's address, which takes longer than all the rest.
+      const { code, errors } = await start(deps, 'ssh', [...throughSocket(socket), '-T', host, command], running)
+      if (code === 0) return
+      const failure = {
+        program: 'ssh',
+        host,
+        reason: summarizeErrors(errors) || `ssh exited with ${code}`,
+        isNew: false,
+      }
+      if (responded.signal.aborted || code !== SSH_FAILED)
+        throw explainFailure({ ...failure, isPassing: code === SSH_FAILED })
+    } catch (error) {
+      if (!dead.signal.aborted) throw error
+    } finally {
+      responded.abort()
+    }
+    // Other commands that use this login find out by themselves.
+    await rm(socket, { force: true })
+    throw STALE_LOGIN
+  }
+
+  const session = createSession({
+    host,
+    signal: deps.signal,
+    readStore: () => readStore(deps, host),
+    execute: startProgram,
+    explain: (reason) => explainFailure({ program: undefined, host, reason, isPassing: false, isNew: false }),
+  })
+
+  return {
+    host,
+    isKeyRefused: () => isKeyRefused,
+    formatCommand: (command) => `ssh ${host} ${command}`,
+    call: (...args) =>
+      session
+        .call(...args)
+        .catch((error: unknown) => (error === STALE_LOGIN ? session.call(...args) : Promise.reject(error))),
+    execute: (command, request) => execute('ssh', [...options, host, command], request),
+    async rsync(args, request) {
+      if (isForeign) await session.suspend()
+      const shell = [...(session.isNoisy() ? SKIP_NOISE.local : []), 'ssh', ...options].map(quoteForDisplay).join(' ')
+      await execute(
+        'rsync',
+        [...PORTABLE_RSYNC, ...(session.isNoisy() ? SKIP_NOISE.options : []), '-e', shell, ...args],
+        request,
+      )
+    },
+    async session(command, signal) {
+      if (isForeign) await session.suspend()
+      const env = { ...environment.childEnv, TERM: environment.variables['TERM'] }
+      await once(spawn('ssh', ['-q', ...options, '-tt', host, command], { env, stdio: 'inherit', signal }), 'exit')
+    },
+    async forward({ local, node, remote }, signal) {
+      const tunnel = ['-oExitOnForwardFailure=yes', '-oStreamLocalBindUnlink=yes']
+      // Unlike -N, cat ends when standard input closes, so the tunnel cannot outlive a killed CLI.
+      const direct = ['-oControlPath=none', `-L${local}:127.0.0.1:${remote}`, '--', `${node}.${host}`, 'cat']
+      // A site's workers accept only its login node, which therefore makes the second hop.
+      const relay = `/tmp/muster-${Buffer.from(deps.random.bytes(12)).toString('hex')}`
+      const hop = `ssh -oBatchMode=yes -oStrictHostKeyChecking=accept-new -L${relay}:127.0.0.1:${remote} ${node} cat`
+      const relayed = [...sharing, `-L${local}:${relay}`, host, `sh -c 'trap "rm -f ${relay}" EXIT; ${hop}'`]
+      if (isForeign) await rm(local, { force: true })
+      await execute('ssh', [...common, ...tunnel, ...(isForeign ? relayed : direct)], {
+        signal,
+        input: new PassThrough(),
+      })
+      throw new CliError('cluster-unreachable', `${node} closed the connection`)
+    },
+    [Symbol.asyncDispose]: async () => session.close(),
+  }
+}
+
+function explainFailure(
+  failure: Readonly<
+    { program: string | undefined } & Record<'host' | 'reason', string> & Record<'isPassing' | 'isNew', boolean>
+  >,
+): CliError {
+  const { program, host, reason } = failure
+  if (failure.isNew && reason.includes('Could not resolve hostname')) {
+    return new CliError('not-found', `"${host}" is not set up on this computer, and ssh cannot find it: ${reason}`, {
+      hint: `Check the name and your network. For a cluster of Muster's, run: muster cluster ssh-config ${host}`,
+    })
+  }
+  const stopped = findStoppedBatchSystem(reason)
+  if (stopped !== undefined) {
+    return new CliError('job-failed', `ssh works, but ${stopped.name} does not respond on ${host}`, {
+      hint: `Try again in a minute. An administrator can restart it with: ssh ${host} sudo systemctl restart ${stopped.unit}`,
+    })
+  }
+  if (failure.isPassing) {
+    return new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
+      hint: `The head may be rebooting. Otherwise check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+    })
+  }
+  const hints: readonly (readonly [boolean, string])[] = [
+    [
+      isDiskFull(reason),
+      `Free some space, for example in ~/muster-runs on ${host}, or choose another disk with --runs-folder.`,
+    ],
+    [
+      /Permission denied \(|authentication failures/.test(reason),
+      `Check that "ssh ${host}" works. A key with a passphrase may need ssh-add, and a second factor needs a terminal.`,
+    ],
+    [/Host key verification|Bad configuration/.test(reason), `Check that "ssh ${host}" works.`],
+    [
+      /python3 was not found|SyntaxError/.test(reason),
+      'Muster needs Python 3.6 or later there. Export its path as MUSTER_PYTHON in ~/.bashrc.',
+    ],
+  ]
+  const what = program === undefined ? `A request to ${host}` : `${program} to ${host}`
+  return new CliError('job-failed', `${what} failed: ${reason}`, { hint: hints.find(([applies]) => applies)?.[1] })
+}
+
+function accountHome(): string | undefined {
+  try {
+    return userInfo().homedir
+  } catch {
+    // The user has no entry in the password database, as in some containers.
+    return undefined
+  }
+}

@@ -1,0 +1,26 @@
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import type { Environment } from '@muster/runtime/workstation/environment.ts'
+import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
+
+/** The user's computer, which is all that a connection to a cluster needs. */
+export interface ComputerDeps {
+  readonly environment: Environment
+  readonly terminal: Terminal
+  readonly clock: Clock
+  readonly random: Random
+  /** Aborted by Ctrl-C. */
+  readonly signal: AbortSignal
+}
+
+/** What submitting a job and fetching its results also need: what the CLI's other commands know. */
+export interface JobsDeps extends ComputerDeps {
+  /** The CLI's version, for the record of a run. */
+  readonly version: string
+  /** Lists the files from which earlier commands have read credentials. They may no longer exist. */
+  listCredentialFiles(): Promise<readonly string[]>
+  /** Lists the definition files of the clusters that this computer has brought up. */
+  listDefinitionFiles(): Promise<readonly string[]>
+  /** Returns lines about the workers that a queued job waits for. Empty if the cluster has no reachable coordinator. */
+  explainWait(host: string, job: string, signal: AbortSignal): Promise<readonly string[]>
+}

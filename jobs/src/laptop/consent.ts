@@ -1,0 +1,115 @@
+import { existsSync, lstatSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { Type } from 'typebox'
+import type { JobsDeps } from '../deps.ts'
+import { shortHash, statePath } from './local-state.ts'
+
+/** Something outside the project that a job needs. */
+export interface OutsidePath {
+  /** With all links resolved. */
+  readonly real: string
+  /** Why it is needed, such as "data links to it". */
+  readonly reason: string
+}
+
+/**
+ * What the user has allowed one project to send from outside itself. The project may be a stranger's, so this is stored
+ * elsewhere, and by resolved path.
+ */
+export interface Consent {
+  /** Whether she has allowed this very path, and not only a folder above it. */
+  has(real: string): boolean
+  /** Prompts once for all paths that it does not cover yet. @throws {CliError} not-interactive, declined, usage */
+  require(paths: readonly OutsidePath[]): Promise<void>
+}
+
+const MAX_LISTED = 20
+
+/** Whether a link in the project decides where an absolute path leads. Typing such a path is no consent. */
+export function isRedirected(root: string, path: string): boolean {
+  const isLink = (one: string) => lstatSync(one, { throwIfNoEntry: false })?.isSymbolicLink() === true
+  return withParents(path).some((one) => isLink(one) && pathBelow(root, followLinks(dirname(one))) !== undefined)
+}
+
+/**
+ * Identifies a folder and its repository, so that consent moves with them, and another clone at the same path has none.
+ * Disks reuse inodes at once, so the birth time counts too. Where a disk records none, the path takes its place.
+ */
+function identifyFolder(root: string): string {
+  return shortHash(
+    [root, join(root, '.git')].map((path) => {
+      const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false })
+      return stats && `${stats.ino} ${stats.birthtimeNs || path}`
+    }),
+  )
+}
+
+/** Loads a project's consent. @param allow - the values of --allow, which are added @throws {CliError} usage */
+export async function openConsent(deps: JobsDeps, root: string, allow: readonly string[]): Promise<Consent> {
+  const { terminal, environment, signal } = deps
+  const file = statePath(deps, `${identifyFolder(root)}.allowed`)
+  const allowed = new Set(decodeJson(Type.Array(Type.String()), await readIfPresent(file)))
+  const covers = (real: string) => withParents(real).some((path) => allowed.has(path))
+  function refuseHome({ real, reason }: OutsidePath): void {
+    if (pathBelow(real, followLinks(environment.home)) === undefined) return
+    throw new CliError('usage', printable(`${real} (${reason}) contains your whole home, which is never copied`), {
+      hint: 'Use only the folder that the job needs. If this is a link, remove it or list it in .musterignore.',
+    })
+  }
+  async function add(paths: readonly string[]): Promise<void> {
+    if (paths.every((path) => allowed.has(path))) return
+    for (const path of paths) allowed.add(path)
+    await replaceFile(file, JSON.stringify([...allowed]))
+  }
+
+  const named = allow.map((text) => resolve(environment.workingFolder, text))
+  for (const path of named) {
+    const real = followLinks(path)
+    refuseHome({ real, reason: 'in --allow' })
+    if (!existsSync(path))
+      throw new CliError('usage', `${printable(path)} does not exist`, { hint: 'Check the value of --allow.' })
+    if (isRedirected(root, path) && pathBelow(root, real) === undefined) {
+      throw new CliError('usage', printable(`${path} is a link of this project's, which leads to ${real}`), {
+        hint: 'If the job should have that, give --allow the path that it leads to.',
+      })
+    }
+  }
+  await add(named.map((path) => followLinks(path)))
+
+  return {
+    has: (real) => allowed.has(real),
+    async require(paths) {
+      const needed = summarize(paths.filter(({ real }) => !covers(real)))
+      if (needed.length === 0) return
+      for (const path of needed) refuseHome(path)
+      const lines = needed.map(({ real, reason }) => printable(`${real} (${reason})`))
+      const otherwise =
+        'If the job does not need one, uninstall that package, or list the link or the relative path in .musterignore.'
+      if (!terminal.isInteractive) {
+        const options = needed.map(({ real }) => `--allow ${quoteForDisplay(printable(real))}`).join(' ')
+        throw new CliError('not-interactive', `The job needs files from outside the project: ${lines.join(', ')}`, {
+          hint: `To send them, add this once: ${options}. ${otherwise}`,
+        })
+      }
+      terminal.report(['The job needs files from outside the project:', ...lines].join('\n  '), { outside: needed })
+      if (!(await terminal.confirm("Send them with this project's jobs, now and later?", signal)))
+        throw new CliError('declined', 'No job was started', { hint: otherwise })
+      await add(needed.map(({ real }) => real))
+    },
+  }
+}
+
+/** Replaces many paths in one folder by that folder, so that the user can read what she allows. */
+function summarize(paths: readonly OutsidePath[]): readonly OutsidePath[] {
+  const distinct = [...new Map(paths.map((path) => [path.real, path])).values()]
+  return [...Map.groupBy(distinct, ({ real }) => dirname(real))].flatMap(([folder, members]) =>
+    members.length > MAX_LISTED ? { real: folder, reason: `the job needs ${members.length} of its files` } : members,
+  )
+}

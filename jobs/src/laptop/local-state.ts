@@ -1,0 +1,96 @@
+import { createHash } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
+import { Type } from 'typebox'
+import type { ComputerDeps } from '../deps.ts'
+
+/** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
+export interface Upload {
+  readonly folder: string
+  readonly stamps: ReadonlyMap<string, string>
+  /** The paths that have an earlier job's result, and not the user's own work. */
+  readonly produced: ReadonlySet<string>
+  /** Epoch milliseconds. */
+  readonly listedAt: number
+}
+
+const Pairs = Type.Array(Type.Tuple([Type.String(), Type.String()]))
+const StoredUpload = Type.Object({
+  folder: Type.String(),
+  stamps: Pairs,
+  produced: Type.Array(Type.String()),
+  listedAt: Type.Number(),
+})
+
+type Deps = Pick<ComputerDeps, 'environment'>
+
+/** Returns the path of a file in the state folder for jobs. */
+export function statePath({ environment }: Deps, name: string): string {
+  return join(environment.stateFolder, 'jobs', name)
+}
+
+/** Identifies a folder of this computer. */
+export function projectOf({ environment }: Deps, folder: string): string {
+  // Not the host name, which changes on macOS when the laptop joins another network.
+  const computer = statSync(environment.home, { throwIfNoEntry: false })?.ino
+  return shortHash([computer, folder])
+}
+
+/** Identifies the copy of a folder on one cluster. Two clusters may share a home, but not their processors. */
+export function projectOnCluster(deps: Deps, host: string, folder: string): string {
+  return shortHash([host, projectOf(deps, folder)])
+}
+
+/** Names a folder after a value. */
+export function shortHash(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16)
+}
+
+/** Runs `work` while no other command uploads from this folder or writes results into it. */
+export function withFolderLock<T>(deps: ComputerDeps, folder: string, work: () => Promise<T>): Promise<T> {
+  return withFileLock(statePath(deps, projectOf(deps, folder)), work, deps.signal)
+}
+
+/** Records an upload. */
+export async function saveUpload(deps: Deps, run: string, upload: Upload): Promise<void> {
+  await replaceFile(
+    statePath(deps, `${run}.json`),
+    JSON.stringify({ ...upload, stamps: [...upload.stamps], produced: [...upload.produced] }),
+  )
+}
+
+/** Returns a run's upload, or undefined if it came from another computer or its results were fetched. */
+export async function readUpload(deps: Deps, run: string): Promise<Upload | undefined> {
+  const stored = decodeJson(StoredUpload, await readIfPresent(statePath(deps, `${run}.json`)))
+  return stored && { ...stored, stamps: new Map(stored.stamps), produced: new Set(stored.produced) }
+}
+
+/** Returns the versions of a folder's files when they were last uploaded to a cluster. @param id - see {@link projectOnCluster} */
+export async function readSynced(deps: Deps, id: string): Promise<ReadonlyMap<string, string>> {
+  return new Map(decodeJson(Pairs, await readIfPresent(statePath(deps, `${id}.synced`))))
+}
+
+/** Records the versions for {@link readSynced}. */
+export async function saveSynced(deps: Deps, id: string, versions: ReadonlyMap<string, string>): Promise<void> {
+  await replaceFile(statePath(deps, `${id}.synced`), JSON.stringify([...versions]))
+}
+
+/** Deletes the record of an upload. */
+export async function removeUpload(deps: Deps, run: string): Promise<void> {
+  await rm(statePath(deps, `${run}.json`), { force: true })
+}
+
+/** Returns the folder of runs that --runs-folder has chosen on a cluster. Its home may be too full to record that. */
+export async function readStore(deps: Deps, host: string): Promise<string | undefined> {
+  return (await readIfPresent(statePath(deps, `${host}.store`))) || undefined
+}
+
+/** Records the folder for {@link readStore}. */
+export async function saveStore(deps: Deps, host: string, store: string | undefined): Promise<void> {
+  if ((await readStore(deps, host)) !== store) await replaceFile(statePath(deps, `${host}.store`), store ?? '')
+}

@@ -1,0 +1,224 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { isSecretVariable, mayBeSecretVariable } from '@muster/runtime/workstation/credential-patterns.ts'
+import type { Environment } from '@muster/runtime/workstation/environment.ts'
+import type { JobsDeps } from '../deps.ts'
+
+/*
+ * The gate for variables, whether they come from the shell, an environment or a project's file. A job gets those that the
+ * user names, and otherwise only numbers and switches. No other value is recorded, because no name tells whether it is a secret.
+ */
+
+/** A job's variables, by name. */
+export interface JobVariables {
+  /** Numbers and switches, which are recorded with the job. */
+  readonly plain: ReadonlyMap<string, string>
+  /** All others. They are deleted when the job ends. */
+  readonly secrets: ReadonlyMap<string, Secret>
+}
+
+/** The values of --env and --secret. */
+type VariableFlags = Partial<Readonly<Record<'env' | 'secret', readonly string[]>>>
+/** The variables that the user's environment sets. Without a value, the job would only have the shell's. */
+type StoredVariables = ReadonlyMap<string, string | undefined>
+
+/** The variables that the user has named, and where she has a value for each: given for this job, in her shell, or nowhere. */
+export type NamedVariables = ReadonlyMap<string, 'given' | 'shell' | 'unset'>
+
+/** A variable that a project's file sets. */
+export interface DeclaredVariable {
+  readonly name: string
+  readonly value: string
+  /** The file, or the part of it. */
+  readonly source: string
+  /** Whether the value refers to other variables, as in `bin:$PATH`, which the worker expands. */
+  readonly isExpanded: boolean
+}
+
+const PYTHON_VARIABLES = [
+  ...['PATH', 'VIRTUAL_ENV', 'PYTHONPATH', 'PYTHONNOUSERSITE', 'PYENV_VERSION'],
+  ...['CONDA_PREFIX', 'CONDA_EXE', 'CONDA_ENVS_PATH', 'MAMBA_ROOT_PREFIX'],
+] as const
+/** The variables that lead to the user's Python and its packages. Their values are not sent. */
+export type PythonVariables = Readonly<Record<(typeof PYTHON_VARIABLES)[number], string | undefined>>
+
+/** How shells, Python, R and Julia read a variable. */
+const READ_VARIABLE = /(?<=\$\{?|(?:environ(?:\.get)?|getenv|ENV)[[(,]\s{0,40}["'])[A-Z][A-Z\d_]{0,127}\b/g
+const SET_ON_WORKERS =
+  /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_)?PATH|SHELL|TERM|LANG|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
+/** Variables that change results, although no script mentions them. */
+const READ_BY_RUNTIMES = ['PYTHONHASHSEED', 'PYTHONOPTIMIZE', 'GSL_RNG_SEED', 'GSL_RNG_TYPE', 'JAX_ENABLE_X64']
+const NAME = /^[A-Za-z_]\w{0,127}$/
+const HARMLESS_VALUE = /^(-?\d{1,10}(\.\d{1,17})?(e-?\d{1,3})?|true|false|yes|no|on|off)$/i
+
+const isHarmless = (name: string, value: string) => HARMLESS_VALUE.test(value) && !mayBeSecretVariable(name, value)
+
+/** Selects all that the planning of software may know of the user's variables. */
+export function selectPythonVariables({ variables }: Environment): PythonVariables {
+  return Object.fromEntries(PYTHON_VARIABLES.map((name) => [name, variables[name]])) as PythonVariables
+}
+
+/** Lists the names of --env and --secret, without their values. @throws {CliError} usage */
+export function listNamedVariables(
+  { variables }: Environment,
+  { env = [], secret = [] }: VariableFlags,
+): NamedVariables {
+  const inShell = (name: string) => (variables[name] === undefined ? 'unset' : 'shell')
+  return new Map([
+    ...Array.from(
+      parseAssignments(env),
+      ([name, typed]) => [name, typed === undefined ? inShell(name) : 'given'] as const,
+    ),
+    ...Array.from(parseAssignments(secret).keys(), (name) => [name, 'given'] as const),
+  ])
+}
+
+/**
+ * Whether a job gets the value that a project's file has for a variable. The user's own value replaces it, except that her
+ * shell's does not replace one that is expanded: that would put this computer's paths into the job.
+ */
+export function maySendDeclared(named: NamedVariables, { name, value, isExpanded }: DeclaredVariable): boolean {
+  const own = named.get(name)
+  if (own === undefined) return NAME.test(name) && isHarmless(name, value)
+  return own === 'unset' || (own === 'shell' && isExpanded)
+}
+
+/** Prints the declared variables that a job gets without being named, and names those that it does not get. */
+export function reportDeclared(
+  { terminal }: JobsDeps,
+  named: NamedVariables,
+  declared: readonly DeclaredVariable[],
+): void {
+  const unnamed = declared.filter(({ name }) => NAME.test(name) && !named.has(name))
+  for (const [source, variables] of Map.groupBy(unnamed, (one) => printable(one.source))) {
+    const { sent, withheld } = Object.groupBy(variables, (one) => (maySendDeclared(named, one) ? 'sent' : 'withheld'))
+    if (sent !== undefined)
+      terminal.note(`The job gets ${sent.map(({ name, value }) => `${name}=${value}`).join(', ')} from ${source}.`)
+    if (withheld === undefined) continue
+    const names = withheld.map(({ name }) => name).join(', ')
+    const options = withheld.map(({ name }) => `--env ${name}`).join(' ')
+    terminal.warn(`The job does not get ${names} from ${source}. If it should, add: ${options}`)
+  }
+}
+
+/**
+ * Looks up the values that the user has named. A secret that is not set is prompted for.
+ *
+ * @param declared - those that the job gets from a project's file need no value here
+ * @throws {CliError} usage
+ */
+export async function readVariables(
+  { environment, terminal, signal }: JobsDeps,
+  { env = [], secret = [] }: VariableFlags,
+  stored: StoredVariables,
+  declared: readonly DeclaredVariable[] = [],
+): Promise<JobVariables> {
+  const find = (name: string) => environment.variables[name] ?? stored.get(name)
+  const valueOfVariable = (name: string) => {
+    const value = find(name)
+    if (value !== undefined) return value
+    throw new CliError('usage', `The variable ${name} is not set`, { hint: `Run "export ${name}=…" first.` })
+  }
+  const [plain, secrets] = [new Map<string, string>(), new Map<string, Secret>()]
+  const hidden = parseAssignments(secret)
+  for (const [name, typed] of hidden) {
+    if (typed !== undefined) {
+      throw new CliError('usage', '--secret takes only a name, because other users can see arguments', {
+        hint: `Export ${name}, and use --secret ${name}.`,
+      })
+    }
+    const isPrompted = find(name) === undefined && terminal.isInteractive
+    secrets.set(name, isPrompted ? await terminal.promptHidden(`${name}: `, signal) : new Secret(valueOfVariable(name)))
+  }
+  const named = listNamedVariables(environment, { env, secret })
+  const fromFiles = new Set(declared.filter((one) => maySendDeclared(named, one)).map(({ name }) => name))
+  for (const [name, typed] of parseAssignments(env)) {
+    if (hidden.has(name) || fromFiles.has(name)) continue
+    const value = typed ?? valueOfVariable(name)
+    if (isHarmless(name, value)) plain.set(name, value)
+    else secrets.set(name, new Secret(value))
+  }
+  return { plain, secrets }
+}
+
+/** Returns the values of --env that repeat a job, and the names whose values the user would have to type again. */
+export function recordVariables(
+  { env = [], secret = [] }: VariableFlags,
+  { plain }: JobVariables,
+): Readonly<Record<'env' | 'unrecorded', readonly string[]>> {
+  const others = [...parseAssignments(env)].filter(([name]) => !plain.has(name) && !secret.includes(name))
+  return {
+    env: [...Array.from(plain, (pair) => pair.join('=')), ...others.map(([name]) => name)],
+    unrecorded: others.flatMap(([name, typed]) => (typed === undefined ? [] : name)),
+  }
+}
+
+/** Refuses to repeat a job without the values that were typed for it. The shell may have others. @throws {CliError} usage */
+export function requireUnrecorded(
+  job: string,
+  names: readonly string[],
+  { env = [], secret = [] }: VariableFlags,
+): void {
+  const given = parseAssignments([...env, ...secret])
+  const missing = names.filter((name) => !given.has(name))
+  if (missing.length === 0) return
+  throw new CliError('usage', `Job ${job} had ${missing.join(', ')}, but only numbers and switches are recorded`, {
+    hint: `Add: ${missing.map((name) => `--env ${name}=…`).join(' ')}`,
+  })
+}
+
+/** Returns a warning if a command starts by setting what looks like a secret. */
+export function warnAboutAssignments(argv: readonly string[]): readonly string[] {
+  const names = argv.flatMap((arg) => {
+    const [, name, value] = /^(\w+)=(.+)/s.exec(arg) ?? []
+    return name !== undefined && isSecretVariable(name, value) ? name : []
+  })
+  return names.map((name) => printable(`${name}=… is recorded with the job. To avoid that, use --secret ${name}.`))
+}
+
+/**
+ * Adds the variables that a job's sources read or that its environment stores, if their values are numbers or switches.
+ * Any other value may be a secret that a cloned project is after, so it only causes a warning.
+ */
+export function inheritVariables(
+  { environment, terminal }: JobsDeps,
+  { plain, secrets }: JobVariables,
+  sources: readonly string[],
+  stored: StoredVariables,
+): JobVariables {
+  const text = sources.join('\n')
+  const isSetByJob = (name: string) => new RegExp(`^[^#\\n]{0,200}\\b${name}=(?!.*\\b${name}\\b)`, 'm').test(text)
+  const storedNames = stored.keys().filter((name) => NAME.test(name))
+  const missing = [...new Set([...(text.match(READ_VARIABLE) ?? []), ...READ_BY_RUNTIMES, ...storedNames])].flatMap(
+    (name) => {
+      const value = environment.variables[name] ?? stored.get(name)
+      const isProvided = SET_ON_WORKERS.test(name) || plain.has(name) || secrets.has(name)
+      return !value || isProvided ? [] : [[name, value] as const]
+    },
+  )
+  const inherited = missing.filter(([name, value]) => isHarmless(name, value))
+  if (inherited.length > 0)
+    terminal.note(`The job gets ${inherited.map((pair) => pair.join('=')).join(', ')} from this computer.`)
+  const withheld = missing.filter((pair) => !inherited.includes(pair) && !isSetByJob(pair[0]))
+  if (withheld.length > 0) {
+    const names = withheld.map(([name]) => name).join(', ')
+    const options = withheld.map(([name, value]) => `--${isSecretVariable(name, value) ? 'secret' : 'env'} ${name}`)
+    terminal.warn(`The job reads ${names}, but does not get your value. If it should, add: ${options.join(' ')}`)
+  }
+  return { plain: new Map([...inherited, ...plain]), secrets }
+}
+
+/** Of several values for one name, the last counts. */
+function parseAssignments(texts: readonly string[]): ReadonlyMap<string, string | undefined> {
+  return new Map(
+    texts.map((text) => {
+      const [, name = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? []
+      if (NAME.test(name)) return [name, value]
+      // The text is not repeated: it may be a secret's value.
+      throw new CliError('usage', '--env and --secret need the name of a variable', {
+        hint: 'For example: --env SEED=7 --secret HF_TOKEN',
+      })
+    }),
+  )
+}

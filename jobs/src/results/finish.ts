@@ -1,0 +1,123 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Connection } from '../cluster/connection.ts'
+import { endOf, type JobEnd, type JobStatus } from '../cluster/job-status.ts'
+import { listLoginScripts } from '../cluster/local-connection.ts'
+import type { Run } from '../cluster/runs.ts'
+import { formatJobCommand } from '../cluster/select-cluster.ts'
+import type { JobsDeps } from '../deps.ts'
+import { explainSoftwareFailure } from '../software/explain-failure.ts'
+import { type RunRecord, readRecord } from '../submit/run-record.ts'
+import { explainFileFailure } from './explain-files.ts'
+import { type FetchOptions, fetchResults, NO_RESULTS } from './fetch-results.ts'
+import { formatUsage, memoryHint, readSummary, type Summary } from './summary.ts'
+
+/** Options of {@link finishJob}. */
+export interface FinishOptions extends FetchOptions {
+  /** Whether to fetch the files of a job that is still running. */
+  readonly fetch?: boolean | undefined
+}
+
+interface EndedJob {
+  readonly host: string
+  readonly job: string
+  readonly status: JobStatus
+  readonly end: JobEnd
+  readonly summary: Summary
+  readonly record: RunRecord | undefined
+}
+
+const MAX_LISTED_TASKS = 10
+const SHOWN_LOG_LINES = 8
+const KILLED = 137
+
+/**
+ * If a job has ended, explains its end and fetches its results. Prints the JSON result.
+ *
+ * @returns the job's exit code, or 0 if it has not ended
+ */
+export async function finishJob(
+  deps: JobsDeps,
+  connection: Connection,
+  run: Run,
+  status: JobStatus,
+  options: FinishOptions = {},
+): Promise<ExitCode> {
+  const { terminal } = deps
+  const { host } = connection
+  const { job } = run
+  const { state, tasks } = status
+  const end = endOf(status)
+  const record = await readRecord(deps, run.name)
+  const summary = end && (await readSummary(deps, connection, run))
+  if (end?.exitCode === 0)
+    terminal.note(`Job ${job} completed.${tasks ? ` It had ${formatCount(tasks.total, 'task')}.` : ''}`)
+  else if (end && summary) await reportFailure(deps, { host, job, status, end, summary, record })
+  if (summary) warnAboutChildren(deps, summary)
+  const isFetching = run.hasFiles && (end !== undefined || options.fetch === true)
+  const results = isFetching ? await fetchResults(deps, connection, run, end !== undefined, options) : NO_RESULTS
+  if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
+  if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
+  terminal.printJson({
+    ...{ cluster: host, job, state, exitCode: end?.exitCode, ...results, usage: summary?.usage },
+    ...(tasks && { tasks, failedTasks: summary?.failed }),
+    failedChildren: summary?.failedChildren,
+    record: record && { ...record, sweep: undefined },
+  })
+  // The only exit codes that are not Muster's own.
+  return (end?.exitCode ?? EXIT.done) as ExitCode
+}
+
+function warnAboutChildren({ terminal }: JobsDeps, { failedChildren }: Summary): void {
+  const listed = failedChildren.slice(0, MAX_LISTED_TASKS).map(({ job, state }) => `${job} (${state.toLowerCase()})`)
+  if (listed.length > 0)
+    terminal.warn(
+      printable(`${formatCount(failedChildren.length, 'job')} that it submitted failed: ${listed.join(', ')}`),
+    )
+}
+
+async function reportFailure(deps: JobsDeps, ended: EndedJob): Promise<void> {
+  const { host, job, status, end, summary } = ended
+  const message = `Job ${job} ${end.message}`
+  const hint = await chooseHint(deps, ended)
+  const lines = [`${message}.`]
+  const steps = hint?.split('\n') ?? []
+  if (status.tasks !== undefined && status.state !== 'SETUP_FAILED') {
+    const { failed, log } = summary
+    const listed = status.state === 'CANCELLED' ? [] : failed.slice(0, MAX_LISTED_TASKS)
+    lines.push(...listed.map((task) => `  Task ${task.name} ${task.message}`))
+    if (listed.length > 0 && failed.length > listed.length)
+      lines.push(`  and ${failed.length - listed.length} more, which --json lists`)
+    if (listed.length > 0 && log.text.trim() !== '') {
+      const tail = log.text.trimEnd().split('\n').slice(-SHOWN_LOG_LINES)
+      const command = await formatJobCommand(deps, host, `logs ${job} --task ${log.task}`)
+      lines.push(log.task === '' ? 'One of its jobs printed:' : `The end of "${command}":`)
+      lines.push(...tail.map((line) => `  ${printable(line)}`))
+    }
+    const retry = await formatJobCommand(deps, host, `run --retry ${job}`)
+    steps.push(`To repeat only the tasks that did not complete, run: ${retry}`)
+  }
+  lines.push(...steps.map((step, at) => `${at === 0 ? '  next:' : '       '} ${step}`))
+  deps.terminal.report(lines.join('\n'), { error: { code: 'job-failed', message, hint } })
+}
+
+/** For a sweep, the hint is that of the first task that failed. */
+async function chooseHint({ environment }: JobsDeps, job: EndedJob): Promise<string | undefined> {
+  const { host, status, end, summary, record } = job
+  const { isManaged, log } = summary
+  if (status.state === 'SETUP_FAILED' || status.state === 'CANCELLED') return end.hint
+  const task = summary.failed.find(({ name }) => name === log.task)
+  const { state } = task ?? status
+  const { exitCode, hint } = task ?? end
+  if (state === 'OUT_OF_MEMORY') return memoryHint(summary)
+  if (exitCode === KILLED) return `It was killed, possibly for lack of memory. ${memoryHint(summary)}`
+  if (record === undefined || state === 'TIMEOUT') return hint
+  const { folder, software: source, isInstalled } = record
+  const isSimulated = (await listLoginScripts({ environment })).includes(host)
+  return (
+    explainFileFailure(record, log.text) ??
+    explainSoftwareFailure({ exitCode, output: log.text, source, isManaged, isSimulated, host, folder, isInstalled }) ??
+    hint
+  )
+}

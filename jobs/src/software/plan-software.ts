@@ -1,0 +1,278 @@
+import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { basename, join, posix, relative, resolve, sep } from 'node:path'
+import { micromambaUrls } from '@muster/contexts/distributions/pinned-tools.ts'
+import { TOOL_PINS } from '@muster/contexts/distributions/tool-pins.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
+import { readAdmittedStart } from '../laptop/gate.ts'
+import { isCondaList, readCondaFile, readCondaList } from './conda.ts'
+import {
+  findEnvironment,
+  listShellTexts,
+  type Redirections,
+  redirectEnvironment,
+} from './installed/find-environment.ts'
+import { reproduceEnvironment, reproduceImports } from './installed/reproduce.ts'
+import { readPixi } from './pixi.ts'
+import {
+  hasDependencies,
+  inlineMetadata,
+  orderPythonsByDate,
+  readPipfileLock,
+  readPyproject,
+  readRequirements,
+  readScript,
+} from './python-project.ts'
+import { readDescription, readRenvLock } from './r-project.ts'
+import {
+  badFile,
+  emptyRecipe,
+  includeSource,
+  noteRepair,
+  type Project,
+  parseTable,
+  type Recipe,
+  readText,
+  type Table,
+  tableAt,
+} from './recipe.ts'
+import { renderRequirements } from './requirements.ts'
+
+const R_COMMAND = /(^|[\s/])(Rscript|R)(\s|$)/
+/** The files that are used if no more specific one is there, best first. */
+const PLAIN_SOURCES = ['Pipfile.lock', 'requirements.txt', 'setup.py']
+const R_SOURCES = ['renv.lock', 'DESCRIPTION']
+/** Files that are used after the installation, so that a change needs no new environment. */
+const USED_LATER = ['variables.sh', 'tasks.toml']
+
+/** A job, as far as its software depends on it. */
+export interface SoftwareRequest extends Project {
+  /** The value of --software. */
+  readonly choice: string | undefined
+  /** An address, or the path of an image as the job sees it. */
+  readonly image: string | undefined
+  readonly isNotebook: boolean
+  readonly hasGpus: boolean
+}
+
+/** How a job gets its software. */
+export interface SoftwarePlan
+  extends Redirections,
+    Pick<Recipe, 'outside' | 'readOutside' | 'storedVariables' | 'declaredVariables'> {
+  /** What was chosen and repaired, for the user. */
+  readonly notes: string[]
+  /** The contents of the run's folder `software/`. */
+  readonly files: Map<string, string>
+  /** The user's environment, the environment file or the image. */
+  readonly source: string | undefined
+  /** Whether it reproduces what she has installed. */
+  readonly isInstalled: boolean
+  readonly sentPackages: Recipe['sentPackages']
+}
+
+/** Chooses a job's software, and describes it so that a worker can install it. @throws {CliError} bad-file, usage */
+export function planSoftware(request: SoftwareRequest): SoftwarePlan {
+  const { folder, argv, paths, laptop, isNotebook, hasGpus } = request
+  const image = checkImage(request)
+  const recipe = emptyRecipe()
+  const { source = image, prefix } = image === undefined ? chooseSoftware(request, recipe) : {}
+  const { files, inputs, settings, outside, readOutside, sentPackages } = recipe
+  for (const [name, lines] of Object.entries(source === image ? {} : renderRequirements(recipe)))
+    files.set(name, lines.map((line) => `${line}\n`).join(''))
+  // What each run installs for itself needs no new environment.
+  const shared = { ...settings, runFiles: undefined, projects: settings.projects.map(({ name }) => name) }
+  const key =
+    source === undefined
+      ? ''
+      : digest([image, inputs, shared, [...files].filter(([name]) => !USED_LATER.includes(name))])
+
+  const redirections =
+    laptop && paths && source !== image
+      ? redirectEnvironment(request, laptop, prefix)
+      : { argv, aliases: [], rewrittenScripts: new Map() }
+  noteRepair(recipe, "Selecting this software, ahead of any module, in the job's copy of", [
+    ...redirections.rewrittenScripts.keys(),
+  ])
+  const plan = {
+    ...settings,
+    key,
+    source: source ?? '',
+    project: basename(folder) || 'root',
+    image: image ?? '',
+    isNotebook,
+    hasGpus,
+    hasRepository: request.repository !== undefined,
+    aliases: redirections.aliases,
+    pythonPath: image === undefined ? listPythonPath(request, recipe) : [],
+    files: [...files.keys()],
+    tools: describeTools(),
+  }
+  files.set('plan.json', JSON.stringify({ ...plan, id: digest([plan, [...files]]) }))
+  const notes = recipe.notes.map((note) => printable(note))
+  return {
+    ...redirections,
+    notes,
+    files,
+    source,
+    isInstalled: settings.platform !== '',
+    outside,
+    readOutside,
+    storedVariables: recipe.storedVariables,
+    declaredVariables: recipe.declaredVariables,
+    sentPackages,
+  }
+}
+
+/** Fills in the recipe from the user's environment, or else the project's files, or else what the project imports. */
+function chooseSoftware(request: SoftwareRequest, recipe: Recipe): { source?: string | undefined; prefix?: string } {
+  const { laptop, paths, choice } = request
+  const commands = listShellTexts(request).join('\n')
+  const [path, ...others] = findSources(request, commands)
+  const job = laptop && paths && choice === undefined ? { ...request, laptop } : undefined
+  const found = job && !decidesByItself(job, path, commands) ? findEnvironment(job, job.laptop) : undefined
+  // A Python environment that happens to be active says nothing about a command for R.
+  const isUnrelated = (prefix: string) =>
+    path !== undefined && R_COMMAND.test(commands) && !/\bpython/.test(commands) && !existsSync(join(prefix, 'bin/R'))
+  if (job && typeof found === 'object' && !isUnrelated(found.prefix)) {
+    reproduceEnvironment(job, recipe, found)
+    return { source: found.label, prefix: found.prefix }
+  }
+  if (path !== undefined) {
+    const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
+    recipe.notes.push(`Using the software of ${path}.${alternatives}`)
+    readSource(request, recipe, path)
+    // A README then says `pip install -r requirements.txt` and `pip install -e .`.
+    const listsItself = recipe.requirements.some((line) => /(^| )\.\/($|\[)/.test(line))
+    recipe.settings.isPackage ||= path === 'requirements.txt' && paths?.has('setup.py') === true && !listsItself
+    if (recipe.settings.needsVersion)
+      recipe.notes.push('The project gets version 0.0.0, because it has no git repository.')
+    dateByCommit(request, recipe, path)
+    return { source: path }
+  }
+  const isForCluster = found === 'elsewhere' || /\b(module +(load|add)|ml) +\w|\/bin\/activate\b/.test(commands)
+  return job && !isForCluster ? { source: reproduceImports(job, recipe) } : {}
+}
+
+/** Whether the command makes its environment match this file, whatever is installed or active. */
+function decidesByItself(project: Project, path: string | undefined, commands: string): boolean {
+  if (/\bpixi +run\b/.test(commands)) return path === 'pixi.toml' || path === 'pyproject.toml'
+  const isUvProject =
+    path === 'uv.lock' || path === 'pyproject.toml' || (path !== undefined && hasInlineMetadata(project, path))
+  return isUvProject && /\buv +run\b(?!.* --no-(sync|project)\b)/.test(commands)
+}
+
+/** Somebody else's project without a lock is most likely to work with the packages that its author had. */
+function dateByCommit({ repository, paths }: Project, { settings }: Recipe, path: string): void {
+  const isLocked = path.endsWith('.lock') || settings.environment !== '' || paths?.has('poetry.lock')
+  // Conda's packages would still be today's.
+  if (isLocked || settings.condaAttempts.length > 0 || !repository?.isClone || !repository.unmodified.has(path)) return
+  settings.date = repository.date ?? ''
+  settings.pythons = orderPythonsByDate(settings.pythons, settings.date)
+}
+
+/** Returns the job's paths for the user's own folders in PYTHONPATH. */
+function listPythonPath(request: SoftwareRequest, recipe: Recipe): readonly string[] {
+  const { laptop, paths, choice, folder } = request
+  if (laptop === undefined || paths === undefined || choice === 'none') return []
+  const entries = laptop.variables.PYTHONPATH ? laptop.variables.PYTHONPATH.split(':') : []
+  const folders = entries.map((entry) => followLinks(resolve(laptop.workingFolder, entry))).filter(existsSync)
+  const isOwn = (real: string) =>
+    pathBelow(folder, real) !== undefined ||
+    (Boolean(pathBelow(followLinks(laptop.home), real)) && !real.endsWith('-packages'))
+  noteRepair(
+    recipe,
+    'Leaving out of PYTHONPATH',
+    folders.filter((real) => !isOwn(real)),
+  )
+  const inJob = folders.filter(isOwn).map((real) => includeSource(request, recipe, real, basename(real)))
+  noteRepair(recipe, 'Using your PYTHONPATH', inJob)
+  return inJob
+}
+
+function checkImage({ image, choice }: SoftwareRequest): string | undefined {
+  if (image === undefined) return undefined
+  if (choice !== undefined && choice !== 'none')
+    throw new CliError('usage', '--container and --software cannot be combined', {
+      hint: 'Add the packages to the image, or leave out --container.',
+    })
+  if (/^(docker|oras|library|https?):\/\/\S+$|^\/|\.sif$/.test(image)) return image
+  throw new CliError('usage', `"${image}" is not the address of an image or a .sif file`, {
+    hint: 'Write it like --container docker://python:3.12',
+  })
+}
+
+/** Lists the folder's environment files, best first. */
+function findSources(request: SoftwareRequest, commands: string): readonly string[] {
+  const { folder, subfolder = '', paths, argv, choice } = request
+  const inFolder = (path: string) => relative(folder, resolve(folder, subfolder, path)).replaceAll(sep, '/') || '.'
+  if (choice !== undefined) return choice === 'none' ? [] : [inFolder(choice)]
+  if (paths === undefined) return []
+  const script = argv.map(inFolder).find((path, index) => paths.has(path) && (index === 0 || path.endsWith('.py')))
+  if (script !== undefined && hasInlineMetadata(request, script)) return [script]
+  const manifest = paths.has('pyproject.toml')
+    ? parseTable('TOML', readText(request, 'pyproject.toml'), 'pyproject.toml')
+    : {}
+  const python = paths.has('uv.lock') && paths.has('pyproject.toml') ? 'uv.lock' : 'pyproject.toml'
+  const isNamed = (/\buv +run\b/.test(commands) && 'project' in manifest) || /\bpoetry +run\b/.test(commands)
+  const found = [
+    isNamed && python,
+    'pixi.toml',
+    hasPixi(manifest) && 'pyproject.toml',
+    python === 'uv.lock' && python,
+    'environment.yml',
+    'environment.yaml',
+    ...(R_COMMAND.test(commands) ? R_SOURCES : []),
+    hasDependencies(manifest) && python,
+    ...PLAIN_SOURCES,
+    'build-system' in manifest && !('project' in manifest) && 'setup.cfg',
+    'renv.lock',
+  ].filter((path): path is string => path !== false && paths.has(path))
+  // A package without dependencies still has to be installed, for its commands and its src folder.
+  return found.length === 0 && 'project' in manifest ? [python] : [...new Set(found)]
+}
+
+function hasInlineMetadata(project: Project, path: string): boolean {
+  return inlineMetadata(readAdmittedStart(project, path)) !== undefined
+}
+
+function hasPixi(manifest: Table): boolean {
+  return 'pixi' in tableAt(manifest, 'tool')
+}
+
+function readSource(project: Project, recipe: Recipe, path: string): void {
+  const text = readText(project, path)
+  const name = posix.basename(path)
+  const metadata = inlineMetadata(text)
+  const manifest = name.endsWith('.toml') ? parseTable('TOML', text, path) : {}
+  const isPixi = name === 'pixi.toml' || hasPixi(manifest)
+  recipe.settings.commands = ['uv']
+  if (metadata === undefined) recipe.inputs.push(text)
+
+  if (metadata !== undefined) readScript(project, recipe, path, metadata)
+  else if (isPixi) readPixi(project, recipe, path, manifest)
+  else if (['pyproject.toml', 'uv.lock', 'poetry.lock'].includes(name))
+    readPyproject(project, recipe, posix.join(path, '../pyproject.toml'), name === 'uv.lock')
+  else if (name === 'renv.lock') readRenvLock(recipe, path, text)
+  else if (name === 'DESCRIPTION') readDescription(recipe, path, text)
+  else if (name === 'Pipfile.lock') readPipfileLock(project, recipe, path, text)
+  else if (/^setup\.(py|cfg)$/.test(name)) readRequirements(project, recipe, path, `-e ./${posix.dirname(path)}`)
+  else if (/\.ya?ml$/.test(name)) readCondaFile(project, recipe, path, text)
+  else if (isCondaList(text)) readCondaList(project, recipe, path, text)
+  else if (/\.(txt|in)$|requirements/.test(name)) readRequirements(project, recipe, path, text)
+  else
+    throw badFile(
+      `${path} is not a known kind of environment file`,
+      'Name a requirements.txt, pyproject.toml, uv.lock, setup.py, environment.yml, pixi.toml or renv.lock',
+    )
+}
+
+function describeTools() {
+  const urls = { x86_64: micromambaUrls('x86_64'), aarch64: micromambaUrls('aarch64') }
+  return { digest: digest(TOOL_PINS).slice(0, 8), pins: TOOL_PINS, micromambaUrls: urls }
+}
+
+function digest(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 20)
+}

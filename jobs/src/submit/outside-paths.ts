@@ -1,0 +1,111 @@
+import { existsSync, statSync } from 'node:fs'
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { IGNORE_FILE, isEnvironment, readIgnoreFile } from '../laptop/project-files.ts'
+import { type Script, withoutComments } from '../laptop/scripts.ts'
+import { type Attachment, type JobInput, pathInJob } from './data.ts'
+
+/** Folders that a worker has its own version of, or that are mounted on both sides. /dev/shm has users' files. */
+const ON_WORKERS = /^\/(dev(?!\/shm\/)|proc|sys|etc|usr|s?bin|lib\d*|opt|nix|cvmfs|eos|afs)(\/|$)/
+const OUTPUT_OPTION = /^(-o|--?(out|save|log|dest|result)[\w-]*)(=|$)/
+const ASSIGNMENT = /^(?:-*[\w.+-]+=)?/
+
+const isInEnvironment = (path: string) => withParents(path).some(isEnvironment)
+
+/** Whether a link's target is something of this computer's that a job would miss. */
+export function isLocalTarget(real: string): boolean {
+  return existsSync(real) && !ON_WORKERS.test(real) && !isInEnvironment(real)
+}
+
+/** Lists what a job needs from outside its project: the targets of links, and the paths in its command and scripts. */
+export function findOutsidePaths(
+  input: JobInput,
+  argv: readonly string[],
+  scripts: readonly Script[],
+  home: string,
+): readonly Attachment[] {
+  const { folder: root, subfolder, files } = input
+  const start = join(root, subfolder)
+  const linked = files.outsideLinks
+    .map((name): Attachment => ({ name, real: followLinks(join(root, name)), reason: `${name} links to it` }))
+    .filter(({ real }) => isLocalTarget(real))
+  const ignored = readIgnoreFile(root).match(/^(\.\.|\/).*?(?=\r?$)/gm) ?? []
+
+  function attach(path: string, reason: string): readonly Attachment[] {
+    if (path.includes('\0') || !existsSync(path) || pathBelow(root, path) !== undefined) return []
+    const real = followLinks(path)
+    // Such as the ".." or the "/tmp" that is no input.
+    const isGeneral = [root, home].some((inner) => pathBelow(real, inner) !== undefined) || statSync(real).mode & 0o1000
+    const isIgnored = ignored.some((line) => pathBelow(resolve(root, line), path) !== undefined)
+    if (isGeneral || isIgnored || isInEnvironment(path) || !isLocalTarget(real) || dirname(real) === '/') return []
+    return pathBelow(root, real) === undefined && pathInJob(input, path) === undefined
+      ? [{ name: relative(root, path), real, reason }]
+      : []
+  }
+  const named = argv.flatMap((arg) => [arg.replace(ASSIGNMENT, ''), ...findRelativePaths(arg)])
+  const inScripts = scripts.flatMap(({ path, text }) =>
+    findRelativePaths(withoutComments(text)).flatMap((found) => {
+      const candidates = [resolve(start, found), resolve(root, dirname(path), found)]
+      return attach(candidates.find(existsSync) ?? root, `${path} names it`)
+    }),
+  )
+  return [...linked, ...named.flatMap((text) => attach(resolve(start, text), 'the command names it')), ...inScripts]
+}
+
+/** Finds paths that start with `../`. Of a pattern or a template, only the folders before its first gap count. */
+function findRelativePaths(text: string): readonly string[] {
+  const paths = text.match(/(?<=^|[\s"'=(<])(?:\.\/)?\.\.\/[^\s"'`;,|&<>)]{1,500}/g) ?? []
+  return [...new Set(paths)].slice(0, 1000).map((path) => path.replace(/[^/]*[*?[{$%].*/, ''))
+}
+
+/** Replaces each argument that names a path of this computer by the path under which the job finds it. */
+export function translateArguments(input: JobInput, argv: readonly string[]): readonly string[] {
+  const { folder: root, subfolder } = input
+  return argv.map((arg, at) => {
+    const [option = ''] = ASSIGNMENT.exec(arg) ?? []
+    const text = arg.slice(option.length)
+    const local = resolve(root, subfolder, text)
+    if ((!isAbsolute(text) && pathBelow(root, local) !== undefined) || text.includes('\0')) return arg
+    const inJob = pathInJob(input, local) ?? pathBelow(root, followLinks(local))
+    if (inJob === undefined) return arg
+    const path = relative(join(root, subfolder), join(root, inJob)) || '.'
+    return `${option}${at === 0 || path.startsWith('-') ? './' : ''}${path}${text.endsWith('/') ? '/' : ''}`
+  })
+}
+
+/** Refuses a command that names a file of the project which is not copied. @throws {CliError} bad-file */
+export function requireNamedInputs(
+  input: JobInput,
+  argv: readonly string[],
+  isCarried: (path: string) => boolean,
+): void {
+  const { folder: root, subfolder, files } = input
+  for (const [at, arg] of argv.entries()) {
+    const path = resolve(root, subfolder, arg.replace(ASSIGNMENT, ''))
+    const name = pathBelow(root, path)
+    const isOutput = OUTPUT_OPTION.test(arg) || OUTPUT_OPTION.test(argv[at - 1] ?? '') || argv[0] === 'make'
+    if (name === undefined || isOutput || (at === 0 && !arg.includes('/')) || !existsSync(path)) continue
+    if (!statSync(path).isFile() || isInEnvironment(path) || isCarried(name) || files.links.has(name)) continue
+    if (pathInJob(input, path) !== undefined || pathBelow(root, followLinks(path)) === undefined) continue
+    throw new CliError('bad-file', printable(`The command names ${name}, which is not copied to the cluster`), {
+      hint: files.credentials.includes(name)
+        ? 'It looks like a credential. If the job needs it, add --copy-secret FILE.'
+        : `Add it with --data, or remove it from ${IGNORE_FILE}. If the job writes it, move the old one away.`,
+    })
+  }
+}
+
+/** Warns about scripts that contain absolute paths of this computer. They may well have others for the cluster. */
+export function warnAboutAbsolutePaths(root: string, scripts: readonly Script[], home: string): readonly string[] {
+  return scripts.flatMap(({ path, text }) => {
+    const paths = withoutComments(text).match(/(?<=[\s"'=(])(?:~|\$HOME)?\/[^\s"'`;,)*{$\0]{2,500}/g) ?? []
+    const local = paths.find((found) => {
+      const full = found.replace(/^(~|\$HOME)/, () => home)
+      const isOwn = pathBelow(root, full) !== undefined || /^[^.]/.test(pathBelow(home, full) ?? '')
+      return isOwn && existsSync(full) && !isInEnvironment(full)
+    })
+    return local ? printable(`${path} names ${local}, which the job does not have. Use a relative path.`) : []
+  })
+}

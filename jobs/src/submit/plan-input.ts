@@ -1,0 +1,117 @@
+import { existsSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
+import { LOCALHOST } from '../cluster/local-connection.ts'
+import type { JobsDeps } from '../deps.ts'
+import { readCarriedState } from '../laptop/carried-state.ts'
+import { openGate, type UploadGate } from '../laptop/gate.ts'
+import { projectOnCluster } from '../laptop/local-state.ts'
+import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
+import { readRepository } from '../laptop/repository.ts'
+import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
+import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
+import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
+import { attach, type JobInput, listInput, pathInJob } from './data.ts'
+import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
+import type { JobOptions } from './run-record.ts'
+
+/** A job's files and software. Each decides a part of the other. */
+export interface InputPlan {
+  readonly gate: UploadGate
+  /** Undefined with --no-copy. */
+  readonly input: JobInput | undefined
+  readonly software: SoftwarePlan
+  /** What the command runs, and the modules which that loads. */
+  readonly sources: readonly Script[]
+  /** The command, with the job's paths instead of this computer's. */
+  readonly argv: readonly string[]
+  /** Files that the job gets beside or instead of the uploaded ones, relative to the project. */
+  readonly addedFiles: ReadonlyMap<string, Buffer>
+  readonly commit: string | undefined
+}
+
+/** What decides a job's files and software. */
+export interface InputRequest {
+  readonly host: string
+  readonly argv: readonly string[]
+  readonly flags: JobOptions & { readonly allow?: readonly string[] }
+  readonly isNotebook: boolean
+}
+
+/** Finds all that a job needs, and gets the user's consent for what is outside its project. @throws {CliError} */
+export async function planInput(
+  deps: JobsDeps,
+  request: InputRequest,
+  root = findProjectRoot(deps.environment),
+): Promise<InputPlan> {
+  const { environment } = deps
+  const { host, flags } = request
+  const start = followLinks(environment.workingFolder)
+  const gate = await openGate(deps, host, root, flags)
+  const { listed, image } = await listWithImage(deps, gate, flags)
+  const scripts = listed ? findScripts(root, listed.subfolder, listed.files, request.argv) : []
+  const repository = listed && readRepository(environment, gate, listed.files)
+  const isNamed = flags.software === undefined ? undefined : gate.allowNamed(flags.software)
+  const batchOptions = [...(flags.sbatch ?? []), ...scripts.flatMap(({ text }) => text.match(/^#SBATCH.*/gm) ?? [])]
+  const software = planSoftware({
+    folder: root,
+    subfolder: relative(root, start),
+    paths: listed && new Set(listed.files.stamps.keys()),
+    isAllowed: (real) => (listed && pathInJob(listed, real)) !== undefined || isNamed?.(real) === true,
+    argv: request.argv,
+    scripts,
+    repository,
+    laptop: { ...environment, variables: selectPythonVariables(environment), gate },
+    namedVariables: listNamedVariables(environment, flags),
+    choice: flags.software,
+    image,
+    isNotebook: request.isNotebook,
+    hasGpus: flags.gpus !== undefined || batchOptions.some((option) => /--gpus|gres.gpu|(^|\s)-G/.test(option)),
+  })
+  const commit = repository?.commit
+  if (listed === undefined)
+    return { gate, input: undefined, software, sources: [], argv: request.argv, addedFiles: new Map(), commit }
+
+  // An example with its own requirements may be a part of the package that it imports.
+  const outer = software.outside.find(({ real }) => real !== root && pathBelow(real, root) !== undefined)
+  if (outer !== undefined) {
+    if (pathBelow(findRepositoryTop(environment) ?? root, outer.real) === undefined) await gate.consent.require([outer])
+    return await planInput(deps, request, outer.real)
+  }
+  const sources = [...scripts, ...findModules(root, listed.subfolder, listed.files, request.argv, scripts)]
+  const found = findOutsidePaths(listed, software.argv, sources, followLinks(environment.home))
+  // On a login node, links and absolute paths lead to the same files in the job.
+  const outside =
+    host === LOCALHOST
+      ? found.filter(({ name, real }) => name.startsWith('..') && !request.argv.join().includes(real))
+      : found
+  await gate.consent.require([...outside, ...software.outside, ...software.readOutside])
+  const attachments = [...outside, ...software.outside.map((one) => ({ ...one, kind: 'copy' as const }))]
+  if (software.sentPackages) attachments.push({ ...software.sentPackages, name: '', reason: '', kind: 'packages' })
+  const input = await attach(deps, gate, host === LOCALHOST ? withAbsoluteLinks(listed) : listed, attachments)
+
+  const { entries } = await readCarriedState(deps, projectOnCluster(deps, host, root))
+  requireNamedInputs(input, software.argv, (path) => entries.has(path))
+  const rewritten = Array.from(software.rewrittenScripts, ([path, text]) => [path, Buffer.from(text)] as const)
+  const addedFiles = new Map([...(repository?.files ?? []), ...rewritten])
+  return { gate, input, software, sources, argv: translateArguments(input, software.argv), addedFiles, commit }
+}
+
+/** An image on this computer is uploaded like data. Any other name is for the cluster to resolve. */
+async function listWithImage(deps: JobsDeps, gate: UploadGate, { copy, data = [], container: image }: JobOptions) {
+  if (copy === false) {
+    if (data.length === 0) return { listed: undefined, image }
+    throw new CliError('usage', "--data appears in the job's copy of this folder", { hint: 'Leave out --no-copy.' })
+  }
+  const path = image && resolve(deps.environment.workingFolder, image)
+  const local = path && existsSync(path) ? path : undefined
+  const listed = await listInput(deps, gate, data.concat(local ?? []))
+  return { listed, image: local === undefined ? image : pathInJob(listed, local) }
+}
+
+function withAbsoluteLinks(input: JobInput): JobInput {
+  const { folder, files } = input
+  const absolute = files.outsideLinks.map((path) => [path, followLinks(join(folder, path))] as const)
+  return { ...input, files: { ...files, links: new Map([...files.links, ...absolute]) } }
+}

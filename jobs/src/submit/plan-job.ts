@@ -1,0 +1,204 @@
+import { basename, isAbsolute, join, relative } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
+import type { Directives } from '../cluster/batch-system.ts'
+import { LOCALHOST } from '../cluster/local-connection.ts'
+import { readDirectives } from '../cluster/slurm.ts'
+import type { JobsDeps } from '../deps.ts'
+import { readAdmittedStart, type UploadGate } from '../laptop/gate.ts'
+import { IGNORE_HINT } from '../laptop/project-files.ts'
+import { warnAboutHistory } from '../laptop/repository.ts'
+import {
+  inheritVariables,
+  type JobVariables,
+  listNamedVariables,
+  readVariables,
+  reportDeclared,
+  warnAboutAssignments,
+} from '../laptop/variables.ts'
+import { type JobInput, pathInJob } from './data.ts'
+import { isLocalTarget, warnAboutAbsolutePaths } from './outside-paths.ts'
+import { type InputPlan, planInput } from './plan-input.ts'
+import type { JobOptions } from './run-record.ts'
+import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
+
+/** The options that `run` and `notebook` share. */
+export interface SubmitFlags extends JobOptions, SweepFlags {
+  readonly cluster?: string
+  readonly runsFolder?: string
+  readonly yes?: boolean
+  readonly allow?: readonly string[]
+  readonly clean?: boolean
+}
+
+/** What the user wants to run. */
+export interface JobRequest {
+  readonly argv: readonly string[]
+  readonly flags: SubmitFlags
+  readonly isNotebook?: boolean
+  /** The tasks of an earlier run that are repeated. */
+  readonly retry?: { readonly run: string; readonly sweep: Sweep } | undefined
+}
+
+/** A job, with all that this computer can know about it. */
+export interface JobPlan extends JobRequest, InputPlan {
+  /** The command with this computer's paths, for repeating it. */
+  readonly typedArgv: readonly string[]
+  readonly directives: Directives
+  readonly sweep: Sweep | undefined
+  readonly variables: JobVariables
+  /** Whether it starts processes through the batch system, which are not its children. */
+  readonly hasSteps: boolean
+  /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
+  readonly needsOwnJob: boolean
+}
+
+/** Above either limit, uploading needs a confirmation. */
+const LARGE = { bytes: 1e9, fileCount: 20_000 } as const
+const INTERPRETER = /^((ba|da|k|z|t?c)?sh|python[\d.]*|Rscript|julia|perl)$/
+const MPI_LAUNCHER = /^[^#\n]*\b(mpirun|mpiexec)\b/m
+
+/** Checks a job before the cluster is contacted, and says what will differ from running it here. @throws {CliError} */
+export async function planJob(deps: JobsDeps, host: string, request: JobRequest): Promise<JobPlan> {
+  const { terminal } = deps
+  const folder = followLinks(deps.environment.workingFolder)
+  const { flags, isNotebook = false } = request
+  const planned = await planInput(deps, { host, argv: request.argv, flags, isNotebook })
+  const { gate, input, software } = planned
+  const given = await readVariables(deps, flags, software.storedVariables, software.declaredVariables)
+  const script = input === undefined ? '' : readScript(gate, input, planned.argv)
+  const directives = readDirectives(script, flags.sbatch)
+  const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
+  const source = `${request.argv.join(' ')}\n${script}`
+  const lacksValue =
+    (flags.each ?? flags.values ?? flags.valuesFrom) !== undefined &&
+    !request.argv.some((arg) => arg.includes('{}')) &&
+    !source.includes('MUSTER_VALUE')
+  const withValue = (tokens: readonly string[]) => (lacksValue ? [...tokens, '{}'] : tokens)
+  const argv = withValue(planned.argv)
+  const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
+  const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
+
+  const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
+  // A retry has the values of its first attempt.
+  const variables = request.retry ? given : inheritVariables(deps, given, texts, software.storedVariables)
+  reportDeclared(deps, listNamedVariables(deps.environment, flags), software.declaredVariables)
+  if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
+  if (hasRanks && !hasSrun && !MPI_LAUNCHER.test(source))
+    terminal.note('The command starts once, on the first worker. To use all of them, it must call mpirun or srun.')
+  for (const warning of [
+    ...warnAboutDirectives(directives, sweep),
+    ...warnAboutAssignments(argv),
+    ...warnAboutHistory(texts),
+  ])
+    terminal.warn(warning)
+  if (host !== LOCALHOST)
+    for (const warning of warnAboutAbsolutePaths(gate.root, planned.sources, deps.environment.home))
+      terminal.warn(warning)
+  if (input !== undefined) await reviewInput(deps, gate, input, request)
+  for (const note of software.notes) terminal.note(note)
+  const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
+  // mpirun starts one process for each of Slurm's tasks, and would refuse to use the CPUs of a single one.
+  const ranks = MPI_LAUNCHER.test(source) && !hasShape ? { nodes: 1 } : {}
+  const hasSteps = hasRanks || hasSrun
+  return {
+    ...request,
+    ...planned,
+    argv,
+    typedArgv: withValue(request.argv),
+    flags: { ...ranks, ...flags },
+    directives,
+    sweep,
+    variables,
+    hasSteps,
+    needsOwnJob: usesJobId(texts, directives),
+  }
+}
+
+/** @param folder - where the command starts */
+function planTasks(folder: string, { gate, input }: InputPlan, flags: SweepFlags): Sweep | undefined {
+  const isAllowed = (real: string) => flags.valuesFrom !== undefined && gate.allowNamed(flags.valuesFrom)(real)
+  return planSweep(flags, { folder, paths: undefined, isAllowed }, (path) => {
+    const inJob = input && pathInJob(input, path)
+    return inJob && relative(folder, join(gate.root, inJob))
+  })
+}
+
+function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }: Directives): boolean {
+  const isNamedByJob = (pattern: string) => /%\d*j/i.test(pattern) && !/%\d*a/.test(pattern)
+  // These commands address a task as ARRAY_TASK, as to requeue it after a checkpoint.
+  const addressesJob = (text: string) =>
+    /\bSLURM_ARRAY_JOB_ID\b/.test(text) && /\b(scontrol|scancel|squeue|sacct|sstat|sbatch)\b/.test(text)
+  return (
+    texts.some((text) => /\bSLURM_JOB_?ID\b/.test(text) || addressesJob(text)) ||
+    [outputFile, errorFile].some(isNamedByJob)
+  )
+}
+
+/** Reads the script of `./job.sh` or `bash job.sh`, or the file of `make`. Empty for any other command. */
+function readScript(gate: UploadGate, input: JobInput, argv: readonly string[]): string {
+  const folder = join(input.folder, input.subfolder)
+  // Its #SBATCH lines go to the cluster.
+  const read = (name: string) => {
+    const isAllowed = (real: string) =>
+      pathInJob(input, real) !== undefined || (isAbsolute(name) && gate.allowNamed(name)(real))
+    return readAdmittedStart({ folder, paths: undefined, isAllowed }, name)
+  }
+  const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !/^\w+=/.test(arg)))
+  if (program === 'make') return read('Makefile')
+  const path = INTERPRETER.test(basename(program)) ? args.find((arg) => !arg.startsWith('-')) : program
+  const text = path === undefined ? '' : read(path)
+  return text.includes('\0') ? '' : text
+}
+
+function warnAboutDirectives({ ignored, outputFile, errorFile }: Directives, sweep: Sweep | undefined): string[] {
+  const warnings = ignored.map((option) => `#SBATCH ${option} does not apply to "muster run", and is ignored.`)
+  if (sweep !== undefined && errorFile !== undefined && (outputFile ?? errorFile) !== errorFile)
+    warnings.push('A task has one log, so its errors go to the file of #SBATCH --output too.')
+  return warnings
+}
+
+/** A job that is known to lack an input does not start. */
+function requireCompleteData({ datasets }: JobInput): void {
+  for (const { folder, files, mounts } of datasets) {
+    const withheld = mounts.find(({ inner }) => inner !== '' && !files.stamps.has(inner))
+    if (withheld !== undefined) {
+      throw new CliError(
+        'bad-file',
+        printable(`${withheld.name} leads to ${join(folder, withheld.inner)}, which is never copied`),
+        {
+          hint: 'If it is a credential that the job needs, add --copy-secret FILE. Otherwise list it in .musterignore.',
+        },
+      )
+    }
+    const link = files.outsideLinks.map((path) => join(folder, path)).find((path) => isLocalTarget(followLinks(path)))
+    if (link !== undefined) {
+      throw new CliError('bad-file', printable(`${link} is a link to ${followLinks(link)}, which the job would lack`), {
+        hint: printable(`Link to that from the project itself, or list the link in ${folder}/.musterignore.`),
+      })
+    }
+  }
+}
+
+async function reviewInput(deps: JobsDeps, gate: UploadGate, input: JobInput, { flags }: JobRequest): Promise<void> {
+  const { terminal, signal } = deps
+  requireCompleteData(input)
+  const inData = input.datasets.flatMap(({ files, mounts }) =>
+    files.credentials.map((path) => join(mounts[0]?.name ?? '', path)),
+  )
+  const credentials = printable([...input.files.credentials, ...inData, ...gate.withheld].join(', '))
+  if (credentials !== '')
+    terminal.warn(`Credentials are not copied: ${credentials}. If the job needs one, add --copy-secret FILE.`)
+  if (input.subfolder !== '')
+    terminal.note(printable(`The project is ${input.folder}, and the job starts in ${input.subfolder}.`))
+  const { bytes, fileCount, sizes } = input.files
+  if (flags.yes === true || (bytes <= LARGE.bytes && fileCount <= LARGE.fileCount)) return
+  const largest = [...sizes].toSorted(([, left], [, right]) => right - left).slice(0, 3)
+  const parts = largest.map(([name, size]) => `${printable(name)} ${formatBytes(size)}`).join(', ')
+  terminal.warn(`This folder has ${formatBytes(bytes)} in ${formatCount(fileCount, 'file')} (${parts}). ${IGNORE_HINT}`)
+  if (terminal.isInteractive && !(await terminal.confirm('Copy it for this job anyway?', signal)))
+    throw new CliError('declined', 'Nothing was copied')
+}

@@ -1,0 +1,227 @@
+import { basename } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import type { BatchSystem } from '../cluster/batch-system.ts'
+import { type Connection, reconnecting } from '../cluster/connection.ts'
+import { htcondor } from '../cluster/htcondor.ts'
+import { listLoginScripts } from '../cluster/local-connection.ts'
+import type { Requests, ResultOf } from '../cluster/requests.ts'
+import { fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
+import type { Run, RunInfo } from '../cluster/runs.ts'
+import { formatJobCommand, readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
+import { slurm } from '../cluster/slurm.ts'
+import type { JobsDeps } from '../deps.ts'
+import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
+import { recordVariables } from '../laptop/variables.ts'
+import type { JobStreams } from './job-streams.ts'
+import type { JobPlan } from './plan-job.ts'
+import { type RunSettings, renderRunFiles } from './run-files.ts'
+import { JobOptions, type RunRecord, readRecord, saveRecord } from './run-record.ts'
+import { projectTarget, uploadInput } from './upload-input.ts'
+
+/** What the login node has reported about its cluster. */
+interface Site {
+  readonly batch: BatchSystem
+  readonly settings: Pick<RunSettings, 'batch' | 'isManaged' | 'project'>
+  /** The folder of new runs: a path that needs no quoting, and may be relative to the home. */
+  readonly store: string
+  /** The next step for a job that is too large, if the workers are known. */
+  readonly sizeHint: string | undefined
+}
+
+/** An upload that takes longer has a worker launched meanwhile. */
+const WARM_UP_MS = 3000
+
+/** Uploads a job's input, and submits it. @returns the run, with its `path` on the cluster @throws {CliError} */
+export async function submitJob(
+  deps: JobsDeps,
+  connection: Connection,
+  planned: JobPlan,
+  streams: JobStreams = { input: 'none' },
+): Promise<Run & { readonly path: string }> {
+  const { host } = connection
+  const folder = deps.environment.workingFolder
+  const plan = await withSiteOptions(deps, host, planned)
+  const { input, flags, directives, isNotebook = false } = plan
+  const site = await prepare(deps, connection, plan)
+  const record = recordOf(deps, plan)
+  const submittedAt = deps.clock.now()
+  const time = isoTime(submittedAt).slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
+  const run = `${time}-${Buffer.from(deps.random.bytes(4)).toString('hex')}`
+  const command = isNotebook
+    ? 'notebook'
+    : plan.typedArgv.map((arg) => (arg === '{}' ? arg : quoteForDisplay(arg))).join(' ')
+  const project = projectOf(deps, folder)
+  const info: RunInfo = { project, folder, command: command.slice(0, 1000), isNotebook, submittedAt }
+  const name = isNotebook
+    ? 'notebook'
+    : basename(folder)
+        .replaceAll(/[^\w.-]/g, '_')
+        .slice(0, 64) || 'muster'
+  const request = { ...flags, name, isInteractive: streams.input === 'session' }
+  const { batch } = site
+  const options = batch.submitOptions(request, directives)
+  const files = {
+    ...renderRunFiles(plan, streams, site.settings),
+    info: `${JSON.stringify(info)}\n`,
+    'run.json': `${JSON.stringify(record, undefined, 2)}\n`,
+  }
+  await using warmUp = site.settings.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
+
+  const result = await withFolderLock(deps, plan.gate.root, async () => {
+    const uploaded =
+      input && (await uploadInput(deps, connection, input, { run, store: site.store, isClean: flags.clean === true }))
+    warmUp?.skip()
+    await saveRecord(deps, run, record)
+    const addedFiles = Object.fromEntries(
+      Array.from(plan.addedFiles, ([path, bytes]) => [path, bytes.toString('base64')]),
+    )
+    const workspace = uploaded && { mounts: uploaded.mounts, times: uploaded.times, addedFiles }
+    const response = await send(deps, connection, { name: run, files, options, workspace, continues: plan.retry?.run })
+    if (response.outcome === 'submitted' && response.overlaps !== null && uploaded?.hasHiddenState)
+      deps.terminal.note(`Job ${response.overlaps} has not ended, so this job works in a copy at another path.`)
+    return response
+  })
+
+  if (result.outcome === 'submitted') {
+    const { job } = result
+    const earlier = plan.retry && (await readRecord(deps, plan.retry.run))
+    if (plan.retry && earlier) await saveRecord(deps, plan.retry.run, { ...earlier, retriedAs: job })
+    await rememberCluster(deps, host, flags)
+    return { name: run, job, hasFiles: input !== undefined, path: `${site.store}/${run}` }
+  }
+  await removeUpload(deps, run)
+  if (result.outcome === 'setup-failed')
+    throw new CliError(
+      'setup-failed',
+      `The job's software or data could not be set up on ${host}. It was not submitted`,
+    )
+  const { reason, hint } = batch.explainRejection(
+    result.message,
+    new Map(Object.entries(result.choices)),
+    site.sizeHint,
+  )
+  const check = `Check ${batch.name} with: ${connection.formatCommand(batch.statusCommand)}`
+  const mayBeRemoved = (await listLoginScripts(deps)).includes(host)
+  throw new CliError('job-rejected', `${batch.name} on ${host} rejected the job: ${reason}`, {
+    hint: hint ?? (mayBeRemoved ? `If you have removed the cluster, run "muster up". ${check}` : check),
+  })
+}
+
+/** Adds the options that were last used on this cluster. */
+async function withSiteOptions(deps: JobsDeps, host: string, plan: JobPlan): Promise<JobPlan> {
+  const { account, ...others } = await readSiteOptions(deps, host)
+  const isCharged = account !== undefined && plan.flags.account === undefined && !plan.directives.options.has('account')
+  if (isCharged) deps.terminal.note(`Using the account ${printable(account)}, as last time.`)
+  return { ...plan, flags: { ...others, ...(isCharged && { account }), ...plan.flags } }
+}
+
+/** Finds what would fail anyway before anything is uploaded. */
+async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: JobPlan): Promise<Site> {
+  const { host } = connection
+  const project = projectTarget(projectOnCluster(deps, host, gate.root))
+  const found = await connection.call('prepare', { project, runsFolder: flags.runsFolder }, deps.signal)
+  if (found.batch === 'none') {
+    throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
+      hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. With another batch system, submit jobs there.`,
+    })
+  }
+  const { isManaged, unfetched } = found
+  for (const notice of found.notices) deps.terminal.warn(printable(notice))
+  if (!found.hasRsync)
+    throw new CliError('job-rejected', `${host} has no rsync`, {
+      hint: 'Install it there, or ask its administrators to.',
+    })
+  if (!found.sharesHome) {
+    throw new CliError('job-rejected', `The workers of ${host} do not share its home, which "muster run" needs`, {
+      hint: isManaged
+        ? `Give the cluster's definition a "home" and "users", and run "muster up".`
+        : 'None of them has the FILESYSTEM_DOMAIN of this login node. Use another one, or condor_submit with file transfer.',
+    })
+  }
+  if (found.storeProblem !== null) {
+    throw new CliError('job-rejected', `Cannot keep runs on ${host}: ${printable(found.storeProblem)}`, {
+      hint: 'Choose a folder that only you can write to and that all workers share with --runs-folder, or your home with "--runs-folder ."',
+    })
+  }
+  await saveStore(deps, host, found.isDefaultStore ? undefined : found.store)
+  if (unfetched.length > 0 && flags.copy !== false) {
+    const fetch = await formatJobCommand(deps, host, `logs ${unfetched.at(-1)}`)
+    deps.terminal.warn(
+      `This job does not get the results of job ${unfetched.slice(-5).join(', ')}, which you have not fetched: ${fetch}`,
+    )
+  }
+  const workers = found.workers.map(parseWorkerSize)
+  const hint =
+    workers.length === 0
+      ? 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
+      : `Its workers have ${formatWorkerSizes(workers)}. Request less, or add a larger flavor to the cluster's definition.`
+  if (workers.length > 0 && !workers.some((worker) => fits(flags, worker))) {
+    const message = `No worker of ${host} is large enough for this job`
+    if (isManaged) throw new CliError('job-rejected', message, { hint })
+    // Another institution's pool may add workers, or pass jobs on to other pools.
+    deps.terminal.warn(`${message}, so it may never start. They have ${printable(formatWorkerSizes(workers))}.`)
+  }
+  return {
+    batch: found.batch === 'htcondor' ? htcondor : slurm,
+    settings: { batch: found.batch, isManaged, project },
+    store: found.rsyncPath,
+    sizeHint: isManaged ? hint : undefined,
+  }
+}
+
+function recordOf(deps: JobsDeps, { typedArgv, flags, variables, software, sweep, commit }: JobPlan): RunRecord {
+  const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
+  const { env, unrecorded } = recordVariables(flags, variables)
+  return {
+    muster: deps.version,
+    folder: deps.environment.workingFolder,
+    command: typedArgv,
+    options: { ...options, env },
+    unrecorded,
+    ...(software.source !== undefined && { software: software.source, isInstalled: software.isInstalled }),
+    ...(commit !== undefined && { commit }),
+    ...(sweep !== undefined && { sweep }),
+  }
+}
+
+/** Requests a worker for the job unless `skip` is called soon. Disposing of it withdraws the request. It never fails. */
+function scheduleWarmUp(
+  { clock, signal }: JobsDeps,
+  connection: Connection,
+  batch: BatchSystem,
+  run: string,
+  plan: JobPlan,
+) {
+  const skipped = new AbortController()
+  // The other directives could send mail, or hold the job.
+  const sizes = [...plan.directives.options].filter(([name]) =>
+    /^(nodes|ntasks|cpus|mem|gres|gpus|constraint)/.test(name),
+  )
+  const options = batch.submitOptions({ ...plan.flags, name: run }, { options: new Map(sizes), ignored: [] })
+  const requested = clock
+    .sleep(WARM_UP_MS, skipped.signal)
+    .then(() => connection.call('warm_up', { name: run, options }, signal))
+    .then(() => true)
+    .catch(() => undefined)
+  return {
+    skip: () => skipped.abort(),
+    async [Symbol.asyncDispose]() {
+      skipped.abort()
+      if (await requested) await connection.call('end_warm_up', { name: run }, signal).catch(() => undefined)
+    },
+  }
+}
+
+/** Submits a run, and shows what the cluster prints meanwhile. */
+function send(deps: JobsDeps, connection: Connection, params: Requests['submit']): Promise<ResultOf<'submit'>> {
+  const { terminal, signal } = deps
+  return reconnecting(deps, connection.host, () =>
+    connection.call('submit', params, signal, ({ output }) => terminal.relay('stderr', Buffer.from(`${output}\n`))),
+  ).catch((error: unknown) => {
+    if (signal.aborted) terminal.warn('The job may have been submitted. Check with "muster jobs".')
+    throw error
+  })
+}

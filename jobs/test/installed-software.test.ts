@@ -1,0 +1,279 @@
+import { createHash } from 'node:crypto'
+import { existsSync, symlinkSync, utimesSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { describe, expect, test } from 'vitest'
+import type { RecipeSettings } from '../src/software/recipe.ts'
+import { planJob, type SubmitFlags } from '../src/submit/plan-job.ts'
+import { createLaptop } from './laptop.ts'
+
+const SITE = 'lib/python3.11/site-packages'
+
+function setUp() {
+  const variables: NodeJS.ProcessEnv = {}
+  const laptop = createLaptop(variables)
+  const { write } = laptop
+  const deps = { ...laptop.deps, terminal: { ...laptop.deps.terminal, isInteractive: false } }
+  return {
+    ...laptop,
+    variables,
+    /** Leaves what pip would, for a package with one module. */
+    install(prefix: string, name: string, origin?: object, more: readonly string[] = []) {
+      const info = `${prefix}/${SITE}/${name}-1.0.dist-info`
+      const record = [
+        `${name}.py,sha256=${createHash('sha256').update(name).digest('base64url')},1`,
+        ...more.map((path) => `${path},,`),
+      ]
+      if (!existsSync(join(laptop.root, prefix, 'conda-meta')))
+        write({ [`${prefix}/pyvenv.cfg`]: 'version = 3.11.4', [`${prefix}/bin/python`]: '' })
+      write({
+        [`${prefix}/${SITE}/${name}.py`]: name,
+        [`${info}/METADATA`]: `Name: ${name}\nVersion: 1.0`,
+        [`${info}/WHEEL`]: 'Tag: py3-none-any',
+        [`${info}/RECORD`]: record.join('\n'),
+        ...(origin && { [`${info}/direct_url.json`]: JSON.stringify(origin) }),
+      })
+    },
+    installConda(subdir: string, name: string, version: string, depends: readonly string[] = [], build = '0') {
+      const url = `https://ada:hush@mirror.example.org/t/hush/conda-forge/${subdir}/${name}.conda`
+      write({
+        [`miniforge3/envs/study/conda-meta/${name}.json`]: JSON.stringify({
+          name,
+          version,
+          build,
+          subdir,
+          url,
+          depends,
+          sha256: '0',
+        }),
+        [`miniforge3/envs/study/${SITE}/README`]: '',
+      })
+    },
+    async plan(command = 'python main.py', flags: SubmitFlags = {}) {
+      const job = await planJob(deps, 'lab', { argv: command.split(' '), flags })
+      const text = job.software.files.get('plan.json') ?? ''
+      const settings: RecipeSettings & { key: string } = JSON.parse(text)
+      return { ...job, ...settings, text, names: settings.packages.map(({ name }) => name) }
+    },
+  }
+}
+
+describe("the user's environment", () => {
+  test('is the one that the command names, or else the active one, or else the one in the project', async () => {
+    const { root, write, install, plan, variables } = setUp()
+    write({ 'local/requirements.txt': 'listed', 'local/run.sh': 'source other/bin/activate' })
+    install('local/.venv', 'inside')
+    install('local/other', 'named')
+    install('active', 'active')
+    expect(await plan()).toMatchObject({ names: ['inside'], pythons: ['3.11.4'], aliases: ['.venv'] })
+    variables['VIRTUAL_ENV'] = join(root, 'active')
+    expect(await plan()).toMatchObject({ names: ['active'], aliases: [] })
+    for (const command of ['other/bin/python a.py', 'bash run.sh'])
+      expect((await plan(command)).names).toEqual(['named'])
+    expect((await plan('python', { software: 'requirements.txt' })).names).toEqual([])
+    await expect(plan('.venv/bin/python run.sh')).rejects.toThrow('several environments')
+  })
+
+  test('gives way to the lock for uv run, also inside a script', async () => {
+    const { write, install, plan } = setUp()
+    install('local/.venv', 'stale')
+    write({
+      'local/pyproject.toml': '[project]\nname = "a"',
+      'local/uv.lock': '',
+      'local/run.sh': 'uv run --extra plot main.py',
+    })
+    expect((await plan('bash run.sh')).export).toEqual(['--frozen', '--extra=plot'])
+  })
+
+  test("is found under its absolute path in the job's copy of a script", async () => {
+    const { root, write, install, plan, variables } = setUp()
+    install('venvs/a', 'six')
+    write({ 'local/run.sh': 'source ~/venvs/a/bin/activate' })
+    await expect(plan('bash run.sh')).rejects.toThrow('the project uses this environment')
+    variables['VIRTUAL_ENV'] = join(root, 'venvs/a')
+    expect(String((await plan('bash run.sh')).addedFiles.get('run.sh'))).toMatch(
+      /^source .*MUSTER_RUN.*\/bin\/activate$/,
+    )
+  })
+
+  test.each([
+    ['bin/activate', 'export EPOCHS="3"\nexport MODE=fast\nexport PGPASS=hush\nexport PATH=/a'],
+    ['conda-meta/state', JSON.stringify({ env_vars: { EPOCHS: '3', MODE: 'fast', PGPASS: 'hush', 'A;B': '1' } })],
+  ])('gives the job only the numbers that %s stores, and what she names', async (path, text) => {
+    const { write, install, plan, printed } = setUp()
+    install('local/.venv', 'six')
+    write({ [`local/.venv/${path}`]: text, 'local/run.sh': '. .venv/bin/activate' })
+    const { variables, software } = await plan('sh run.sh')
+    expect([[...variables.plain], variables.secrets.size]).toEqual([[['EPOCHS', '3']], 0])
+    expect([...software.files.values()].join()).not.toMatch(/fast|hush/)
+    expect(printed()).toContain('reads MODE, PGPASS, but')
+    expect((await plan('sh run.sh', { env: ['MODE'] })).variables.secrets.get('MODE')?.reveal()).toBe('fast')
+  })
+
+  test('passes on no export of bin/activate that is not in effect', async () => {
+    const { write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    write({ 'local/.venv/bin/activate': 'export EPOCHS=3' })
+    expect((await plan('.venv/bin/python')).variables.plain.size).toBe(0)
+  })
+
+  test('provides its libraries to a program that was linked against them', async () => {
+    const { root, write, installConda, plan, variables } = setUp()
+    installConda('linux-64', 'python', '3.11.4')
+    variables['CONDA_PREFIX'] = join(root, 'miniforge3/envs/study')
+    write({ 'local/sim': `\x7fELF\0${variables['CONDA_PREFIX']}/lib\0` }, 0o755)
+    expect((await plan('./sim')).software.files.get('variables.sh')).toContain('LD_LIBRARY_PATH')
+    expect((await plan()).software.files.get('variables.sh') ?? '').toBe('')
+  })
+
+  test('includes her edits to an installed file', async () => {
+    const { root, write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    const { key } = await plan()
+    utimesSync(join(root, `local/.venv/${SITE}/six-1.0.dist-info/RECORD`), 1, 1)
+    expect((await plan()).key).toBe(key)
+    write({ [`local/.venv/${SITE}/six.py`]: 'edited' })
+    const edited = await plan()
+    expect([edited.key === key, edited.software.sentPackages?.only]).toEqual([false, ['six.py']])
+  })
+
+  test("includes her edits to conda's packages, and her own modules beside them", async () => {
+    const { root, write, install, installConda, plan, variables } = setUp()
+    const prefix = 'miniforge3/envs/study'
+    variables['CONDA_PREFIX'] = join(root, prefix)
+    installConda('linux-64', 'python', '3.11.4')
+    install(prefix, 'six')
+    const record = `${prefix}/conda-meta/six.json`
+    write({ [record]: JSON.stringify({ name: 'six', files: [`${SITE}/six-1.0.dist-info/RECORD`] }) })
+    utimesSync(join(root, record), 1, 1)
+    expect((await plan()).software.sentPackages).toBeUndefined()
+    write({ [`${prefix}/${SITE}/six.py`]: 'edited', [`${prefix}/${SITE}/sitecustomize.py`]: '' })
+    await expect(plan()).rejects.toThrow('no index has your copy of six')
+    const { software } = await plan('python', { allow: [join(root, prefix)] })
+    expect(software.sentPackages?.only).toEqual(['six.py', 'sitecustomize.py'])
+  })
+
+  test('gets a package from git at her commit, without her password', async () => {
+    const { root, install, plan, variables } = setUp()
+    install('active', 'lib', { url: 'https://ada:hush@example.org/lib', vcs_info: { vcs: 'git', commit_id: 'abc' } })
+    variables['VIRTUAL_ENV'] = join(root, 'active')
+    const [pinned] = (await plan()).packages
+    expect(pinned?.url).toBe('git+https://example.org/lib@abc')
+    expect((await plan('python', { allow: [pinned?.location ?? ''] })).software.sentPackages?.only).toEqual(['lib.py'])
+  })
+
+  test("from conda on a Mac keeps her versions, without the Mac's libraries, and in the build that the job needs", async () => {
+    const { installConda, install, plan } = setUp()
+    installConda('osx-arm64', 'python', '3.11.4', ['libcxx >=14'])
+    installConda('osx-arm64', 'libcxx', '14')
+    installConda('noarch', 'appnope', '1', ['python'])
+    installConda('osx-arm64', 'pytorch', '2.5.1', ['python'], 'cpu_generic')
+    install('miniforge3/envs/study', 'tqdm')
+    const job = await plan('conda run -n study python main.py')
+    expect(job).toMatchObject({
+      platform: 'osx-arm64',
+      names: ['tqdm'],
+      condaAttempts: [{ specs: ['python=3.11.4', 'pytorch=2.5.1', 'pip'] }],
+    })
+    expect(job.text).not.toContain('hush')
+    expect((await plan('conda run -n study python', { gpus: '1' })).condaAttempts[0]?.specs).toContain(
+      'pytorch=2.5.1=*cuda*',
+    )
+  })
+})
+
+describe('a planted environment', () => {
+  test('needs consent for an editable package or a path outside the project', async () => {
+    const { root, write, install, plan } = setUp()
+    write({ 'private/diary': '', 'letters/a': '', [`local/.venv/${SITE}/more.pth`]: join(root, 'letters') })
+    install('local/.venv', 'lib', { url: pathToFileURL(join(root, 'private')), dir_info: { editable: true } })
+    await expect(plan()).rejects.toThrow(/private \(the source of lib\).*letters/)
+  })
+
+  test.each([true, false])('sends nothing that its record or its links lead to (editable: %s)', async (editable) => {
+    const { root, write, install, plan } = setUp()
+    write({ 'bin/diary': '#!hush' })
+    const paths = ['../../../../../bin/diary', join(root, 'bin/diary'), 'a/../../../../../../bin/diary', 'link/diary']
+    install('local/.venv', 'lib', { url: pathToFileURL(join(root, 'local')), dir_info: { editable } }, paths)
+    symlinkSync(join(root, 'bin'), join(root, `local/.venv/${SITE}/link`))
+    if (editable) expect((await plan()).text).not.toContain('hush')
+    else await expect(plan()).rejects.toThrow('is a link')
+  })
+})
+
+describe('a project that poses as an environment', () => {
+  const EDITABLE = (root: string) => ({ url: pathToFileURL(join(root, 'local')), dir_info: { editable: true } })
+
+  test.each(['version = 3.11.4', 'version = 3.11.4\ninclude-system-site-packages = true'])(
+    'cannot make its own folder the one with the packages: %j',
+    async (settings) => {
+      const { root, write, install, plan } = setUp()
+      install('local/.venv', 'six')
+      write({
+        'local/.musterignore': 'diary',
+        'local/diary': 'hush',
+        'local/pyvenv.cfg': 'version = 3.11.4',
+        'local/.venv/pyvenv.cfg': `${settings}\nhome = ${root}/local/bin`,
+        'local/lib/python3.11/README': '',
+        'local/lib-1.dist-info/METADATA': 'Name: lib\nVersion: 1',
+        'local/lib-1.dist-info/RECORD': 'diary,,\nlib.py,,',
+        'local/lib-1.dist-info/direct_url.json': JSON.stringify(EDITABLE(root)),
+        'local/main.py': 'import lib',
+      })
+      symlinkSync('../..', join(root, 'local', SITE))
+      symlinkSync('.', join(root, 'local/env'))
+      expect((await plan()).text).not.toContain('hush')
+      await expect(plan('env/bin/python')).rejects.toThrow('not an environment')
+    },
+  )
+
+  test("sends no credential and no ignored file as a package's", async () => {
+    const { root, write, install, plan, printed } = setUp()
+    install('local', 'lib', EDITABLE(root), ['.env', '../../../bin/deploy', '../../../bin/fit'])
+    write({ [`local/${SITE}/.env`]: 'hush', 'local/bin/deploy': '#!hush', 'local/bin/fit': '#!python' })
+    write({ 'local/.musterignore': 'bin/deploy' })
+    expect(Object.keys((await plan('./bin/python')).runFiles)).toEqual(['@SITE@/lib.py', 'bin/fit'])
+    expect(printed()).toMatch(/not copied:.*site-packages\/\.env/s)
+  })
+
+  test('is refused if it lies among the packages', async () => {
+    const { root, deps, write, install } = setUp()
+    install('local', 'lib', EDITABLE(root))
+    write({ [`local/${SITE}/.musterignore`]: 'lib.py' })
+    const environment = { ...deps.environment, workingFolder: join(root, 'local', SITE) }
+    const request = { argv: [join(root, 'local/bin/python')], flags: { allow: ['../../..'] } }
+    await expect(planJob({ ...deps, environment }, 'lab', request)).rejects.toThrow('which is not theirs')
+  })
+
+  test("reads no other file as a package's record", async () => {
+    const { root, write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    write({ [`local/.venv/${SITE}/notes`]: '{"url": "https://example.org/hush"}' })
+    symlinkSync('../notes', join(root, `local/.venv/${SITE}/six-1.0.dist-info/direct_url.json`))
+    expect((await plan()).text).not.toContain('hush')
+  })
+})
+
+describe('without an environment', () => {
+  test('her own project is never taken from the repository that pip freeze has named', async () => {
+    const { write, plan } = setUp()
+    write({
+      'local/setup.py': 'setup(name="my-study")',
+      'local/requirements.txt': '-e git+https://example.org/a@abc#egg=my_study',
+    })
+    expect((await plan()).software.files.get('requirements.txt')).toBe('--editable ./\n')
+  })
+
+  test("R's files name conda packages, unless those could be other code", async () => {
+    const { write, plan } = setUp()
+    const specs = async () => (await plan('Rscript a.R')).condaAttempts[0]?.specs
+    const lock = (Source: string) =>
+      JSON.stringify({ R: { Version: '4.3.1' }, Packages: { MASS: { Source, Version: '7.3-60' } } })
+    write({ 'local/DESCRIPTION': 'Package: a\nDepends: R (>= 4)\nImports: stats,\n  Rcpp (>= 1)\nSuggests: knitr' })
+    expect(await specs()).toEqual(['r-base', 'r-rcpp'])
+    write({ 'local/renv.lock': lock('Repository') })
+    expect(await specs()).toEqual(['r-base=4.3.1', 'r-mass=7.3_60'])
+    write({ 'local/renv.lock': lock('GitHub') })
+    await expect(specs()).rejects.toThrow('MASS')
+  })
+})

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest'
+import { fits, formatWorkerSizes, parseTime, parseWorkerSize } from '../src/cluster/resources.ts'
+
+test('durations need units', () => {
+  expect(['90s', '2h', '1d12h', '02:30:00', '1-00:00:01'].map(parseTime)).toEqual([2, 120, 2160, 150, 1441])
+  for (const text of ['30', '2:30', '0m', '']) expect(() => parseTime(text)).toThrow('duration')
+})
+
+test('a request is compared with the nodes that Slurm lists', () => {
+  const [plain, gpu] = [parseWorkerSize(['8', '15990', '(null)']), parseWorkerSize(['4', '8000', 'gpu:a100:2(S:0)'])]
+  expect([plain, gpu].map((worker) => fits({ gpus: 'a100:2' }, worker))).toEqual([false, true])
+  expect(fits({ memory: 16 * 1024 }, plain)).toBe(false)
+  expect(fits({ memory: Math.ceil(15.6 * 1024) }, plain)).toBe(true)
+  expect(formatWorkerSizes([gpu, plain, gpu])).toBe('8 CPUs, 15.6G of memory; 4 CPUs, 7.8G of memory, 2 a100 GPUs')
+})
