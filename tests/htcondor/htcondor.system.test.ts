@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { DRAINING_FILE, requeueScriptOf } from '@muster/contexts/plugins/batch-worker.ts'
+import { LIMITS_CONFIG, planUserLimits, QUEUE_GUARD } from '@muster/contexts/plugins/condor-user-limits.ts'
 import { readProgram } from '@muster/jobs/cluster/read-program.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
@@ -362,6 +363,29 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
     expect(groups?.reduce((sum, { jobs }) => sum + jobs, 0)).toBe(91)
     expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
     expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
+    await removeJobs()
+  })
+
+  test('a user who is no admin can neither fill the memory nor run forever', async () => {
+    for (const file of planUserLimits([{ name: 'games', uid: PERSON_UID, admin: false, keys: [] }]))
+      if (file.kind === 'file' && typeof file.content === 'string' && [LIMITS_CONFIG, QUEUE_GUARD].includes(file.path))
+        await head.output(['tee', file.path], file.content)
+    await head.run(`echo 'MUSTER_MAX_RUN_SECONDS = 5' >>${LIMITS_CONFIG}; condor_reconfig`)
+    const jobs = () => head.output(['condor_q', '-allusers', '-autoformat', 'Owner', 'JobStatus'])
+    for (const user of ['games', 'man']) await head.submit(`${JOB}queue 1`, user)
+    await expect.poll(jobs).toBe('games 5\nman 2\n')
+    expect(await head.run('condor_q -allusers -hold -autoformat HoldReason')).toContain('time limit')
+
+    await head.submit(`${JOB}hold = true\nleave_in_queue = true\nqueue 1`)
+    const edit = `id=$(condor_q -autoformat ClusterId | tail -n 1)
+      condor_qedit $id ShadowBday 1 && echo unprotected
+      for n in $(seq 270); do printf 'Large%s = "%01000000d"\\n' $n $n; done >/tmp/edits; condor_qedit $id -edits /tmp/edits >/dev/null`
+    expect(await head.output(['setpriv', '--reuid=games', 'sh', '-c', edit])).not.toContain('unprotected')
+    expect(await jobs()).toBe('games 5\nman 2\ngames 5\n')
+    await head.run(`sh ${QUEUE_GUARD}`)
+    await expect.poll(jobs).toBe('games 5\nman 2\n')
+
+    await head.run(`rm ${LIMITS_CONFIG} /tmp/edits; condor_reconfig`)
     await removeJobs()
   })
 

@@ -1,17 +1,11 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { quoteShell } from '../bootstrap/shell-quote.ts'
-import {
-  afterHome,
-  afterState,
-  hasLimitedUsers,
-  stateFolderOf,
-  stateNeeds,
-  textFile,
-} from '../resources/cluster-setup.ts'
+import { afterHome, afterState, stateFolderOf, stateNeeds, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource, ServiceResource } from '../resources/resource.ts'
 import { afterSetup, DRAINING_FILE, DRAINING_SETTING, planRequeue, type RequeueCommands } from './batch-worker.ts'
+import { LIMITS_CONFIG, planUserLimits } from './condor-user-limits.ts'
 import { planLoginLimits } from './login-limits.ts'
 import { planSelinuxLabel } from './selinux-label.ts'
 import { planBuildTools } from './slurm/build-tools.ts'
@@ -19,8 +13,8 @@ import { ALLOW_USER_NAMESPACES } from './slurm/isolation.ts'
 import { planSecretCleanup } from './slurm/job-secrets.ts'
 
 /*
- * What HTCondor takes from the machine's cluster: its network, its home, its users and its volume. None of it names a
- * user, so adding one does not restart HTCondor.
+ * What HTCondor takes from the machine's cluster: its network, its home, its users and its volume. Adding a user
+ * does not restart HTCondor.
  */
 
 type Role = 'head' | 'worker'
@@ -36,14 +30,6 @@ export interface CondorMachine {
 export const CONDOR_PORT = 9618
 /** The settings that the `[condor]` plugin writes. */
 export const CONDOR_CONFIG = '/etc/condor/config.d/50-muster'
-/** Has the limits on each user. It precedes `CONDOR_CONFIG`, so that `extra_vars` overrides them. */
-const LIMITS_CONFIG = '/etc/condor/config.d/49-muster-limits'
-/** HTCondor cannot exempt an admin from these. A sweep has only its next jobs in the queue. */
-const LIMITS = `MAX_JOBS_PER_OWNER = 10000
-MAX_RUNNING_SCHEDULER_JOBS_PER_OWNER = 20
-# Such jobs would run on the head, and HTCondor has no limit on them for each user.
-START_LOCAL_UNIVERSE = False
-`
 /** The attribute of a slot for `MachineSetup.cloudsBefore`. Own workers have -1, and so rank first. */
 const CLOUDS_BEFORE = 'MusterCloudsBefore'
 const PREPARE_SCRIPT = '/etc/condor/muster-prepare.sh'
@@ -130,8 +116,8 @@ export function planCondorService(
     steps.length === 0
       ? []
       : [textFile(PREPARE_SCRIPT, `set -e\n${steps.join('\n')}\n`), textFile(DROP_IN, DROP_IN_TEXT)]
-  const limits = role === 'head' && hasUsers ? [textFile(LIMITS_CONFIG, hasLimitedUsers(cluster) ? LIMITS : '')] : []
-  const reloadOn = [...(service.reloadOn ?? []), ...limits.map(() => LIMITS_CONFIG)]
+  const limits = role === 'head' && hasUsers ? planUserLimits(cluster.users ?? []) : []
+  const reloadOn = [...(service.reloadOn ?? []), ...(limits.length > 0 ? [LIMITS_CONFIG] : [])]
   const planned = afterHome(
     role === 'worker' ? afterSetup(service, cluster) : { ...service, reloadOn },
     cluster,

@@ -9,6 +9,7 @@ import { planSetup } from '../../src/cluster/plan-setup.ts'
 import { CLUSTER_KEY } from '../../src/cluster/ssh-client.ts'
 import type { DistributionId } from '../../src/distributions/distribution.ts'
 import { CONDOR_CONFIG } from '../../src/plugins/condor-cluster.ts'
+import { planUserLimits, QUEUE_GUARD } from '../../src/plugins/condor-user-limits.ts'
 import { detectIsolation, NAMESPACES_SCRIPT, PREPARE_NAMESPACES } from '../../src/plugins/slurm/isolation.ts'
 import { factsOf } from '../example-facts.ts'
 import { contentOf } from '../plugins/plan-text.ts'
@@ -262,4 +263,25 @@ describe('the scripts of ssh and homes', () => {
       'local/ma/old\nshared/ada/thesis\nshared/max/old\n',
     )
   })
+})
+
+test("HTCondor's queue loses only the jobs that exceed the share of a user who is no admin", () => {
+  const users = ['ada', 'max', 'maxi'].map((name) => ({ name, uid: 2001, admin: name === 'ada', keys: [] }))
+  const [guard = 'false'] = planUserLimits(users).flatMap((one) =>
+    one.kind === 'file' && one.path === QUEUE_GUARD ? contentOf(one.content) : [],
+  )
+  // In this test, the share is 256 KiB.
+  const script = guard
+    .replaceAll('1048576', '1024')
+    .replaceAll('/run/', '')
+    .replace(/^PATH=.*/m, '')
+  const job = (id: number, owner: string, kib: number) =>
+    `101 0${id}.-1 Job Machine\n103 0${id}.-1 Owner "${owner}"\n103 ${id}.0 Env "${'x'.repeat(kib * 1024)}"\n`
+  const log = [
+    ...[job(1, 'ada', 300), job(2, 'max', 200), '102 2.0\n102 02.-1\n', job(9, 'max', 200), job(10, 'max', 100)],
+    ...['103 10.0 Owner "ada"\n', job(11, 'maxi', 200), job(12, 'max', 10), job(13, 'ma', 300)],
+  ]
+  const files = { log: log.join(''), 'bin/condor_config_val': 'echo log', 'bin/condor_rm': 'echo "$@" >>removed' }
+  const { root } = runOn(files, script)
+  expect(readFileSync(join(root, 'removed'), 'utf8')).toMatch(/^-reason .* file\. 10\n-forcex 10\n$/)
 })
