@@ -1,6 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { globSync, mkdtempDisposableSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { protectValues } from '@muster/jobs/submit/sweep.ts'
 import { expect, test } from 'vitest'
@@ -9,15 +8,6 @@ test('the shell wrappers for the cluster pass ShellCheck', { tags: ['shellcheck'
   const cwd = join(import.meta.dirname, '../../jobs/python/shell')
   const { status, stdout } = spawnSync('shellcheck', globSync('*.sh', { cwd }), { cwd, encoding: 'utf8' })
   expect(status, stdout).toBe(0)
-})
-
-test('the program for the cluster passes Ruff and mypy', { tags: ['python3-venv', 'slow'] }, () => {
-  using tools = mkdtempDisposableSync(join(tmpdir(), 'muster-lint-'))
-  const script = `/usr/bin/python3 -m venv "$0"; PATH=$0/bin:$PATH; pip install --quiet --no-cache-dir --no-compile ruff==0.17.8 mypy==2.5.0
-    ruff format --no-cache --check; ruff check --no-cache; mypy --strict --cache-dir="$0/cache" .`
-  const cwd = join(import.meta.dirname, '../../jobs/python')
-  const { status, stdout, stderr } = spawnSync('sh', ['-ec', script, tools.path], { cwd, encoding: 'utf8' })
-  expect(status, stdout + stderr).toBe(0)
 })
 
 test.each(['{}', '"{}"', "'{}'", '"$(printf %s {})"', `"$(: '"(' \\"; (printf %s "{}"))"`])(

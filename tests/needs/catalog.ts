@@ -73,6 +73,7 @@ const PROGRAMS = {
   ping: ['iputils-ping'],
   promtool: ['prometheus'],
   ps: ['procps'],
+  pytest: ['python3-pytest', '/usr/lib/python3/dist-packages/pytest'],
   python3: ['python3', '/usr/bin/python3'],
   'python3-venv': ['python3-venv', '/usr/share/python-wheels'],
   'qemu-aarch64': ['qemu-user'],

@@ -25,6 +25,7 @@ const steps = [
   { name: 'types of the pure packages, without Node', argv: typesOf('tsconfig.pure.json') },
   { name: 'types of the pages', argv: typesOf('coordinator/web') },
   { name: 'lint and format', argv: [biome, 'check', '--error-on-warnings', ...fix, '.'] },
+  { name: 'Python', argv: [process.execPath, join(import.meta.dirname, 'check-python.ts'), ...process.argv.slice(2)] },
   { name: 'standard terms', argv: [process.execPath, join(import.meta.dirname, 'check-names.ts')] },
 ] as const
 
