@@ -37,3 +37,10 @@ def test_a_command_that_exits_after_an_interrupt_is_not_killed(cluster, files, g
     cluster.script("scancel", f"echo 130 >{run.folder}/exit")
     cancel_run(cluster.request(), run.name, grace_seconds)
     assert cluster.calls("scancel") == [last_call]
+
+
+def test_a_command_that_ignores_an_interrupt_is_canceled(cluster):
+    run = cluster.add_run({"started": "node1"})
+    cluster.prints("squeue", {QUEUE: f"RUNNING|node1|None|{run.folder}\n"})
+    cancel_run(cluster.request(), run.name, 0.01)
+    assert cluster.calls("scancel")[1:] == ["7"]

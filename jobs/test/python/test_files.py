@@ -32,11 +32,12 @@ def test_removing_follows_no_link(tmp_path, thesis):
 
 
 def test_copying_replaces_links_and_keeps_folders(tmp_path, thesis):
-    for name in ("new/file", "new/folder/thesis", "new/kept/a", "tree/kept/b"):
+    for name in ("new/file", "new/folder/thesis", "new/kept/a", "tree/kept/b", "new/was-folder", "tree/was-folder/a"):
         write_file(tmp_path / name, "new")
     copy_tree(tmp_path / "new", tmp_path / "tree")
     assert thesis.read_text() == "text"
     assert [(tmp_path / "tree" / name).read_text() for name in ("file", "folder/thesis", "kept/b")] == ["new"] * 3
+    assert (tmp_path / "tree/was-folder").is_file()
 
 
 def test_a_copy_has_links_and_shares_no_file_unless_asked(tmp_path, thesis):
@@ -48,9 +49,13 @@ def test_a_copy_has_links_and_shares_no_file_unless_asked(tmp_path, thesis):
 
 
 def test_freezing_follows_no_link(tmp_path, thesis):
+    write_file(tmp_path / "tree/own", "")
     for folder in ("tree/folder", "tree"):
         set_tree_writable(tmp_path / folder, False)
     assert thesis.stat().st_mode & 0o200
+    assert not (tmp_path / "tree/own").stat().st_mode & 0o222
+    set_tree_writable(tmp_path / "tree", True)
+    assert (tmp_path / "tree/own").stat().st_mode & 0o200
 
 
 def test_a_folder_with_a_longer_name_is_not_below():

@@ -2,6 +2,7 @@
 
 import pytest
 
+from muster.batch.detect import batch_of
 from muster.login.status import read_status
 
 QUEUE, OWN_JOBS, RUNNERS = "%T|%N|%r|%Z", "%F|%T|%r|%Z", "%T|%K|%r|%Z"
@@ -61,7 +62,7 @@ def test_a_forgotten_job_is_recorded_as_ended_only_with_its_exit_code(cluster, f
 
 def test_a_queue_that_is_down_ends_nothing(cluster):
     run = cluster.add_run(SECRETS)
-    cluster.script("squeue", "echo 'Unable to contact slurm controller' >&2; exit 1")
+    cluster.script("squeue", "case $* in *--jobs*) echo 'Unable to contact slurm controller' >&2; exit 1; esac")
     assert outcome(run) == ("UNAVAILABLE", None)
     assert run.secrets.exists() and not run.has("end")
 
@@ -88,6 +89,21 @@ def test_a_run_waits_for_its_own_children_only(cluster, is_canceled, expected):
     assert outcome(run)[0] == expected
 
 
+def test_a_failure_is_remembered_while_a_child_that_was_not_recorded_runs(cluster):
+    run = cluster.add_run()
+    cluster.prints("squeue", {QUEUE: f"TIMEOUT|node1|None|{run.folder}\n", OWN_JOBS: f"9|RUNNING|None|{run.folder}\n"})
+    assert outcome(run)[0] == "AWAITING_CHILDREN"
+    run.write("canceled")
+    cluster.prints("squeue", {})
+    assert outcome(run)[0] == "TIMEOUT"
+
+
+def test_only_children_that_have_failed_are_reported(cluster):
+    run = cluster.add_run()
+    cluster.prints("squeue", {"": "8|COMPLETED\n9_1|TIMEOUT\n9_2|CANCELLED\n10|FAILED\n"})
+    assert batch_of(run).find_failed(run, ["8", "9"]) == [{"job": "9_1", "state": "TIMEOUT"}]
+
+
 def test_a_running_job_lists_its_children(cluster):
     run = cluster.add_run({"children/8": ""})
     cluster.prints("squeue", {QUEUE: f"RUNNING|node1|None|{run.folder}\n", OWN_JOBS: "8|PENDING|None|/\n"})
@@ -95,12 +111,12 @@ def test_a_running_job_lists_its_children(cluster):
     assert (status["state"], len(status["children"])) == ("RUNNING", 1)
 
 
-def add_sweep(cluster, codes, claims, runners, files=()):
+def add_sweep(cluster, codes, claims, runners, files=(), **settings):
     """Three tasks. `claims` has the runner of each task, and `runners` the state of those in the queue."""
     ended = {f"ended/{task}.{code}": "" for task, code in codes.items()}
     started = {f"{folder}/{runner}": "" for runner in claims.values() for folder in ("attempts", "runners")}
     empty = {f"{folder}/.keep": "" for folder in ("ended", "attempts", "claims")}
-    run = cluster.add_run({**ended, **started, **empty, **dict(files)}, taskCount=3)
+    run = cluster.add_run({**ended, **started, **empty, **dict(files)}, taskCount=3, **settings)
     for task, runner in claims.items():
         (run.folder / f"claims/{task}").symlink_to(str(runner))
     rows = "".join(f"{state}|{runner}|None|{run.folder}\n" for runner, state in runners.items())
@@ -171,3 +187,19 @@ def test_htcondor_removes_only_a_job_that_nobody_would_release(cluster, is_impos
     assert outcome(cluster.add_run(batch="htcondor"))[0] == expected
     removed = cluster.calls("condor_rm")
     assert ['ClusterId == 7 && MusterRun =?= "1"' in call for call in removed] == [True] * (is_imposed == "true")
+
+
+@pytest.mark.parametrize(
+    ("next_runner", "queue", "expected"),
+    [
+        (3, "", "FAILED"),
+        (2, "", "PENDING"),
+        (3, "2\t1\tfalse\t-\tundefined\n", "PENDING"),
+        (3, "2\t2\tfalse\tnode1\tundefined\n", "RUNNING"),
+    ],
+)
+def test_an_htcondor_sweep_waits_for_runners_that_are_not_queued_yet(cluster, next_runner, queue, expected):
+    run = add_sweep(cluster, {1: 0}, {1: 0}, {}, {"job.sub": "max_idle = 1000"}, batch="htcondor")
+    cluster.prints("condor_q", {"-factory": f"{next_runner}\n", "ProcId": queue})
+    assert outcome(run)[0] == expected
+    assert cluster.calls("condor_rm") == []
