@@ -10,7 +10,9 @@ import { onTestFinished } from 'vitest'
 import type { JobsDeps } from '../src/deps.ts'
 import { openCredentialFinder } from '../src/laptop/credential-files.ts'
 import { listProjectFiles, type ProjectFiles } from '../src/laptop/project-files.ts'
-import { acceptResults } from '../src/results/accept-results.ts'
+import { type Accepted, type Answers, acceptResults } from '../src/results/accept-results.ts'
+
+type MergeOptions = Partial<Answers & { readonly reply: string; readonly deleted: readonly string[] }>
 
 /** A home with a project in `local/`, a job's downloaded results in `job/`, and a CLI that runs with --quiet. */
 export function createLaptop<Deps extends JobsDeps = JobsDeps>(
@@ -48,11 +50,19 @@ export function createLaptop<Deps extends JobsDeps = JobsDeps>(
     },
     upload: async (allowed: readonly string[] = []) =>
       listProjectFiles(folder, await openCredentialFinder(deps), allowed),
-    merge: ({ stamps }: ProjectFiles, isAttended = false) =>
-      acceptResults(
-        deps,
-        { download: join(root, 'job'), folder, stamps, produced: new Set(), backup: join(root, 'replaced'), job: '7' },
-        isAttended,
-      ),
+    /** Applies `job/` and the job's deletions to the project. The user answers only if `reply` is given. */
+    async merge({ stamps, versions }: ProjectFiles, { reply, deleted = [], ...answers }: MergeOptions = {}) {
+      const [download, backup, trash] = [join(root, 'job'), join(root, 'replaced'), join(root, 'deleted')]
+      mkdirSync(download, { recursive: true })
+      if (reply !== undefined) input.write(`${reply}\n`)
+      const terminal = { ...deps.terminal, isInteractive: reply !== undefined }
+      const [accepted] = await acceptResults(
+        { ...deps, terminal },
+        [{ download, folder, stamps, versions, readOnly: [], backup, trash, deleted, job: '7' }],
+        { accept: [], yes: false, listedAt: 0, ...answers },
+      )
+      rmSync(download, { recursive: true })
+      return accepted as Accepted
+    },
   }
 }

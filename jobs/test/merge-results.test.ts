@@ -1,22 +1,23 @@
-import { chmodSync, existsSync, readdirSync, statSync, symlinkSync, utimesSync } from 'node:fs'
+import { chmodSync, readdirSync, statSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { confirm } from '../src/results/accept-results.ts'
 import { createLaptop } from './laptop.ts'
 
 test('a file is replaced only if it is unchanged since the upload, and a repeated merge adds nothing', async () => {
   const { write, read, upload, merge } = createLaptop()
-  write({ 'local/same': 'old', 'local/edited.txt': 'old', 'local/edited.job-7.txt': 'other' })
+  write({ 'local/same.csv': 'old', 'local/edited.txt': 'old', 'local/edited.job-7.txt': 'other' })
   const uploaded = await upload()
   write({ 'local/edited.txt': 'mine', 'local/equal': 'job' })
-  const results = { 'job/same': 'job', 'job/edited.txt': 'job', 'job/equal': 'job', 'job/sub/new': 'job' }
+  const results = { 'job/same.csv': 'job', 'job/edited.txt': 'job', 'job/equal': 'job', 'job/sub/new': 'job' }
   const conflicts = [{ path: 'edited.txt', savedAs: 'edited.job-7-2.txt' }]
   write(results)
-  expect(await merge(uploaded)).toEqual({ fetched: ['same', 'sub/new'], replaced: ['same'], conflicts })
+  expect(await merge(uploaded)).toMatchObject({ fetched: ['same.csv', 'sub/new'], replaced: ['same.csv'], conflicts })
   write(results)
-  expect(await merge(uploaded)).toEqual({ fetched: [], replaced: [], conflicts })
-  const names = ['same', 'edited.txt', 'edited.job-7.txt', 'edited.job-7-2.txt']
+  expect(await merge(uploaded)).toMatchObject({ fetched: [], replaced: [], conflicts })
+  const names = ['same.csv', 'edited.txt', 'edited.job-7.txt', 'edited.job-7-2.txt']
   expect(names.map((name) => read(`local/${name}`))).toEqual(['job', 'mine', 'other', 'job'])
-  expect(read('replaced/same')).toBe('old')
+  expect(read('replaced/same.csv')).toBe('old')
 })
 
 test('an edit that keeps the size of a file is not overwritten', async () => {
@@ -29,16 +30,22 @@ test('an edit that keeps the size of a file is not overwritten', async () => {
   expect([read('local/a.csv'), read('local/a.job-7.csv')]).toEqual(['new', 'job'])
 })
 
-test('a result in a subfolder loses its setuid bit, and a quarantine is never reused', async () => {
+test('a result loses its setuid bit, and data is not executable', async () => {
   const { root, write, upload, merge } = createLaptop()
   const uploaded = await upload()
-  write({ 'job/out/data.csv': 'job', 'job/Makefile': 'job', 'outside/kept': '' })
-  for (const name of ['out/data.csv', 'Makefile']) chmodSync(join(root, 'job', name), 0o6777)
-  symlinkSync('../outside', join(root, 'local/.muster-review-7'))
+  write({ 'job/out/data.csv': 'job', 'job/out/tool': 'job', 'job/out/a.out': '#!/bin/sh' })
+  const names = ['out/data.csv', 'out/tool', 'out/a.out']
+  for (const name of names) chmodSync(join(root, 'job', name), 0o6777)
   await merge(uploaded)
-  expect(statSync(join(root, 'local/out/data.csv')).mode & 0o7777).toBe(0o644)
-  expect(statSync(join(root, 'local/.muster-review-7-2/Makefile')).mode & 0o7777).toBe(0o755)
-  expect(readdirSync(join(root, 'outside'))).toEqual(['kept'])
+  expect(names.map((name) => statSync(join(root, 'local', name)).mode & 0o7777)).toEqual([0o644, 0o755, 0o755])
+})
+
+test('a file that was built again with the same content gets the new time, and needs no yes', async () => {
+  const { root, write, upload, merge } = createLaptop()
+  write({ 'local/sim.o': 'same', 'job/sim.o': 'same' })
+  utimesSync(join(root, 'job/sim.o'), 2e9, 2e9)
+  expect(await merge(await upload())).toMatchObject({ pending: [], replaced: [] })
+  expect(statSync(join(root, 'local/sim.o')).mtimeMs).toBe(2e12)
 })
 
 test('a cluster can neither write through a link, replace a folder, nor plant a git hook', async () => {
@@ -52,86 +59,35 @@ test('a cluster can neither write through a link, replace a folder, nor plant a 
     'job/folder': 'job',
     'job/.GIT/hooks/pre-commit': 'job',
     'job/.g\u200cit/config': 'job',
+    'job/GIT~1/config': 'job',
   })
-  await merge(uploaded)
+  await merge(uploaded, { reply: 'y' })
   expect([read('outside/key'), read('local/link.job-7/key')]).toEqual(['secret', 'job'])
   expect(readdirSync(join(root, 'local')).toSorted()).toEqual(['folder', 'folder.job-7', 'link', 'link.job-7'])
 })
 
-test.each([
-  ...['clouds.yaml', 'sub/Clouds.JSON', 'cloudſ.json', 'clouds-public.json', 'my-openrc.png', 'cloudstack.ini'],
-  ...['lab.yaml', 'LAB.YAML.', 'new/worker.context', '.musterignore', '\u200c.envrc', '.vscode/tasks.json'],
-  ...['numpy/__init__.py', 'Makefile', 'requirements.txt', 'x.dist-info/entry_points.txt', 'data/pyvenv.cfg'],
-  ...['GIT~1/config', 'repo/HEAD', '--checkpoint=1.csv', 'emmy.pub', 'out/clouds-public.yaml', 'out/authorized_keys'],
-])('a new %s is quarantined and named', async (path) => {
-  const { root, write, read, upload, merge, printed } = createLaptop()
-  write({ [`job/${path}`]: 'job', 'job/plot.png': '' })
-  expect((await merge(await upload())).fetched).toEqual(['plot.png'])
-  expect(existsSync(join(root, 'local', path))).toBe(false)
-  expect(read(`local/.muster-review-7/${path}`)).toBe('job')
-  expect(printed()).toContain(path.split('/')[0])
-  expect((await upload()).fileCount).toBe(1)
-})
-
-test.each([
-  ['out/lab.yaml', '"\\x73ervices": []'],
-  ['out/lab.yml', '? "ser\\\n  vices"\n: []'],
-  ['out/lab.json', '{"\\u0073ervices": []}'],
-  ['emmy.txt', 'ssh-ed25519 AAAAC3 emmy'],
-  ['out/ca', '-----BEGIN CERTIFICATE-----'],
-])('%s is quarantined for its content', async (path, text) => {
-  const { write, upload, merge } = createLaptop()
-  write({ [`job/${path}`]: text, 'job/out/units.json': '{"length": "\\u00b5m"}' })
-  expect(await merge(await upload())).toMatchObject({ fetched: ['out/units.json'], quarantine: { paths: [path] } })
-})
-
-test('a file that is in use is protected under any name', async () => {
-  const { root, write, read, upload, merge } = createLaptop({ ONE_AUTH: 'auth.dat' })
-  write({
-    'local/lab.json': JSON.stringify({
-      services: { a: { context: './a.txt' }, b: { context: './new/b.log', path: root } },
-    }),
-    'above.yaml': 'services:\n  c:\n    context: ./local/c.dat\n',
-    'local/a.txt': 'mine',
-    'local/script': '#!/bin/sh',
-  })
-  symlinkSync('shell.log', join(root, 'local/.envrc'))
-  const paths = ['a.txt', 'auth.dat', 'c.dat', 'lab.json', 'new/B.log', 'script', 'shell.log']
-  write(Object.fromEntries([...paths, 'new/metrics.yaml'].map((path) => [`job/${path}`, 'job'])))
-  write({ 'job/tool': '' }, 0o755)
-  symlinkSync('lab.json', join(root, 'job/view.png'))
-  expect(await merge(await upload())).toMatchObject({
-    fetched: ['new/metrics.yaml'],
-    quarantine: { paths: [...paths, 'tool', 'view.png'] },
-  })
-  expect(read('local/a.txt')).toBe('mine')
-})
-
 test('many pictures hide neither a replaced file nor one of an unknown kind', async () => {
   const { write, upload, merge, printed } = createLaptop()
-  write({ 'local/z.csv': 'old', 'job/z.csv': 'new', 'job/z.unknown': '' })
+  write({ 'local/z.csv': 'old', 'job/z.csv': 'new', 'job/new/z.unknown': '' })
   write(Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`job/a${index}.png`, ''])))
   await merge(await upload())
-  expect(printed()).toMatch(/^Fetched 22 files: z\.unknown, a\*\.png \(20 files\), z\.csv\nReplaced: z\.csv\n$/)
+  expect(printed()).toMatch(/^Fetched 22 files: new\/z\.unknown, a\*\.png \(20 files\), z\.csv\nReplaced: z\.csv\n$/)
 })
 
 test.each([
   ['y', 'new'],
   ['', 'old'],
-])('after a notebook, the reply "%s" leaves the %s code in the folder', async (reply, text) => {
-  const { write, read, upload, merge, input } = createLaptop()
+])('the reply "%s" leaves the %s code in the folder', async (reply, text) => {
+  const { write, read, upload, merge } = createLaptop()
   write({ 'local/fit.py': 'old', 'job/fit.py': 'new' })
-  input.write(`${reply}\n`)
-  await merge(await upload(), true)
+  await merge(await upload(), { reply })
   expect(read('local/fit.py')).toBe(text)
 })
 
 test('a prompt that is cut off accepts no code', async () => {
-  const { write, read, upload, merge, input } = createLaptop()
-  write({ 'local/fit.py': 'old', 'job/fit.py': 'new' })
+  const { deps, input } = createLaptop()
   input.end()
-  await merge(await upload(), true)
-  expect(read('local/fit.py')).toBe('old')
+  expect(await confirm(deps, 'Accept them?')).toBe(false)
 })
 
 test("a job's output keeps its colors, but cannot control the terminal or hide what follows", () => {
@@ -151,9 +107,11 @@ test("a message starts a new line after a job's unfinished one", () => {
 test("a sweep's files are named by their pattern, and one that stands out by its name", async () => {
   const { write, upload, merge, printed } = createLaptop()
   const paths = [...'abcdefghij'].flatMap((name, at) => [`job-7/${name}/fit.json`, `run${at}.json`, `out/${name}.txt`])
-  write(Object.fromEntries([...paths, 'odd.json'].map((path) => [`job/${path}`, ''])))
+  write(Object.fromEntries([...paths, 'odd.json', 'out/job.sh'].map((path) => [`job/${path}`, ''])))
   await merge(await upload())
-  expect(printed()).toContain('job-7/*/fit.json (10 files), run*.json (10 files), out/*.txt (10 files), odd.json')
+  expect(printed()).toContain(
+    'out/job.sh, job-7/*/fit.json (10 files), run*.json (10 files), out/*.txt (10 files), odd.json',
+  )
 })
 
 test("a result's link changes no permissions of its target, and is not taken for her link to another file", async () => {
@@ -162,7 +120,7 @@ test("a result's link changes no permissions of its target, and is not taken for
   symlinkSync('mine.csv', join(root, 'local/latest.csv'))
   const uploaded = await upload()
   symlinkSync('../outside/key', join(root, 'job/latest.csv'))
-  expect(await merge(uploaded)).toMatchObject({ quarantine: { paths: ['latest.csv'] } })
+  expect(await merge(uploaded)).toMatchObject({ pending: ['latest.csv'] })
   expect(statSync(join(root, 'outside/key')).mode & 0o777).toBe(0o600)
 })
 

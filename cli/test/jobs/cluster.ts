@@ -35,9 +35,15 @@ export function createCluster(variables: NodeJS.ProcessEnv = {}) {
   write({ 'bin/ssh': SSH, 'cluster/bin/sbatch': SBATCH, 'cluster/bin/squeue': SQUEUE }, 0o755)
   for (const name of ['scontrol', 'sacct', 'scancel']) write({ [`cluster/bin/${name}`]: '#!/bin/sh' }, 0o755)
 
-  /** Runs the CLI without a terminal. */
-  async function muster(args: readonly string[], folder = 'local') {
-    const streams = { input: new PassThrough().end(), output: new PassThrough(), errors: new PassThrough() }
+  /** Runs the CLI. It has a terminal only with `replies`, which answer its questions in turn. */
+  async function muster(args: readonly string[], folder = 'local', replies?: string[]) {
+    const open = () => Object.assign(new PassThrough(), { isTTY: replies !== undefined })
+    const streams = { input: replies ? open() : open().end(), output: open(), errors: open() }
+    const screen = streams.errors.write.bind(streams.errors)
+    streams.errors.write = (chunk: string | Buffer, ...rest: never[]) => {
+      if (String(chunk).includes('[y/N]')) setImmediate(() => streams.input.write(`${replies?.shift() ?? ''}\n`))
+      return screen(chunk, ...rest)
+    }
     const printed = Promise.all([text(streams.output), text(streams.errors)])
     const code = await runCli({
       ...deps,

@@ -49,43 +49,24 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
   })
 
   test('a repository below an escaped name is kept on the cluster', { tags: ['linux'] }, async () => {
-    const { root, read, run } = createCluster()
+    const { root, run } = createCluster()
     const { stderr } = await run(String.raw`name=$(printf 'caf\351'); mkdir -p $name/.git; printf 1 >$name/.git/HEAD`)
-    expect(stderr).toContain('until you delete them: caf%E9/.git')
-    expect(globSync('cluster/muster-runs/*/kept/caf%E9/.git/HEAD', { cwd: root }).map(read)).toEqual(['1'])
+    expect(stderr).toContain('next jobs: caf%E9/.git')
+    expect((await run('cat caf%E9/.git/HEAD')).stdout).toBe('1')
     expect(existsSync(join(root, 'local/caf%E9/.git'))).toBe(false)
   })
 
-  test('data that is set aside for its name comes with the reason', async () => {
-    const { stderr } = await createCluster().run('echo 1 >-0.5.csv')
-    expect(stderr).toContain('-0.5.csv is there because a command such as rm * would take its name for an option')
-  })
-
-  test('data arrives through links within the run, and stays current', async () => {
-    const { root, read, run } = createCluster()
-    const { stderr } = await run(`mkdir -p work .cache results; echo 1 >work/a.csv; echo 2 >.cache/b
-      ln -s "$PWD/work/a.csv" results; ln -s ../.cache/b results/b.csv; ln -s work latest; ln -s /etc/passwd stolen.txt`)
+  test('links within the run arrive as links and stay current, and links to input arrive as its data', async () => {
+    const { root, read, write, run } = createCluster()
+    write({ 'local/in.csv': '2\n' })
+    const { stderr } = await run(`mkdir -p work results; echo 1 >work/a.csv; ln -s "$PWD/work/a.csv" results
+      ln -s ../in.csv results/b.csv; ln -s work latest; ln -s /etc/passwd stolen.txt`)
     expect(['results/a.csv', 'results/b.csv'].map((path) => read(`local/${path}`))).toEqual(['1\n', '2\n'])
-    expect(lstatSync(join(root, 'local/results/a.csv')).isFile()).toBe(true)
+    expect(lstatSync(join(root, 'local/results/b.csv')).isFile()).toBe(true)
     expect(readlinkSync(join(root, 'local/latest'))).toBe('work')
     expect(stderr).toContain('are not fetched: stolen.txt')
     await run('test -L results/a.csv; echo 3 >work/a.csv')
     expect(read('local/results/a.csv')).toBe('3\n')
-    rmSync(join(root, 'local/work'), { recursive: true })
-    expect((await run('cat results/a.csv')).stdout).toBe('3\n')
-  })
-
-  test("data in a settings format arrives every time, but not beside the user's own settings", async () => {
-    const { read, write, run } = createCluster()
-    write({ 'local/conf/main.yaml': 'mine' })
-    for (const round of ['1', '2']) {
-      await run(`mkdir -p out; printf ${round} | tee out/config.yaml metrics.toml conf/main.yaml`)
-      expect(['out/config.yaml', 'metrics.toml', 'conf/main.yaml'].map((path) => read(`local/${path}`))).toEqual([
-        round,
-        round,
-        'mine',
-      ])
-    }
   })
 
   test('a replaced file can be had back, and a repository that the job has made is kept', async () => {
@@ -95,7 +76,7 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
     expect(readFileSync(`${/versions are in '?([^'\n]+)/.exec(stderr)?.[1]}/raw.csv`, 'utf8')).toBe('precious')
     expect(readdirSync(join(root, 'local/out'))).toEqual(['a.csv'])
     expect(read('local/out/a.csv')).toBe('annexed\n')
-    expect(read(`cluster/${/stay in (\S+)/.exec(stderr)?.[1]}/out/.git/key`)).toBe('annexed\n')
+    expect((await run('cat out/.git/key')).stdout).toBe('annexed\n')
   })
 })
 

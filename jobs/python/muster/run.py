@@ -28,6 +28,7 @@ class Settings(NamedTuple):
     task_count: int = 0
     task_limit: int = 0
     needs_own_job: bool = False
+    shares_folder: bool = False
     cache_names: List[str] = []
     withheld_names: List[str] = []
 
@@ -65,6 +66,11 @@ class Run:
     @property
     def is_sweep(self) -> bool:
         return self.settings.task_count > 0
+
+    @property
+    def has_task_folders(self) -> bool:
+        """Whether its tasks each work in a view of the tree, and never write to the tree's own files."""
+        return self.is_sweep and not self.settings.shares_folder
 
     @property
     def tree(self) -> Path:

@@ -16,17 +16,19 @@ export interface MountRequest {
   readonly inner: string
   /** Relative to the project. */
   readonly name: string
-  /** A read-only `link`, a private `copy`, or files of her installed `packages`. */
-  readonly kind: 'link' | 'copy' | 'packages'
+  /** A read-only `link`, a private `copy`, a `partial-copy` whose large files are read-only, or her `packages`. */
+  readonly kind: 'link' | 'copy' | 'partial-copy' | 'packages'
 }
 
-/** What a run's tree has beside the project's upload and state. */
+/** What a run's tree has beside the project's upload. */
 export interface WorkspaceRequest {
   readonly mounts: readonly MountRequest[]
   /** In base64. */
   readonly addedFiles: ByPath<string>
   /** Modification times that replace the laptop's, in epoch seconds. */
   readonly times: ByPath<number>
+  /** The environments and repositories of earlier jobs that it gets. The cluster deletes all others. */
+  readonly kept: Strings
 }
 
 /** The parameters of each method. */
@@ -34,7 +36,6 @@ export interface Requests {
   prepare: { project: string; runsFolder?: string | undefined }
   warm_up: { name: string; options: Strings }
   end_warm_up: { name: string }
-  select_state: { target: string; paths: Strings; wholeFolders: Strings }
   compare_upload: {
     target: string
     folders: Strings
@@ -57,8 +58,14 @@ export interface Requests {
   signal_run: { name: string; signal: string }
   cancel_run: { name: string; graceSeconds?: number }
   summarize: { name: string }
-  collect: { name: string }
-  release: { name: string; carried: Strings }
+  collect: { name: string; only?: Strings | undefined }
+  release: {
+    name: string
+    /** For each upload, the result that each of its paths now has. */
+    cached: readonly { target: string; names: ByPath<string> }[]
+    kept: Strings
+    isComplete: boolean
+  }
   list_runs: { job?: string | undefined }
   list_queue: { limit: number }
 }
@@ -79,7 +86,7 @@ const ResultEntry = Type.Object({
   path: InnerPath,
   /** An `alias` is a link to the result `target`, and arrives as a file. What is `withheld` never goes to a laptop. */
   kind: Type.Enum(['file', 'folder', 'alias', 'link', 'outside-link', 'withheld', 'deleted']),
-  /** For a `link`, its text. For a file or an alias that is a link on the cluster, its target in the project. */
+  /** For a `link`, its text. For an `alias`, the path of that result. */
   target: Type.Optional(Text),
   size: Type.Optional(Count),
   mode: Type.Optional(Count),
@@ -110,13 +117,12 @@ export const RESULTS = {
   ]),
   warm_up: Type.Null(),
   end_warm_up: Type.Null(),
-  select_state: Texts,
   compare_upload: Texts,
   write_upload: Type.Null(),
   find_data: Type.Boolean(),
   freeze_data: Type.Null(),
   submit: Type.Union([
-    Type.Object({ outcome: Type.Literal('submitted'), job: JobId, overlaps: orNull(JobId) }),
+    Type.Object({ outcome: Type.Literal('submitted'), job: JobId, overlaps: orNull(JobId), missing: Texts }),
     Type.Object({ outcome: Type.Literal('rejected'), message: Text, choices: Type.Record(Text, Text) }),
     Type.Object({ outcome: Type.Literal('setup-failed') }),
   ]),
@@ -139,10 +145,20 @@ export const RESULTS = {
     isManaged: Type.Boolean(),
     workers: Type.Array(Texts),
   }),
-  collect: orNull(
-    Type.Object({ folder: PlainPath, outside: Texts, unfinished: Texts, renamed: Texts, latestTime: Type.Number() }),
-  ),
-  release: Type.Object({ isReleased: Type.Boolean(), kept: Texts }),
+  collect: Type.Union([
+    Type.Enum(['fetched', 'lost']),
+    Type.Object({
+      folder: PlainPath,
+      /** The result that has what belongs nowhere else. */
+      ownFolder: Type.String({ pattern: '^job-\\d{1,10}$' }),
+      collisions: Texts,
+      lost: Texts,
+      unfinished: Texts,
+      renamed: Texts,
+      latestTime: Type.Number(),
+    }),
+  ]),
+  release: Type.Object({ isReleased: Type.Boolean(), repositories: Texts }),
   /** Each is checked by itself, so that one damaged run does not hide the others. */
   list_runs: Type.Array(Type.Unknown()),
   list_queue: Type.Object({ jobs: Type.Array(Texts), counts: Type.Record(Text, Count) }),

@@ -3,6 +3,7 @@ import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
 import type { ComputerDeps } from '../deps.ts'
 import { projectOf } from '../laptop/local-state.ts'
+import { listUnfetched, reportLost } from '../laptop/unfetched.ts'
 import type { Connection } from './connection.ts'
 import { JobStatus, sanitizeStatus } from './job-status.ts'
 
@@ -51,11 +52,21 @@ export async function listRuns(
     .map((run) => ({ ...run, status: sanitizeStatus(run.status) }))
 }
 
-/** Finds a job by its ID, or else the latest one from this folder, or else the latest. @throws {CliError} not-found */
+/** Finds a job by its ID, or else the latest one from this folder, or else the latest. @throws {CliError} */
 export async function findRun(deps: ComputerDeps, connection: Connection, job: string | undefined): Promise<ListedRun> {
   const runs = await listRuns(deps, connection, job)
   const here = projectOf(deps, deps.environment.workingFolder)
   const run = runs.find(({ project }) => job === undefined && project === here) ?? runs[0]
+  const submitted = (await listUnfetched(deps)).findLast(
+    (one) =>
+      one.host === connection.host &&
+      (job === undefined ? one.workingFolder === deps.environment.workingFolder : one.job === job),
+  )
+  // The site has purged the run's folder. A run's name starts with its time.
+  if (submitted !== undefined && !runs.some(({ name }) => name === submitted.run)) {
+    const isMeant = run === undefined || (job === undefined && run.project !== here) || run.name < submitted.run
+    if (isMeant) throw await reportLost(deps, submitted.run, submitted.job)
+  }
   if (run !== undefined) return run
   throw new CliError('not-found', `You have no ${job === undefined ? 'jobs' : `job ${job}`} on ${connection.host}`, {
     hint: 'Run "muster jobs" to list the jobs that "muster run" has submitted.',

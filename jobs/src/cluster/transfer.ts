@@ -70,15 +70,13 @@ export interface Sync {
   readonly target: string
   /** For data, the path under which the job finds it. */
   readonly dataName?: string
-  /** Selects the files that the cluster has from an earlier job. */
-  readonly isCarried?: (path: string) => boolean
 }
 
 /** Sends what has changed, and reports how much that was. */
 export async function upload(deps: ComputerDeps, connection: Connection, sync: Sync): Promise<void> {
-  const { id, files, target, dataName, isCarried = () => false } = sync
+  const { id, files, target, dataName } = sync
   const { host } = connection
-  const listed = [...files.stats].filter(([path]) => !isCarried(path))
+  const listed = [...files.stats]
   const listing = listed.map(([path, { size, mode, mtimeNs }]) => {
     const numbers = [size, mode & 0o777n, mtimeNs / 1_000_000_000n, mtimeNs % 1_000_000_000n]
     return [path, numbers.map(Number)] as [string, [number, number, number, number]]

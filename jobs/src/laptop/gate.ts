@@ -11,7 +11,7 @@ import {
   withParents,
 } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
-import { type Consent, isRedirected, openConsent } from './consent.ts'
+import { type Consent, isRedirected, openConsent, openWriteConsent, type WriteConsent } from './consent.ts'
 import { openCredentialFinder } from './credential-files.ts'
 import { type ListOptions, listProjectFiles, type ProjectFiles, readIgnoreRules } from './project-files.ts'
 
@@ -29,6 +29,7 @@ export interface UploadGate {
   /** The real path of the project. */
   readonly root: string
   readonly consent: Consent
+  readonly writeConsent: WriteConsent
   /** Lists what may be sent of a folder. @throws {CliError} bad-file */
   list(folder: string, options?: ListOptions): ProjectFiles
   /** Whether a text that is in no file, such as an earlier version of one, must stay here. */
@@ -70,7 +71,11 @@ export async function openGate(
   deps: JobsDeps,
   host: string,
   root: string,
-  { copySecret = [], allow = [] }: Partial<Readonly<Record<'copySecret' | 'allow', readonly string[]>>>,
+  {
+    copySecret = [],
+    allow = [],
+    allowWrite = [],
+  }: Partial<Readonly<Record<'copySecret' | 'allow' | 'allowWrite', readonly string[]>>>,
 ): Promise<UploadGate> {
   const start = followLinks(deps.environment.workingFolder)
   const credentials = await openCredentialFinder(deps)
@@ -95,7 +100,8 @@ export async function openGate(
   return {
     host,
     root,
-    consent: await openConsent(deps, root, allow),
+    consent: await openConsent(deps, root, [...allow, ...allowWrite]),
+    writeConsent: await openWriteConsent(deps, root, allowWrite),
     list,
     isCredential: credentials.isContent,
     allowNamed(name) {

@@ -6,26 +6,45 @@ import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import type { ComputerDeps } from '../deps.ts'
 
-/** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
-export interface Upload {
-  readonly folder: string
-  readonly stamps: ReadonlyMap<string, string>
-  /** The paths that have an earlier job's result, and not the user's own work. */
-  readonly produced: ReadonlySet<string>
-  /** Epoch milliseconds. */
-  readonly listedAt: number
-}
-
 const Pairs = Type.Array(Type.Tuple([Type.String(), Type.String()]))
-const StoredUpload = Type.Object({
+const Texts = Type.Array(Type.String())
+
+const Destination = Type.Object({
+  /** Its path in the job, relative to the project. Empty for the project itself. */
+  name: Type.String(),
+  /** A real path. */
   folder: Type.String(),
+  /** If `name` is a single file: its name in `folder`, of which nothing else may be written. Otherwise empty. */
+  file: Type.String(),
+  /** Its upload on the cluster, if it has one. See {@link readSynced}. */
+  cache: Type.Optional(Type.Object({ id: Type.String(), target: Type.String() })),
+  /** The `stamps` and `versions` of what the job was given. See `ProjectFiles`. */
   stamps: Pairs,
-  produced: Type.Array(Type.String()),
+  versions: Pairs,
+})
+
+/** A folder of this computer that a job's results may go to. */
+export type Destination = Static<typeof Destination>
+
+const Upload = Type.Object({
+  project: Destination,
+  /** What the user has allowed the job to have from outside the project. */
+  outside: Type.Array(Destination),
+  /** The real paths of --data. */
+  readOnly: Texts,
+  /** The real paths of --accept. */
+  accept: Texts,
+  /** Whether it is a sweep whose tasks each have their own view of the folder. */
+  hasTaskFolders: Type.Boolean(),
+  /** Epoch milliseconds. */
   listedAt: Type.Number(),
 })
+
+/** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
+export type Upload = Static<typeof Upload>
 
 type Deps = Pick<ComputerDeps, 'environment'>
 
@@ -58,16 +77,12 @@ export function withFolderLock<T>(deps: ComputerDeps, folder: string, work: () =
 
 /** Records an upload. */
 export async function saveUpload(deps: Deps, run: string, upload: Upload): Promise<void> {
-  await replaceFile(
-    statePath(deps, `${run}.json`),
-    JSON.stringify({ ...upload, stamps: [...upload.stamps], produced: [...upload.produced] }),
-  )
+  await replaceFile(statePath(deps, `${run}.json`), JSON.stringify(upload))
 }
 
 /** Returns a run's upload, or undefined if it came from another computer or its results were fetched. */
 export async function readUpload(deps: Deps, run: string): Promise<Upload | undefined> {
-  const stored = decodeJson(StoredUpload, await readIfPresent(statePath(deps, `${run}.json`)))
-  return stored && { ...stored, stamps: new Map(stored.stamps), produced: new Set(stored.produced) }
+  return decodeJson(Upload, await readIfPresent(statePath(deps, `${run}.json`)))
 }
 
 /** Returns the versions of a folder's files when they were last uploaded to a cluster. @param id - see {@link projectOnCluster} */

@@ -2,9 +2,16 @@ import { type BigIntStats, existsSync, lstatSync, readdirSync, readlinkSync } fr
 import { dirname, isAbsolute, join, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { hasCredentialName } from '@muster/runtime/workstation/credential-patterns.ts'
-import { followLinks, matchLocations, pathBelow, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import {
+  followLinks,
+  matchLocations,
+  pathBelow,
+  readStart,
+  withParents,
+} from '@muster/runtime/workstation/inspect-file.ts'
 import ignore, { type Ignore } from 'ignore'
 import type { CredentialFinder } from './credential-files.ts'
 
@@ -22,7 +29,7 @@ export const CACHE_NAMES = [
 export const WITHHELD_NAMES = ['.git', '.hg', '.svn', '.venv', '.pixi', '.tox', 'node_modules']
 
 /** Names that are copied in neither direction. */
-export const NEVER_COPIED = [...CACHE_NAMES, ...WITHHELD_NAMES, '.muster-results-*', '.muster-review-*']
+export const NEVER_COPIED = [...CACHE_NAMES, ...WITHHELD_NAMES, '.muster-results-*']
 
 /** R's packages for this computer, most of which are links into a cache. */
 const R_LIBRARIES = ['library', 'staging', 'sandbox'].map((name) => `**/renv/${name}/`)
@@ -53,6 +60,8 @@ export interface ListOptions {
   readonly isListed?: (path: string) => boolean
   /** Whether `.musterignore` applies. @default true */
   readonly isIgnoring?: boolean
+  /** Paths that are listed although `.musterignore` has them. */
+  readonly included?: readonly string[]
   /** The versions that the cluster has already, which need not be searched for credentials again. */
   readonly synced?: ReadonlyMap<string, string>
 }
@@ -61,7 +70,7 @@ export interface ListOptions {
 export const IGNORE_FILE = '.musterignore'
 const MAX_ENTRIES = 200_000
 /** Files that identify a Python or conda environment, whose programs only work where they were installed. */
-const ENVIRONMENT_FILES = ['pyvenv.cfg', 'conda-meta']
+export const ENVIRONMENT_FILES = ['pyvenv.cfg', 'conda-meta']
 
 /** The next step for a folder that is too large. */
 export const IGNORE_HINT = `Share large input between jobs with --data PATH, and list what the job does not need in ${IGNORE_FILE}, which works like .gitignore.`
@@ -71,7 +80,35 @@ export function stampOf({ size, mtimeNs }: BigIntStats): string {
   return `${size}:${mtimeNs}`
 }
 
-const versionOf = (stats: BigIntStats) => `${stampOf(stats)}:${stats.ctimeNs}`
+/** Also changes with a write that restores the file's time. */
+export function versionOf(stats: BigIntStats): string {
+  return `${stampOf(stats)}:${stats.ctimeNs}`
+}
+
+/** How much of a folder would be uploaded. */
+export interface FolderSize extends Pick<ProjectFiles, 'bytes' | 'fileCount'> {
+  /** Whether counting has stopped early. */
+  readonly isPartial?: boolean
+}
+
+/** Whether uploading a folder needs a confirmation. */
+export function isLarge({ bytes, fileCount, isPartial = false }: FolderSize): boolean {
+  return bytes > 1e9 || fileCount > 20_000 || isPartial
+}
+
+/** Measures a folder without reading its files. */
+export function measureFolder(folder: string): FolderSize {
+  const entries = new Map<string, BigIntStats>()
+  let isPartial = false
+  try {
+    walk(folder, {}, entries)
+  } catch (error) {
+    if (!(error instanceof CliError) && systemCode(error) === undefined) throw error
+    isPartial = true
+  }
+  const sizes = [...entries.values()].filter((stats) => !stats.isDirectory()).map(({ size }) => Number(size))
+  return { bytes: sizes.reduce((sum, size) => sum + size, 0), fileCount: sizes.length, isPartial }
+}
 
 /**
  * Lists what is copied of a folder. `.gitignore` does not apply, because it often lists a job's input data.
@@ -129,15 +166,40 @@ export function readIgnoreRules(folder?: string): Ignore {
   return rules.add(folder === undefined ? '' : readIgnoreFile(folder)).add([...NEVER_COPIED, ...R_LIBRARIES])
 }
 
-function walk(folder: string, { isListed = () => true, isIgnoring = true }: ListOptions) {
-  const entries = new Map<string, BigIntStats>()
+/**
+ * Returns a test for whether the {@link IGNORE_FILE} of a folder, or of a subfolder above a path, lists that path. That of
+ * a folder ends with a slash.
+ */
+export function matchIgnored(folder: string): (path: string) => boolean {
+  const rules = new Map<string, Ignore | undefined>()
+  function rulesOf(parent: string): Ignore | undefined {
+    if (!rules.has(parent)) {
+      const text = existsSync(join(folder, parent, IGNORE_FILE)) ? readIgnoreFile(join(folder, parent)) : ''
+      rules.set(parent, text === '' ? undefined : ignore({ ignorecase: false, allowRelativePaths: true }).add(text))
+    }
+    return rules.get(parent)
+  }
+  return (path) =>
+    withParents(dirname(path)).some((parent) =>
+      rulesOf(parent)?.ignores(parent === '.' ? path : path.slice(parent.length + 1)),
+    )
+}
+
+function walk(
+  folder: string,
+  { isListed = () => true, isIgnoring = true, included = [] }: ListOptions,
+  entries = new Map<string, BigIntStats>(),
+) {
   const namedCredentials: string[] = []
-  const rules = readIgnoreRules(isIgnoring ? folder : undefined)
+  const [fixedRules, isInIgnoreFile] = [readIgnoreRules(), matchIgnored(folder)]
+  const exceptions = new Set(included.flatMap(withParents).flatMap((path) => [path, `${path}/`]))
+  const isIgnored = (path: string) =>
+    fixedRules.ignores(path) || (isIgnoring && !exceptions.has(path) && isInIgnoreFile(path))
 
   function isCopied(path: string, stats: BigIntStats): boolean {
-    if (stats.isSymbolicLink() && (rules.ignores(`${path}/`) || isEnvironment(join(folder, path)))) return false
-    if (!stats.isDirectory()) return (stats.isFile() || stats.isSymbolicLink()) && !rules.ignores(path)
-    return !rules.ignores(`${path}/`) && !isEnvironment(join(folder, path))
+    if (stats.isSymbolicLink() && (isIgnored(`${path}/`) || isEnvironment(join(folder, path)))) return false
+    if (!stats.isDirectory()) return (stats.isFile() || stats.isSymbolicLink()) && !isIgnored(path)
+    return !isIgnored(`${path}/`) && !isEnvironment(join(folder, path))
   }
 
   /** Returns undefined for an entry that has just been deleted, or that is ignored and cannot be read by its name. */
@@ -145,7 +207,7 @@ function walk(folder: string, { isListed = () => true, isIgnoring = true }: List
     const stats = lstatSync(join(folder, path), { bigint: true, throwIfNoEntry: false })
     // Node.js puts this character in place of the bytes that it cannot decode.
     if (stats !== undefined || !path.includes('\uFFFD')) return stats
-    if (!isListed(path) || rules.ignores(path) || rules.ignores(`${path}/`)) return undefined
+    if (!isListed(path) || isIgnored(path) || isIgnored(`${path}/`)) return undefined
     throw new CliError('bad-file', `Cannot copy ${printable(path)}, because its name is not valid UTF-8`, {
       hint: isIgnoring ? `Rename it, or exclude it with a pattern in ${IGNORE_FILE}.` : 'Rename it.',
     })
@@ -166,7 +228,20 @@ function walk(folder: string, { isListed = () => true, isIgnoring = true }: List
   }
 
   visit('')
+  if (isIgnoring) removeIgnoredAbove(folder, entries)
   return { entries, namedCredentials }
+}
+
+/** A subfolder's line such as `../drafts` has kept that path here while the subfolder was the project. It still does. */
+function removeIgnoredAbove(folder: string, entries: Map<string, BigIntStats>): void {
+  const subfolders = [...entries.keys()].filter((path) => path.endsWith(`/${IGNORE_FILE}`)).map(dirname)
+  const listed = subfolders.flatMap((subfolder) =>
+    (readIgnoreFile(join(folder, subfolder)).match(/^\.\.\/.*?(?=\/?\r?$)/gm) ?? []).map((line) =>
+      join(subfolder, line),
+    ),
+  )
+  if (listed.length === 0) return
+  for (const path of entries.keys()) if (withParents(path).some((one) => listed.includes(one))) entries.delete(path)
 }
 
 /** Whether a folder is a Python or conda environment. */

@@ -35,6 +35,11 @@ export function findRepositoryTop(location: Location): string | undefined {
   return listCandidateRoots(location).find((folder) => existsSync(join(folder, '.git')))
 }
 
+/** Whether a folder has a file that marks a project. */
+export function hasProjectFile(folder: string): boolean {
+  return PROJECT_FILES.some((name) => existsSync(join(folder, name)))
+}
+
 /** Returns the real path of the nearest folder with a project file, or else git's top, or else the working folder. */
 export function findProjectRoot(location: Location): string {
   const start = followLinks(location.workingFolder)
@@ -42,7 +47,7 @@ export function findProjectRoot(location: Location): string {
   const root =
     // The members of a workspace share its lock and its environment.
     candidates.find((folder) => /^\[tool\.uv\.workspace\]/m.test(readStart(join(folder, 'pyproject.toml')))) ??
-    candidates.find((folder) => [...PROJECT_FILES, '.git'].some((name) => existsSync(join(folder, name)))) ??
+    candidates.find((folder) => hasProjectFile(folder) || existsSync(join(folder, '.git'))) ??
     start
   return root !== start && readIgnoreRules(root).ignores(`${relative(root, start)}/`) ? start : root
 }

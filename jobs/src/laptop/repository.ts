@@ -110,6 +110,15 @@ export function readRepository(
   }
 }
 
+/** Whether git tracks any file in a folder of the repository at `top`. If git cannot tell, it may. */
+export function tracksFiles(environment: Environment, top: string, folder: string): boolean {
+  const folders = findGitFolders(top)
+  const git = folders && openGit(environment, folders.own)
+  if (git === undefined) return true
+  const listed = git(['ls-files', '--', `:(top,literal)${relative(top, folder)}`])
+  return listed.length > 0 || git(['rev-parse', '--git-dir']).length === 0
+}
+
 /** Undefined if the folder borrows another repository's objects, which could be any of the user's. */
 function findGitFolders(top: string): Readonly<Record<'own' | 'common', string>> | undefined {
   const entry = join(top, '.git')

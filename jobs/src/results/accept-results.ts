@@ -1,100 +1,294 @@
-import { rm } from 'node:fs/promises'
-import { basename, dirname, extname, relative } from 'node:path'
+import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { dirname, join, parse, relative } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { formatCount, formatFirst } from '@muster/protocol/format/count.ts'
+import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
-import {
-  type MergedResults,
-  type MergeInput,
-  mergeResults,
-  type Quarantine,
-  quarantineResults,
-} from './merge-results.ts'
-import { explainDeceptiveName, isPlainData, openResultPolicy } from './result-policy.ts'
+import { withFolderLock } from '../laptop/local-state.ts'
+import { matchIgnored, stampOf } from '../laptop/project-files.ts'
+import { identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { applyDeletions, type Deletions, type Given, planDeletions } from './delete-files.ts'
+import { gainsExecution, isSame, type Merge, type MergeInput, mergeResults } from './merge-results.ts'
+import { abbreviate, reportDeletions, reportMerge } from './report-results.ts'
+import { isData, isWorkflowState } from './result-names.ts'
+import { isProgram, openResultPolicy, type PolicyInput, type ResultPolicy } from './result-policy.ts'
 
-/** What became of a job's results. */
-export interface Results extends MergedResults {
-  readonly quarantine?: Quarantine | undefined
+/** What a job has done to its copy of one folder. */
+export interface Delivery extends MergeInput, PolicyInput, Given {
+  /** The paths that the cluster reports as deleted. Untrusted. */
+  readonly deleted: readonly string[]
+  /** A folder outside the project, which gets the files that are deleted. */
+  readonly trash: string
 }
 
-/** Only new files with plain data go unnamed, beyond this many. */
+/** The answers that the user has given in advance. */
+export interface Answers {
+  /** The real paths of --accept. */
+  readonly accept: readonly string[]
+  /** Whether a large deletion needs no confirmation. */
+  readonly yes: boolean
+  /** When the job's input was listed, in epoch milliseconds. */
+  readonly listedAt: number
+}
+
+/** What has become of a delivery. Paths are relative to its folder. */
+export interface Accepted extends Merge {
+  readonly deleted: readonly string[]
+  /** The changes that wait for her yes, and the options that give it. */
+  readonly pending: readonly string[]
+  readonly options: readonly string[]
+}
+
+/** A change that needs the user's yes. */
+interface Question {
+  readonly path: string
+  /** Why she is asked every time. Without one, her yes is remembered. */
+  readonly reason?: string
+}
+
+/** A delivery, with what the policy says about it. */
+interface Review {
+  readonly delivery: Delivery
+  readonly policy: ResultPolicy
+  /** The paths in the download, parents first. */
+  readonly paths: readonly string[]
+  readonly deletions: Deletions
+  readonly questions: readonly Question[]
+}
+
+/** Deleting more than either needs a confirmation. */
+const MANY_DELETIONS = { fileCount: 100, bytes: 100e6 } as const
 const MAX_NAMED = 8
 
 /**
- * Moves downloaded results into the user's folder, except those that need a review, and reports what has changed.
- *
- * @param isAttended - whether the user is known to be at the terminal, and can accept the others at once
+ * Applies a job's changes to the user's folders, as far as the policy or she herself allows, and reports them. After an
+ * interruption at any point, it can be repeated with a new download.
  */
-export async function acceptResults(deps: JobsDeps, input: MergeInput, isAttended = false): Promise<Results> {
-  const { terminal, environment, signal } = deps
-  const quarantine = await quarantineResults(input, await openResultPolicy(deps, input))
-  const merged = await mergeAndReport(deps, input)
-  if (quarantine === undefined) return merged
-  const [from, to] = [quarantine.folder, input.folder].map((path) =>
-    quoteForDisplay(relative(environment.workingFolder, path) || '.'),
-  )
-  terminal.warn(
-    printable(
-      `These results could configure or run something on this computer, so they are in ${from}: ${abbreviate(quarantine.paths).join(', ')}`,
-    ),
-  )
-  for (const [reason, [path]] of Map.groupBy(quarantine.paths, (path) => explainDeceptiveName(basename(path))))
-    if (reason !== undefined) terminal.note(printable(`  ${path} is there because ${reason}.`))
-  const prompt = 'If these are your own changes, move them into your folder?'
-  if (!isAttended || !(await terminal.confirm(prompt, signal).catch(() => false))) {
-    terminal.note(
-      printable(`The next job gets them anyway. To have them here, review them, and run: cp -Ri ${from}/. ${to}`),
+export async function acceptResults(
+  deps: JobsDeps,
+  deliveries: readonly Delivery[],
+  answers: Answers,
+): Promise<readonly Accepted[]> {
+  const reviews: Review[] = []
+  for (const delivery of deliveries) reviews.push(await review(deps, delivery))
+  const isAccepted = await askForAcceptance(deps, reviews, answers)
+  const mayDelete = answers.yes || (await confirmDeletions(deps, reviews))
+  const results: Accepted[] = []
+  for (const one of reviews) {
+    const { folder } = one.delivery
+    const { accepted = [], refused = [] } = Object.groupBy(one.questions, (question) =>
+      isAccepted(folder, question) ? 'accepted' : 'refused',
     )
-    return { ...merged, quarantine }
+    // Only now, so that an open question does not block her other commands.
+    results.push(
+      await withFolderLock(deps, folder, () => apply(deps, one, { ...answers, accepted, refused, mayDelete })),
+    )
   }
-  const accepted = await mergeAndReport(deps, { ...input, download: quarantine.folder })
-  await rm(quarantine.folder, { recursive: true })
-  return {
-    fetched: [...merged.fetched, ...accepted.fetched],
-    replaced: [...merged.replaced, ...accepted.replaced],
-    conflicts: [...merged.conflicts, ...accepted.conflicts],
-  }
+  return results
 }
 
-async function mergeAndReport({ terminal, environment }: JobsDeps, input: MergeInput): Promise<MergedResults> {
-  const merged = await mergeResults(input)
-  const { fetched, replaced, conflicts } = merged
-  const others = fetched.filter((path) => !isPlainData(path))
-  const data = abbreviate(fetched.filter(isPlainData))
-  const names = [...abbreviate(others), ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(
-    ', ',
+/** Removes from a download what may never arrive, and finds what needs a yes. */
+async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
+  const { download, folder } = delivery
+  const all = listAndSanitize(download)
+  const policy = await openResultPolicy(deps, delivery)
+  const remembered = new Set((await readProjectState(deps, folder)).accepted)
+  const questions = new Map<string, Question>()
+  const forbidden = new Set<string>()
+  const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
+  for (const path of all) {
+    if (isForbidden(path)) continue
+    const verdict = policy.judge(path)
+    if (verdict.kind === 'never') forbidden.add(path)
+    else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
+    else if (verdict.kind === 'ask-always') questions.set(path, { path, reason: verdict.reason })
+    else if (!withParents(path).some((one) => remembered.has(one)) && !questions.has(verdict.path))
+      questions.set(verdict.path, { path: verdict.path })
+  }
+  for (const path of forbidden) rmSync(join(download, path), { recursive: true })
+  if (forbidden.size > 0) {
+    const names = printable(formatFirst([...forbidden], MAX_NAMED))
+    deps.terminal.warn(`Results are never written to a repository, an environment or --data: ${names}`)
+  }
+  const deletions = planDeletions(delivery, delivery.deleted)
+  for (const path of deletions.files) {
+    const reason = policy.explainDeletion(path)
+    if (reason !== undefined) questions.set(path, { path, reason: `deleted, and ${reason}` })
+  }
+  const paths = all.filter((path) => !isForbidden(path))
+  return { delivery, policy, paths, deletions, questions: [...questions.values()] }
+}
+
+/** Lists a download. Its files are then never setuid, setgid or writable by others, and data is not executable. */
+function listAndSanitize(download: string, parent = ''): readonly string[] {
+  chmodSync(join(download, parent), 0o700)
+  return readdirSync(join(download, parent))
+    .toSorted()
+    .flatMap((name) => {
+      const path = join(parent, name)
+      const source = join(download, path)
+      const stats = statsOf(source)
+      if (stats?.isDirectory()) return [path, ...listAndSanitize(download, path)]
+      if (!stats?.isFile()) return path
+      const mode = (Number(stats.mode) & 0o755) | 0o400
+      chmodSync(source, mode)
+      if ((mode & 0o111) !== 0 && isData(path) && !isProgram(source)) chmodSync(source, mode & 0o644)
+      return path
+    })
+}
+
+async function changesNothing({ download, folder }: Delivery, path: string): Promise<boolean> {
+  const [source, local] = [join(download, path), join(folder, path)]
+  const [theirs, ours] = [statsOf(source), statsOf(local)]
+  if (theirs === undefined || ours === undefined) return false
+  if (theirs.isDirectory()) return ours.isDirectory()
+  return !gainsExecution(ours, theirs) && (await isSame(source, local))
+}
+
+const displayPath = ({ environment }: JobsDeps, folder: string, path: string) =>
+  relative(followLinks(environment.workingFolder), join(folder, path)) || '.'
+
+/** Asks one question about all that no option covers. @returns whether she has accepted a change */
+async function askForAcceptance(deps: JobsDeps, reviews: readonly Review[], { accept }: Answers) {
+  // What is asked about every time must be named exactly.
+  const isNamed = (folder: string, { path, reason }: Question) =>
+    accept.some((named) => {
+      const inner = pathBelow(named, join(folder, path))
+      return reason === undefined ? inner !== undefined : inner === ''
+    })
+  const open = reviews.flatMap(({ delivery: { folder, download }, questions }) =>
+    questions
+      .filter((question) => !isNamed(folder, question))
+      .map(({ path, reason }) => {
+        const suffix = statsOf(join(download, path))?.isDirectory() ? '/' : ''
+        return { name: displayPath(deps, folder, path) + suffix, reason }
+      }),
   )
-  const where = input.folder === environment.workingFolder ? '' : ` into ${input.folder}`
-  const summary = printable(`Fetched ${formatCount(fetched.length, 'file')}${where}: ${names}`)
-  // Unlike a note, a report is also printed with --quiet.
-  if (others.length > 0) terminal.report(summary, { fetched })
-  else if (fetched.length > 0) terminal.note(summary)
-  if (replaced.length > 0) {
-    terminal.report(printable(`Replaced: ${abbreviate(replaced).join(', ')}`), { replaced, backup: input.backup })
-    terminal.note(`  The earlier versions are in ${quoteForDisplay(input.backup)}`)
-  }
-  for (const { path, savedAs } of conflicts.slice(0, MAX_NAMED))
-    terminal.warn(printable(`Kept your ${path}, which differs from the job's. The job's version is ${savedAs}`))
-  const more = abbreviate(conflicts.slice(MAX_NAMED).map(({ savedAs }) => savedAs))
-  if (more.length > 0) terminal.warn(printable(`Kept more of your files. The job's versions are ${more.join(', ')}`))
-  return merged
+  if (open.length === 0) return isNamed
+  const lines = [
+    ...open.flatMap(({ name, reason }) => (reason === undefined ? [] : `${name} (${reason})`)),
+    ...abbreviate(open.flatMap(({ name, reason }) => (reason === undefined ? name : []))),
+  ].map((line) => printable(line))
+  deps.terminal.report(['These results could configure or run something on this computer:', ...lines].join('\n  '), {
+    needsAcceptance: open.map(({ name }) => name),
+  })
+  const isRemembered = open.some(({ reason }) => reason === undefined)
+  const prompt = isRemembered ? 'Accept them, and later changes to the same code and settings?' : 'Accept them?'
+  return (await confirm(deps, prompt)) ? () => true : isNamed
 }
 
-/** Replaces each series of like files, as a sweep writes them, by a pattern. A file that stands out keeps its name. */
-function abbreviate(paths: readonly string[]): readonly string[] {
-  const patterns: readonly ((path: string) => string)[] = [
-    (path) => path.replace(/^(job-\d+)\/[^/]+\//, '$1/*/'),
-    (path) => path.replaceAll(/(?<!^job-\d*)\d+/g, '*'),
-    // Tools look for their settings at the top of a project.
-    (path) => (dirname(path) === '.' || extname(path) === '' ? path : `${dirname(path)}/*${extname(path)}`),
-  ]
-  const series: string[] = []
-  let single = paths
-  for (const patternOf of patterns) {
-    const long = new Map([...Map.groupBy(single, patternOf)].filter(([, members]) => members.length > MAX_NAMED))
-    for (const [pattern, members] of long) series.push(`${pattern} (${members.length} files)`)
-    single = single.filter((path) => !long.has(patternOf(path)))
-  }
-  return [...series, ...single]
+async function confirmDeletions(deps: JobsDeps, reviews: readonly Review[]): Promise<boolean> {
+  const files = reviews.flatMap(({ delivery, deletions }) => deletions.files.map((path) => join(delivery.folder, path)))
+  const bytes = files.reduce((sum, path) => sum + Number(statsOf(path)?.size ?? 0), 0)
+  if (files.length <= MANY_DELETIONS.fileCount && bytes <= MANY_DELETIONS.bytes) return true
+  const names = formatFirst(abbreviate(files.map((path) => displayPath(deps, path, ''))), MAX_NAMED)
+  const message = printable(`The job deleted ${formatCount(files.length, 'file')} (${formatBytes(bytes)}): ${names}`)
+  deps.terminal.report(message, { warning: message })
+  return await confirm(deps, 'Delete them here too?')
+}
+
+/** Asks, if that is possible. A prompt that is cut off means no. */
+export async function confirm({ terminal, signal }: JobsDeps, prompt: string): Promise<boolean> {
+  return terminal.isInteractive && (await terminal.confirm(prompt, signal).catch(() => false))
+}
+
+interface Decision extends Answers {
+  readonly accepted: readonly Question[]
+  readonly refused: readonly Question[]
+  readonly mayDelete: boolean
+}
+
+async function apply(deps: JobsDeps, review: Review, decision: Decision): Promise<Accepted> {
+  const { delivery, deletions } = review
+  const { download, folder, trash } = delivery
+  const refused = new Set(decision.refused.map(({ path }) => path))
+  const isRefused = (path: string) => withParents(path).some((one) => refused.has(one))
+  const paths = review.paths.filter((path) => !isRefused(path))
+  const waiting = findWaitingDeletions(review, decision, isRefused)
+  // A folder cannot take the place of a file that stays for now.
+  const blocked = paths.filter((path) => waiting.has(path))
+  for (const path of [...refused, ...blocked]) rmSync(join(download, path), { recursive: true, force: true })
+  const deleted = [...deletions.files, ...deletions.folders, ...deletions.changed].filter((path) => !waiting.has(path))
+  const replaceable = findReplaceable(review, decision)
+
+  await remember(deps, review, { ...decision, paths, deleted, replaceable })
+  // Deletions come first, because a result may take the place of a deleted file or folder.
+  const applied = applyDeletions(delivery, deleted, trash)
+  reportDeletions(deps, applied, trash)
+  const merged = await mergeResults({ ...delivery, stamps: new Map([...delivery.stamps, ...replaceable]) })
+  reportMerge(deps, delivery, merged)
+
+  const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
+  const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]
+  const options = named.map(({ path }) => `--accept ${quoteForDisplay(displayPath(deps, folder, path))}`)
+  if (!decision.mayDelete && waiting.size > 0) options.push('--yes')
+  return { ...merged, deleted: applied.files, pending: [...refused.union(waiting)], options }
+}
+
+/** The job may have renamed her code to a path that she has not accepted, so that stays as long as any such path waits. */
+function findWaitingDeletions(
+  { deletions, policy }: Review,
+  { refused, mayDelete }: Decision,
+  isRefused: (path: string) => boolean,
+): ReadonlySet<string> {
+  const isResult = (path: string) =>
+    isData(path) || withParents(path).some((one) => one !== '.' && (policy.isJobFolder(one) || isWorkflowState(one)))
+  const files = deletions.files.filter(
+    (path) => !mayDelete || isRefused(path) || (refused.length > 0 && !isResult(path)),
+  )
+  const holders = new Set(files.flatMap(withParents))
+  return new Set([...files, ...deletions.folders.filter((path) => holders.has(path))])
+}
+
+/**
+ * Returns the stamps of the files that the job was not given, such as an ignored program, and that she has just agreed to
+ * replace. She must not have changed them since the job started.
+ */
+function findReplaceable({ delivery }: Review, { accepted, listedAt }: Decision): ReadonlyMap<string, string> {
+  return new Map(
+    accepted.flatMap(({ path }) => {
+      const stats = statsOf(join(delivery.folder, path))
+      const isOld = stats?.isFile() === true && stats.ctimeMs < listedAt
+      return isOld && !delivery.stamps.has(path) ? [[path, stampOf(stats)] as const] : []
+    }),
+  )
+}
+
+interface Change extends Decision {
+  readonly paths: readonly string[]
+  readonly deleted: readonly string[]
+  readonly replaceable: ReadonlyMap<string, string>
+}
+
+/** It precedes the change, after which nothing would show that these paths are a job's. */
+async function remember(deps: JobsDeps, { delivery, policy }: Review, change: Change): Promise<void> {
+  const { download, folder } = delivery
+  const isMissing = (path: string) => statsOf(join(folder, path)) === undefined
+  const isInJobFolder = (path: string) => withParents(path).some((one) => one !== '.' && policy.isJobFolder(one))
+  const isIgnored = matchIgnored(folder)
+  const ignored = change.paths.filter(
+    (path) =>
+      isIgnored(statsOf(join(download, path))?.isDirectory() ? `${path}/` : path) &&
+      (isMissing(path) || change.replaceable.has(path)),
+  )
+  // A folder `model` could stand in for her `model.py`.
+  const formerlyOwn = change.deleted
+    .filter((path) => !isInJobFolder(path) && (!isData(path) || statsOf(join(folder, path))?.isDirectory()))
+    .flatMap((path) => [path, join(dirname(path), parse(path).name)])
+  const created = change.paths.filter(
+    (path) => isMissing(path) && policy.isJobFolder(path) && !isInJobFolder(dirname(path)),
+  )
+  for (const path of created) mkdirSync(join(folder, path), { recursive: true })
+  const accepted = change.accepted.filter(({ reason }) => reason === undefined).map(({ path }) => path)
+  await updateProjectState(deps, folder, (state) => ({
+    jobFolders: [
+      ...state.jobFolders.filter(([path, identity]) => identify(join(folder, path)) === identity),
+      ...created.map((path): [string, string] => [path, identify(join(folder, path)) ?? '']),
+    ],
+    formerlyOwn: [...new Set([...state.formerlyOwn, ...formerlyOwn])],
+    accepted: [...new Set([...state.accepted, ...accepted])],
+    ignoredResults: [...new Set([...state.ignoredResults, ...ignored])],
+  }))
 }

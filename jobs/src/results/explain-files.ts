@@ -1,11 +1,8 @@
 import { basename, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathsIn, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { statsOf } from '../laptop/project-state.ts'
 import type { RunRecord } from '../submit/run-record.ts'
-
-/** The next step for a job that uses paths above its folder. */
-export const WIDEN_PROJECT =
-  'Only the project is copied. To include a folder above it, start there: bash -c "cd FOLDER && …"'
 
 /** Returns the next step if a job failed because its files differ from the laptop's. @param output - its end; untrusted */
 export function explainFileFailure(
@@ -19,10 +16,17 @@ export function explainFileFailure(
   if (program !== undefined && isMissing && /^#!.*\r\n/.test(readStart(join(folder, program))))
     return printable(`${program} has the line endings of Windows. Convert it with dos2unix.`)
   if (isMissing && /(^|[\s'"‘])\.\.\//.test(output))
-    return `Add what the job reads from outside the project with --data ../PATH`
+    return 'Only the project is copied. Include the folder above it with --project .., or add an input with --data ../PATH'
   if (output.includes('Invalid cross-device link'))
     return 'A task cannot rename a folder that was uploaded. Use mv or shutil.move, which copy it instead.'
   const denied = output.split('\n').findLast((line) => /Permission denied|Read-only file system/.test(line))
   const data = options.data?.find((path) => denied?.includes(basename(path)))
-  return data && printable(`${data} is read-only, because jobs share what --data names. Write to another folder.`)
+  if (data !== undefined)
+    return printable(`${data} is read-only, because jobs share what --data names. Write to another folder.`)
+  const large = pathsIn(folder).find((path) => statsOf(path)?.isSymbolicLink() && denied?.includes(basename(path)))
+  if (large !== undefined)
+    return printable(`A large folder outside the project is read-only. Add --allow-write ${followLinks(large)}`)
+  return denied?.includes('../')
+    ? 'A large folder outside the project is read-only. Add --allow-write ../PATH'
+    : undefined
 }

@@ -7,6 +7,7 @@ import { listLoginScripts } from '../cluster/local-connection.ts'
 import type { Run } from '../cluster/runs.ts'
 import { formatJobCommand } from '../cluster/select-cluster.ts'
 import type { JobsDeps } from '../deps.ts'
+import { readUpload } from '../laptop/local-state.ts'
 import { explainSoftwareFailure } from '../software/explain-failure.ts'
 import { type RunRecord, readRecord } from '../submit/run-record.ts'
 import { explainFileFailure } from './explain-files.ts'
@@ -55,8 +56,10 @@ export async function finishJob(
     terminal.note(`Job ${job} completed.${tasks ? ` It had ${formatCount(tasks.total, 'task')}.` : ''}`)
   else if (end && summary) await reportFailure(deps, { host, job, status, end, summary, record })
   if (summary) warnAboutChildren(deps, summary)
-  const isFetching = run.hasFiles && (end !== undefined || options.fetch === true)
-  const results = isFetching ? await fetchResults(deps, connection, run, end !== undefined, options) : NO_RESULTS
+  // If the site has purged the job's files, only this computer knows that it had any.
+  const hasFiles = run.hasFiles || (await readUpload(deps, run.name)) !== undefined
+  const isFetching = hasFiles && (end !== undefined || options.fetch === true)
+  const results = isFetching ? await fetchResults(deps, connection, run, status, options) : NO_RESULTS
   if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
   if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
   terminal.printJson({

@@ -1,149 +1,234 @@
-import { existsSync, lstatSync, readlinkSync } from 'node:fs'
-import { basename, dirname, extname, join, relative, resolve } from 'node:path'
+import { closeSync, openSync, readlinkSync, readSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import { parseClientYaml } from '@muster/clouds/drivers/settings/client-files.ts'
 import { hasCredentialName } from '@muster/runtime/workstation/credential-patterns.ts'
 import {
   foldPath,
   followLinks,
-  ifAccessible,
   matchLocations,
+  pathBelow,
   pathsIn,
   readStart,
   withParents,
 } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 import { openCredentialFinder } from '../laptop/credential-files.ts'
-import type { Upload } from '../laptop/local-state.ts'
-import { isEnvironment } from '../laptop/project-files.ts'
+import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED } from '../laptop/project-files.ts'
+import { identify, readProjectState, statsOf } from '../laptop/project-state.ts'
+import { isData, isVisible, isWorkflowState } from './result-names.ts'
 
 /*
- * A job's results are untrusted. What is known to configure or run something is quarantined. No list of that is
- * complete, so everything else is named to the user, unless it is known to be plain data.
+ * A job's results are untrusted. What runs without being asked does so because of where it is, so the place decides: a
+ * visible folder that a job has created takes anything, and the user's own folders take only data.
  */
 
-/** Whether a downloaded file or folder must stay out of the project. @param path - relative to the project */
-export type NeedsReview = (source: string, path: string) => boolean
+/** What may happen to one result. */
+export type Verdict =
+  | { readonly kind: 'arrives' }
+  | { readonly kind: 'never' }
+  /** Her yes covers `path`, which is the result or a new folder above it, now and later. */
+  | { readonly kind: 'ask-once'; readonly path: string }
+  | { readonly kind: 'ask-always'; readonly reason: string }
 
-type Target = Pick<Upload, 'folder' | 'stamps' | 'produced'>
-
-const extensions = (list: string) => new Set(list.split(/\s+/).map((name) => `.${name}`))
-
-const DATA = extensions(`png jpg jpeg gif webp tif tiff pdf mp4 wav csv tsv dat log out err jsonl npy npz parquet arrow
-  h5 hdf5 nc fits root vtk vtu xyz pdb dcd xtc fa fasta fastq bam vcf nii safetensors`)
-const CODE = extensions(`py pyc pyw pyx pyd ipy sh bash zsh csh fish ps1 bat cmd vbs r rmd qmd jl m pl pm rb lua tcl php
-  js mjs cjs jsx ts mts cts tsx c h cc cpp cxx hpp cu f f90 rs go java scala class jar so dylib dll exe o a whl egg mk
-  cmake gradle nix tf smk nf wdl cwl sbatch slurm el vim sty cls desktop service plist command lnk url code-workspace
-  rproj context`)
-const SETTINGS = extensions('yaml yml toml ini cfg conf config env lock pem crt')
-/** Folders that Python or macOS loads code from. */
-const BUNDLES = extensions('app egg egg-info dist-info')
-const NAMES = [
-  /^((gnu)?make|docker|container|snake|vagrant|just|rake|gem|pip|proc|jenkins)file(\.|$)/,
-  /^(cmakelists|(.*-)?(requirements|constraints).*)\.(txt|in)$|^(sconstruct|meson\.build|latexmkrc|go\.mod)$/,
-  /^(package(-lock)?|[jt]sconfig|composer|deno|kernel|jupyter_\w+_config)\.json$/,
-  // These decide where credentials are sent and who is trusted, in whichever folder they are used.
-  /^clouds-public\.|^(authorized_keys|known_hosts|ssh_config)|\.(pub|keys)$/,
-]
-/** Names that no tool takes its settings from. */
-const RESULT_NAME = /(^|[._-])(metrics?|results?|scores?|stats|statistics|summary|outputs?|out|report|fit)[._\d-]/
-/** Hidden files of the Zarr data format. */
-const HIDDEN_DATA = /^\.z(array|attrs|group|metadata)$/
-/** A script, a program, a context, user-data, or the HEAD that makes git read a folder's `config` and `hooks`. */
-const ACTIVE_CONTENT = /^(#!\s*\/|.ELF|#cloud-(config|boothook)|ref:\s*refs\/)|(^|\n)\[amiconfig\]/
-/** A public key or a certificate, which the user may later grant access to. */
-const PUBLIC_KEY = /\b(ssh-|ecdsa-sha2-)[\w@.-]{1,60}\s+AAAA|BEGIN (CERTIFICATE|[A-Z0-9 ]{0,20}PUBLIC KEY)/
-
-/** Whether a name is that of plain data: a picture, a table, a log, or a numbered chunk. */
-export function isPlainData(path: string): boolean {
-  return DATA.has(extname(foldPath(path).replace(/\.(gz|xz|zst)$/, ''))) || /(^|[./])\d+$/.test(path)
+/** The rules for one download into one folder. Paths are relative to both. Apply them before anything is moved. */
+export interface ResultPolicy {
+  judge(path: string): Verdict
+  /** Returns why deleting a file needs her yes, if it does. */
+  explainDeletion(path: string): string | undefined
+  /** Whether a path is a visible folder that this job or an earlier one has created. */
+  isJobFolder(path: string): boolean
 }
 
-/** Returns the test for the results that go into one folder. Apply it before any of them is moved there. */
-export async function openResultPolicy(deps: JobsDeps, upload: Target): Promise<NeedsReview> {
-  const folder = followLinks(upload.folder)
+/** A download, and where it goes. */
+export interface PolicyInput {
+  readonly download: string
+  readonly folder: string
+  /** What the job was given. */
+  readonly stamps: ReadonlyMap<string, string>
+  /** Real paths that no result may change. */
+  readonly readOnly: readonly string[]
+}
+
+/** A file that is a public key or a certificate, which the user may later grant access to. */
+const PUBLIC_KEY =
+  /^\s*((sk-)?(ssh-|ecdsa-sha2-)[\w@.-]{1,60}\s+AAAA|-----BEGIN (CERTIFICATE|[A-Z0-9 ]{0,20}PUBLIC KEY))/
+/** These decide where credentials are sent and who is trusted, in whichever folder they are used. */
+const KEY_NAME = /^clouds-public\.|^(authorized_keys|known_hosts|ssh_config)|\.(pub|keys|pem|crt)$/
+/** Makes a folder a Python package, which could replace an installed one. Compiled forms count too. */
+const PACKAGE_FILE = /^__init__\./
+/** The short name of `.git` on a Windows drive. */
+const SHORT_GIT = /^git~\d+$/
+
+const ARRIVES: Verdict = { kind: 'arrives' }
+const nameOf = (path: string) => foldPath(basename(path))
+/** Lists a relative path and the folders above it, outermost first. */
+const stepsTo = (path: string) => withParents(path).slice(0, -1).toReversed()
+
+/** Returns the rules for one download. */
+export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Promise<ResultPolicy> {
+  const { download, stamps } = input
+  const folder = followLinks(input.folder)
+  const state = await readProjectState(deps, folder)
   const credentials = await openCredentialFinder(deps)
-  const isInUse = matchLocations(await findFilesInUse(deps, { ...upload, folder }))
-  const own = [...upload.stamps.keys()].filter((path) => !upload.produced.has(path)).map(foldPath)
-  const isActive = (name: string) => isCode(name) || (SETTINGS.has(extname(name)) && !RESULT_NAME.test(name))
-  // Tools look for their settings at the top of a project, and beside her code and her other settings.
-  const configured = new Set(['.', ...own.filter((path) => isActive(basename(path))).map((path) => dirname(path))])
+  const recorded = new Map(state.jobFolders)
+  const own = new Set([...stamps.keys(), ...state.formerlyOwn].map(foldPath))
+  const repositories = withParents(folder).filter((path) => nameOf(path) === '.git')
+  const isReadOnly = matchLocations([...input.readOnly, ...repositories])
+  const sides = (path: string) => [join(download, path), join(folder, path)]
 
-  /** A link would redirect whatever the user writes to it later, so it may only lead to a folder of results. */
-  function isHarmlessLink(source: string, path: string): boolean {
-    const linked = join(dirname(path), readlinkSync(source))
-    const downloaded = (inner: string) => resolve(source, relative(path, inner))
-    const isAccepted = (inner: string) =>
-      ifAccessible(() => lstatSync(downloaded(inner)))?.isDirectory() === true && !needsReview(downloaded(inner), inner)
-    const isJobs = (inner: string) => upload.produced.has(inner) || !existsSync(join(folder, inner))
-    return isJobs(linked) && isJobs(path) && withParents(linked).slice(0, -1).every(isAccepted)
-  }
+  const isNew = (path: string) => statsOf(join(folder, path)) === undefined && !own.has(foldPath(path))
+  const isPackage = memoize((path) =>
+    sides(path)
+      .flatMap(pathsIn)
+      .some((one) => PACKAGE_FILE.test(nameOf(one))),
+  )
+  const isLocalFolder = (path: string) => statsOf(join(folder, path))?.isDirectory() === true
+  const isJobFolder: (path: string) => boolean = memoize((path) => {
+    const isCreated = isLocalFolder(path)
+      ? recorded.get(path) === identify(join(folder, path))
+      : isNew(path) && statsOf(join(download, path))?.isDirectory() === true
+    const isOrdinary = (step: string) => isLocalFolder(step) || (isNew(step) && !isPackage(step))
+    return isCreated && !isPackage(path) && stepsTo(path).every((step) => isVisible(step) && isOrdinary(step))
+  })
+  const isFreePlace = (path: string) => stepsTo(path).some((step) => isJobFolder(step) || isWorkflowState(step))
+  const isForbidden = memoize((path) => {
+    const name = nameOf(path)
+    const isNeverCopied = NEVER_COPIED.some((one) => foldPath(one) === name) || name.startsWith('.muster-results-')
+    const isEnvironmentFile = ENVIRONMENT_FILES.includes(name)
+    return isNeverCopied || isEnvironmentFile || SHORT_GIT.test(name) || sides(path).some(isEnvironment)
+  })
 
-  const needsReview: NeedsReview = (source, path) => {
-    const target = join(folder, path)
-    const stats = lstatSync(source)
-    const name = foldPath(basename(path))
-    if (isHiddenOrDeceptive(name) || hasCredentialName(path, !stats.isFile())) return true
-    if (isInUse(target) || credentials.isLocation(target)) return true
-    if (stats.isSymbolicLink()) return extname(name) !== '' || isCode(name) || !isHarmlessLink(source, path)
-    if (stats.isDirectory()) return BUNDLES.has(extname(name)) || isEnvironment(source) || isEnvironment(target)
-    // Elsewhere, a file in the format of settings is usually a result, or a record of the job's parameters.
-    if (isCode(name) || name === 'head' || (isActive(name) && configured.has(foldPath(dirname(path))))) return true
-    // On a FAT or Windows drive, data is executable too.
-    if (!isPlainData(name) && [source, target].some(isExecutable)) return true
-    return [source, target]
-      .map(readStart)
-      .some(
-        (text) =>
-          ACTIVE_CONTENT.test(text) ||
-          PUBLIC_KEY.test(text) ||
-          credentials.isContent(text) ||
-          parseDefinition(name, text) !== undefined,
-      )
-  }
-  return needsReview
-}
-
-function isCode(name: string): boolean {
-  return CODE.has(extname(name)) || /\.so\.[\d.]+$/.test(name) || NAMES.some((pattern) => pattern.test(name))
-}
-
-function isHiddenOrDeceptive(name: string): boolean {
-  return (name.startsWith('.') && !HIDDEN_DATA.test(name)) || explainDeceptiveName(name) !== undefined
-}
-
-/** Returns why a name is unsafe, whatever the file contains. */
-export function explainDeceptiveName(name: string): string | undefined {
-  if (name.startsWith('-')) return 'a command such as rm * would take its name for an option'
-  if (name.includes('\\')) return 'a Windows drive would take its name for a path'
-  return /^[^.]{1,6}~\d+(\.|$)/.test(name) ? "on a Windows drive, it may be another file's short name" : undefined
-}
-
-function isExecutable(path: string): boolean {
-  const stats = existsSync(path) ? lstatSync(path) : undefined
-  return stats?.isFile() === true && (stats.mode & 0o111) !== 0
-}
-
-/** Lists what configures this computer under any name: definitions, the files that they name, and targets of links. */
-async function findFilesInUse(deps: JobsDeps, { folder, stamps }: Target): Promise<readonly string[]> {
-  const deployed = await deps.listDefinitionFiles()
-  const uploaded = [...stamps.keys()].map((path) => join(folder, path))
   const nearby = [...withParents(folder), deps.environment.home].flatMap(pathsIn)
-  const paths = [...new Set([...deployed, ...uploaded, ...nearby])]
-  const named = paths.filter(mayBeDefinition).flatMap((path) => {
+  const given = [...stamps.keys()].filter((path) => !isFreePlace(path)).map((path) => join(folder, path))
+  const paths = [...new Set([...given, ...nearby, ...pathsIn(join(folder, '.git', 'hooks'))])]
+  const isInDefinition = matchLocations(await findDefinitionFiles(deps, folder, paths))
+  const isLinked = matchLinkTargets(folder, paths)
+
+  function explainSensitive(path: string): string | undefined {
+    const local = join(folder, path)
+    const isFolder = sides(path).some((one) => statsOf(one)?.isDirectory())
+    if (hasCredentialName(path, isFolder) || credentials.isLocation(local)) return 'a credential'
+    if (isInDefinition(local)) return "a part of a cluster's definition"
+    if (isFolder) return undefined
+    const texts = sides(path).map(readStart)
+    if (texts.some(credentials.isContent)) return 'a credential'
+    if (KEY_NAME.test(nameOf(path)) || texts.some((text) => PUBLIC_KEY.test(text))) return 'a key'
+    return texts.some((text) => parseDefinition(nameOf(path), text)) ? "a cluster's definition" : undefined
+  }
+
+  /** A link redirects whatever the user writes to it later, so it may only lead to what the job could write itself. */
+  function isHarmlessLink(path: string): boolean {
+    const linked = join(dirname(path), readlinkSync(join(download, path)))
+    const target = pathBelow(folder, followLinks(join(folder, linked)))
+    if (!target || stepsTo(target).some(isForbidden) || explainSensitive(target) !== undefined) return false
+    if (isLinked(join(folder, target)) || isReadOnly(join(folder, target))) return false
+    const isToData = isData(target) && stepsTo(target).every(isVisible) && !sides(target).some(isProgram)
+    const isToFolder = sides(target).some((one) => statsOf(one)?.isDirectory())
+    if (!isFreePlace(target) && (isToFolder || !isToData)) return false
+    if (isFreePlace(path)) return true
+    // Such as `latest`, unless it is in the place of one of her own.
+    const isReplaceable = isNew(path) || statsOf(join(folder, path))?.isSymbolicLink() === true
+    return isToFolder ? /^[\w][\w-]*$/.test(nameOf(path)) && isReplaceable && !isPackage(target) : isData(path)
+  }
+
+  function judge(path: string): Verdict {
+    const [source, local] = [join(download, path), join(folder, path)]
+    const stats = statsOf(source)
+    if (stepsTo(path).some(isForbidden) || isReadOnly(local)) return { kind: 'never' }
+    const sensitive = explainSensitive(path)
+    if (sensitive !== undefined) return { kind: 'ask-always', reason: sensitive }
+    const [theirs, hers] = [readPlatform(source), readPlatform(local)]
+    if (theirs !== undefined && hers !== undefined && theirs !== hers)
+      return { kind: 'ask-always', reason: 'a program for another platform than yours' }
+
+    const ask: Verdict = { kind: 'ask-once', path }
+    // With this file, any folder would be a repository to git, which then runs what its `config` names.
+    if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return ask
+    if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...ask, path: findNewFolder(path) ?? path }
+    if (isFreePlace(path)) return ARRIVES
+    const newFolder = findNewFolder(path)
+    if (newFolder !== undefined) return { ...ask, path: newFolder }
+    return stats?.isDirectory() || (isData(path) && ![source, local].some(isProgram)) ? ARRIVES : ask
+  }
+
+  /** Returns the new package or hidden folder that a path is a part of. */
+  function findNewFolder(path: string): string | undefined {
+    if (isFreePlace(path)) return undefined
+    const folders = stepsTo(path).filter((step) => statsOf(join(download, step))?.isDirectory())
+    return folders.find((step) => isNew(step) && !isJobFolder(step))
+  }
+
+  function explainDeletion(path: string): string | undefined {
+    return [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) ? 'it keeps files private' : explainSensitive(path)
+  }
+  return { judge, explainDeletion, isJobFolder }
+}
+
+function memoize(test: (path: string) => boolean): (path: string) => boolean {
+  const known = new Map<string, boolean>()
+  return (path) => {
+    const result = known.get(path) ?? test(path)
+    known.set(path, result)
+    return result
+  }
+}
+
+/** On a FAT or Windows drive, data is executable too, so the mode alone does not tell. */
+export function isProgram(path: string): boolean {
+  const isExecutable = (Number(statsOf(path)?.mode ?? 0) & 0o111) !== 0
+  return isExecutable && (readPlatform(path) !== undefined || readHeader(path).toString('latin1').startsWith('#!'))
+}
+
+/** Identifies the system and the processor that a compiled program or library is for. */
+function readPlatform(path: string): string | undefined {
+  const header = readHeader(path).toString('hex')
+  if (header.startsWith('7f454c46')) return `ELF ${header.slice(36, 40)}`
+  if (/^(c[ef]faedfe|cafebab[ef]000000)/.test(header)) return 'Mach-O'
+  return header.startsWith('4d5a9000') ? 'PE' : undefined
+}
+
+function readHeader(path: string): Buffer {
+  const header = Buffer.alloc(20)
+  const stats = statsOf(path)
+  if (!stats?.isFile() || (stats.mode & 0o400n) === 0n) return header
+  const file = openSync(path, 'r')
+  try {
+    readSync(file, header)
+  } finally {
+    closeSync(file)
+  }
+  return header
+}
+
+/** Returns a test for whether writing a file would change what one of these paths, if it is a link, configures or runs. */
+function matchLinkTargets(folder: string, paths: readonly string[]): (real: string) => boolean {
+  const links = paths.filter((path) => !isData(path) && statsOf(path)?.isSymbolicLink())
+  const inFolder = links.filter((path) => pathBelow(folder, followLinks(path)))
+  const targets = new Set(inFolder.map((path) => foldPath(followLinks(path))))
+  // A file or another link in the place of a folder would redirect the link.
+  const ways = new Set([...targets].flatMap(withParents))
+  const isInHidden = matchLocations(inFolder.filter((path) => !isVisible(path)))
+  return (real) =>
+    ways.has(foldPath(real)) ||
+    isInHidden(real) ||
+    (PACKAGE_FILE.test(nameOf(real)) && targets.has(foldPath(dirname(real))))
+}
+
+/** Lists the definitions of the user's clusters, and the files that those or any others among `paths` name. */
+async function findDefinitionFiles(
+  deps: JobsDeps,
+  folder: string,
+  paths: readonly string[],
+): Promise<readonly string[]> {
+  const deployed = await deps.listDefinitionFiles()
+  const named = [...new Set([...deployed, ...paths])].filter(mayBeDefinition).flatMap((path) => {
     const files = stringsIn(parseDefinition(path, readStart(path))).filter((text) =>
       /^[^\n\0]*[./][^\n\0]+$/.test(text),
     )
     return files.map((file) => resolve(dirname(path), file))
   })
-  const linked = paths.filter((path) => {
-    const name = foldPath(basename(path))
-    const isActive =
-      name.startsWith('.') || isCode(name) || SETTINGS.has(extname(name)) || hasCredentialName(name, false)
-    return isActive && followLinks(path) !== path
-  })
-  const inUse = [...deployed, ...named, ...linked, ...pathsIn(join(folder, '.git', 'hooks'))]
   // A mount point in a definition, such as /home, must not cover the whole project.
-  return inUse.filter((path) => foldPath(followLinks(path)).startsWith(`${foldPath(folder)}/`))
+  return [...deployed, ...named].filter((path) => foldPath(followLinks(path)).startsWith(`${foldPath(folder)}/`))
 }
 
 function mayBeDefinition(path: string): boolean {

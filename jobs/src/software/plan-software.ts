@@ -55,6 +55,8 @@ export interface SoftwareRequest extends Project {
   readonly image: string | undefined
   readonly isNotebook: boolean
   readonly hasGpus: boolean
+  /** The folder of the nearest project file, relative to the project. @default the project */
+  readonly sourceFolder?: string
 }
 
 /** How a job gets its software. */
@@ -142,10 +144,14 @@ function chooseSoftware(request: SoftwareRequest, recipe: Recipe): { source?: st
   if (path !== undefined) {
     const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
     recipe.notes.push(`Using the software of ${path}.${alternatives}`)
+    const isNearest = choice === undefined && posix.dirname(path) === request.sourceFolder
+    if (isNearest && !hasInlineMetadata(request, path)) recipe.settings.root = posix.dirname(path)
     readSource(request, recipe, path)
+    const inRoot = (name: string) => posix.join(recipe.settings.root, name)
     // A README then says `pip install -r requirements.txt` and `pip install -e .`.
     const listsItself = recipe.requirements.some((line) => /(^| )\.\/($|\[)/.test(line))
-    recipe.settings.isPackage ||= path === 'requirements.txt' && paths?.has('setup.py') === true && !listsItself
+    recipe.settings.isPackage ||=
+      path === inRoot('requirements.txt') && paths?.has(inRoot('setup.py')) === true && !listsItself
     if (recipe.settings.needsVersion)
       recipe.notes.push('The project gets version 0.0.0, because it has no git repository.')
     dateByCommit(request, recipe, path)
@@ -157,15 +163,17 @@ function chooseSoftware(request: SoftwareRequest, recipe: Recipe): { source?: st
 
 /** Whether the command makes its environment match this file, whatever is installed or active. */
 function decidesByItself(project: Project, path: string | undefined, commands: string): boolean {
-  if (/\bpixi +run\b/.test(commands)) return path === 'pixi.toml' || path === 'pyproject.toml'
+  const name = posix.basename(path ?? '')
+  if (/\bpixi +run\b/.test(commands)) return name === 'pixi.toml' || name === 'pyproject.toml'
   const isUvProject =
-    path === 'uv.lock' || path === 'pyproject.toml' || (path !== undefined && hasInlineMetadata(project, path))
+    name === 'uv.lock' || name === 'pyproject.toml' || (path !== undefined && hasInlineMetadata(project, path))
   return isUvProject && /\buv +run\b(?!.* --no-(sync|project)\b)/.test(commands)
 }
 
 /** Somebody else's project without a lock is most likely to work with the packages that its author had. */
 function dateByCommit({ repository, paths }: Project, { settings }: Recipe, path: string): void {
-  const isLocked = path.endsWith('.lock') || settings.environment !== '' || paths?.has('poetry.lock')
+  const isLocked =
+    path.endsWith('.lock') || settings.environment !== '' || paths?.has(posix.join(settings.root, 'poetry.lock'))
   // Conda's packages would still be today's.
   if (isLocked || settings.condaAttempts.length > 0 || !repository?.isClone || !repository.unmodified.has(path)) return
   settings.date = repository.date ?? ''
@@ -211,10 +219,17 @@ function findSources(request: SoftwareRequest, commands: string): readonly strin
   if (paths === undefined) return []
   const script = argv.map(inFolder).find((path, index) => paths.has(path) && (index === 0 || path.endsWith('.py')))
   if (script !== undefined && hasInlineMetadata(request, script)) return [script]
-  const manifest = paths.has('pyproject.toml')
-    ? parseTable('TOML', readText(request, 'pyproject.toml'), 'pyproject.toml')
+  const nearest = request.sourceFolder ? listSources(request, commands, request.sourceFolder) : []
+  return nearest.length > 0 ? nearest : listSources(request, commands, '')
+}
+
+function listSources(request: SoftwareRequest, commands: string, folder: string): readonly string[] {
+  const pathOf = (name: string) => posix.join(folder, name)
+  const has = (name: string) => request.paths?.has(pathOf(name)) === true
+  const manifest = has('pyproject.toml')
+    ? parseTable('TOML', readText(request, pathOf('pyproject.toml')), pathOf('pyproject.toml'))
     : {}
-  const python = paths.has('uv.lock') && paths.has('pyproject.toml') ? 'uv.lock' : 'pyproject.toml'
+  const python = has('uv.lock') && has('pyproject.toml') ? 'uv.lock' : 'pyproject.toml'
   const isNamed = (/\buv +run\b/.test(commands) && 'project' in manifest) || /\bpoetry +run\b/.test(commands)
   const found = [
     isNamed && python,
@@ -228,9 +243,9 @@ function findSources(request: SoftwareRequest, commands: string): readonly strin
     ...PLAIN_SOURCES,
     'build-system' in manifest && !('project' in manifest) && 'setup.cfg',
     'renv.lock',
-  ].filter((path): path is string => path !== false && paths.has(path))
+  ].filter((path): path is string => path !== false && has(path))
   // A package without dependencies still has to be installed, for its commands and its src folder.
-  return found.length === 0 && 'project' in manifest ? [python] : [...new Set(found)]
+  return (found.length === 0 && 'project' in manifest ? [python] : [...new Set(found)]).map(pathOf)
 }
 
 function hasInlineMetadata(project: Project, path: string): boolean {
@@ -257,7 +272,8 @@ function readSource(project: Project, recipe: Recipe, path: string): void {
   else if (name === 'renv.lock') readRenvLock(recipe, path, text)
   else if (name === 'DESCRIPTION') readDescription(recipe, path, text)
   else if (name === 'Pipfile.lock') readPipfileLock(project, recipe, path, text)
-  else if (/^setup\.(py|cfg)$/.test(name)) readRequirements(project, recipe, path, `-e ./${posix.dirname(path)}`)
+  else if (/^setup\.(py|cfg)$/.test(name))
+    readRequirements(project, recipe, path, `-e ./${posix.relative(recipe.settings.root, posix.dirname(path)) || '.'}`)
   else if (/\.ya?ml$/.test(name)) readCondaFile(project, recipe, path, text)
   else if (isCondaList(text)) readCondaList(project, recipe, path, text)
   else if (/\.(txt|in)$|requirements/.test(name)) readRequirements(project, recipe, path, text)

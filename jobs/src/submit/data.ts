@@ -9,12 +9,13 @@ import { isRedirected, type OutsidePath } from '../laptop/consent.ts'
 import type { UploadGate } from '../laptop/gate.ts'
 import { projectOnCluster, readSynced } from '../laptop/local-state.ts'
 import type { ListOptions, ProjectFiles } from '../laptop/project-files.ts'
+import { readProjectState } from '../laptop/project-state.ts'
 
 /** A file or folder that a job gets beside the project's own files. */
 export interface Attachment extends OutsidePath {
   /** Its path in the job, relative to the project. It may start with `..`. */
   readonly name: string
-  /** By default, a small one is a copy, so that the job can write there as it could on the laptop. */
+  /** By default, it is a copy as far as that is cheap, so that the job can write there as it could on the laptop. */
   readonly kind?: MountRequest['kind']
   /** For `packages`, the files to send. */
   readonly only?: readonly string[]
@@ -47,9 +48,14 @@ export interface JobInput {
   readonly files: ProjectFiles
   readonly datasets: readonly Dataset[]
   readonly buckets: readonly Bucket[]
+  /** The real paths of --data, and the paths at which the job has that. No result is written there. */
+  readonly readOnly: readonly string[]
 }
 
+/** A larger folder is copied for each job only if the user has allowed writing to it. workspace.py has the same limit. */
 const MAX_COPIED_BYTES = 50e6
+/** A large folder with more files is linked as a whole, because a link for each file would delay every job. */
+const MAX_LINKED_FILES = 2000
 
 const contains = (outer: string, inner: string) => matchLocations([outer])(followLinks(inner))
 
@@ -80,6 +86,7 @@ export async function listInput(deps: JobsDeps, gate: UploadGate, data: readonly
 
   const listedAt = deps.clock.now()
   const files = await listFiles(deps, gate, root, root, {
+    included: (await readProjectState(deps, root)).ignoredResults,
     // A link to the data, as in data -> /mnt/data, gives way to it too.
     isListed: (entry) => !named.some(({ name, real }) => name === entry && followLinks(join(root, name)) === real),
   })
@@ -92,7 +99,8 @@ export async function listInput(deps: JobsDeps, gate: UploadGate, data: readonly
   const beside = distinct
     .filter(({ path, text }) => !isAbsolute(text) && pathBelow(root, path) === undefined)
     .map((one) => ({ ...one, name: relative(root, one.path) }))
-  return await attach(deps, gate, { folder: root, subfolder, listedAt, files, datasets: [], buckets }, [
+  const readOnly = distinct.flatMap(({ name, real }) => [real, join(root, name)])
+  return await attach(deps, gate, { folder: root, subfolder, listedAt, files, datasets: [], buckets, readOnly }, [
     ...distinct,
     ...beside,
   ])
@@ -138,7 +146,7 @@ export async function attach(
       folder,
       first.only ? gate.selectInstalled(folder, first.only) : single,
     )
-    const mounts = members.map(({ name, real, kind = files.bytes > MAX_COPIED_BYTES ? 'link' : 'copy' }) => ({
+    const mounts = members.map(({ name, real, kind = chooseKind(gate, real, files) }) => ({
       name,
       kind,
       inner: relative(folder, real),
@@ -146,6 +154,11 @@ export async function attach(
     datasets.push({ id: projectOnCluster(deps, gate.host, key), folder, files, mounts })
   }
   return { ...input, datasets }
+}
+
+function chooseKind(gate: UploadGate, real: string, { bytes, fileCount }: ProjectFiles): MountRequest['kind'] {
+  if (bytes <= MAX_COPIED_BYTES || gate.writeConsent.covers(real)) return 'copy'
+  return statSync(real).isDirectory() && fileCount <= MAX_LINKED_FILES ? 'partial-copy' : 'link'
 }
 
 async function listFiles(deps: JobsDeps, gate: UploadGate, key: string, folder: string, options?: ListOptions) {

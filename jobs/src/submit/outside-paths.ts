@@ -76,18 +76,14 @@ export function translateArguments(input: JobInput, argv: readonly string[]): re
 }
 
 /** Refuses a command that names a file of the project which is not copied. @throws {CliError} bad-file */
-export function requireNamedInputs(
-  input: JobInput,
-  argv: readonly string[],
-  isCarried: (path: string) => boolean,
-): void {
+export function requireNamedInputs(input: JobInput, argv: readonly string[]): void {
   const { folder: root, subfolder, files } = input
   for (const [at, arg] of argv.entries()) {
     const path = resolve(root, subfolder, arg.replace(ASSIGNMENT, ''))
     const name = pathBelow(root, path)
     const isOutput = OUTPUT_OPTION.test(arg) || OUTPUT_OPTION.test(argv[at - 1] ?? '') || argv[0] === 'make'
     if (name === undefined || isOutput || (at === 0 && !arg.includes('/')) || !existsSync(path)) continue
-    if (!statSync(path).isFile() || isInEnvironment(path) || isCarried(name) || files.links.has(name)) continue
+    if (!statSync(path).isFile() || isInEnvironment(path) || files.links.has(name)) continue
     if (pathInJob(input, path) !== undefined || pathBelow(root, followLinks(path)) === undefined) continue
     throw new CliError('bad-file', printable(`The command names ${name}, which is not copied to the cluster`), {
       hint: files.credentials.includes(name)

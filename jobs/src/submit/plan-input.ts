@@ -1,16 +1,18 @@
 import { existsSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatFirst } from '@muster/protocol/format/count.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
 import type { JobsDeps } from '../deps.ts'
-import { readCarriedState } from '../laptop/carried-state.ts'
+import { askForProject, chooseProject, findFolderAbove } from '../laptop/choose-project.ts'
 import { openGate, type UploadGate } from '../laptop/gate.ts'
-import { projectOnCluster } from '../laptop/local-state.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
 import { readRepository } from '../laptop/repository.ts'
 import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
+import { warnAboutPending } from '../results/pending-results.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { attach, type JobInput, listInput, pathInJob } from './data.ts'
 import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
@@ -35,16 +37,25 @@ export interface InputPlan {
 export interface InputRequest {
   readonly host: string
   readonly argv: readonly string[]
-  readonly flags: JobOptions & { readonly allow?: readonly string[] }
+  readonly flags: JobOptions & {
+    readonly allow?: readonly string[]
+    readonly allowWrite?: readonly string[]
+    readonly project?: string
+  }
   readonly isNotebook: boolean
 }
 
 /** Finds all that a job needs, and gets the user's consent for what is outside its project. @throws {CliError} */
-export async function planInput(
-  deps: JobsDeps,
-  request: InputRequest,
-  root = findProjectRoot(deps.environment),
-): Promise<InputPlan> {
+export async function planInput(deps: JobsDeps, request: InputRequest): Promise<InputPlan> {
+  const { copy, project } = request.flags
+  const nearest = findProjectRoot(deps.environment)
+  const root = copy === false ? nearest : await chooseProject(deps, project)
+  await warnAboutPending(deps, root)
+  return await planInProject(deps, request, root, nearest)
+}
+
+/** @param nearest - the folder whose files choose the software */
+async function planInProject(deps: JobsDeps, request: InputRequest, root: string, nearest: string): Promise<InputPlan> {
   const { environment } = deps
   const { host, flags } = request
   const start = followLinks(environment.workingFolder)
@@ -57,6 +68,7 @@ export async function planInput(
   const software = planSoftware({
     folder: root,
     subfolder: relative(root, start),
+    sourceFolder: pathBelow(root, nearest) ?? '',
     paths: listed && new Set(listed.files.stamps.keys()),
     isAllowed: (real) => (listed && pathInJob(listed, real)) !== undefined || isNamed?.(real) === true,
     argv: request.argv,
@@ -77,7 +89,7 @@ export async function planInput(
   const outer = software.outside.find(({ real }) => real !== root && pathBelow(real, root) !== undefined)
   if (outer !== undefined) {
     if (pathBelow(findRepositoryTop(environment) ?? root, outer.real) === undefined) await gate.consent.require([outer])
-    return await planInput(deps, request, outer.real)
+    return await planInProject(deps, request, outer.real, outer.real)
   }
   const sources = [...scripts, ...findModules(root, listed.subfolder, listed.files, request.argv, scripts)]
   const found = findOutsidePaths(listed, software.argv, sources, followLinks(environment.home))
@@ -86,13 +98,29 @@ export async function planInput(
     host === LOCALHOST
       ? found.filter(({ name, real }) => name.startsWith('..') && !request.argv.join().includes(real))
       : found
-  await gate.consent.require([...outside, ...software.outside, ...software.readOutside])
+  const reached = outside.filter(({ name, real }) => name.startsWith('..') && !gate.consent.covers(real))
+  const above = await findFolderAbove(
+    deps,
+    root,
+    reached.map(({ real }) => real),
+  )
+  if (above !== undefined && deps.terminal.isInteractive) {
+    const reason = printable(
+      `The job uses ${formatFirst(
+        reached.map(({ name }) => name),
+        3,
+      )}.`,
+    )
+    if ((await askForProject(deps, root, above, reason)) === above)
+      return await planInProject(deps, request, above, nearest)
+  }
+  const alternative = above && printable(`To send all of ${above}, add --project ${relative(start, above)} instead. `)
+  await gate.consent.require([...outside, ...software.outside, ...software.readOutside], alternative)
   const attachments = [...outside, ...software.outside.map((one) => ({ ...one, kind: 'copy' as const }))]
   if (software.sentPackages) attachments.push({ ...software.sentPackages, name: '', reason: '', kind: 'packages' })
   const input = await attach(deps, gate, host === LOCALHOST ? withAbsoluteLinks(listed) : listed, attachments)
 
-  const { entries } = await readCarriedState(deps, projectOnCluster(deps, host, root))
-  requireNamedInputs(input, software.argv, (path) => entries.has(path))
+  requireNamedInputs(input, software.argv)
   const rewritten = Array.from(software.rewrittenScripts, ([path, text]) => [path, Buffer.from(text)] as const)
   const addedFiles = new Map([...(repository?.files ?? []), ...rewritten])
   return { gate, input, software, sources, argv: translateArguments(input, software.argv), addedFiles, commit }

@@ -9,7 +9,7 @@ import { LOCALHOST } from '../cluster/local-connection.ts'
 import { readDirectives } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import { readAdmittedStart, type UploadGate } from '../laptop/gate.ts'
-import { IGNORE_HINT } from '../laptop/project-files.ts'
+import { IGNORE_HINT, isLarge } from '../laptop/project-files.ts'
 import { warnAboutHistory } from '../laptop/repository.ts'
 import {
   inheritVariables,
@@ -31,7 +31,9 @@ export interface SubmitFlags extends JobOptions, SweepFlags {
   readonly runsFolder?: string
   readonly yes?: boolean
   readonly allow?: readonly string[]
-  readonly clean?: boolean
+  readonly allowWrite?: readonly string[]
+  readonly accept?: readonly string[]
+  readonly project?: string
 }
 
 /** What the user wants to run. */
@@ -56,8 +58,6 @@ export interface JobPlan extends JobRequest, InputPlan {
   readonly needsOwnJob: boolean
 }
 
-/** Above either limit, uploading needs a confirmation. */
-const LARGE = { bytes: 1e9, fileCount: 20_000 } as const
 const INTERPRETER = /^((ba|da|k|z|t?c)?sh|python[\d.]*|Rscript|julia|perl)$/
 const MPI_LAUNCHER = /^[^#\n]*\b(mpirun|mpiexec)\b/m
 
@@ -195,7 +195,7 @@ async function reviewInput(deps: JobsDeps, gate: UploadGate, input: JobInput, { 
   if (input.subfolder !== '')
     terminal.note(printable(`The project is ${input.folder}, and the job starts in ${input.subfolder}.`))
   const { bytes, fileCount, sizes } = input.files
-  if (flags.yes === true || (bytes <= LARGE.bytes && fileCount <= LARGE.fileCount)) return
+  if (flags.yes === true || !isLarge(input.files)) return
   const largest = [...sizes].toSorted(([, left], [, right]) => right - left).slice(0, 3)
   const parts = largest.map(([name, size]) => `${printable(name)} ${formatBytes(size)}`).join(', ')
   terminal.warn(`This folder has ${formatBytes(bytes)} in ${formatCount(fileCount, 'file')} (${parts}). ${IGNORE_HINT}`)

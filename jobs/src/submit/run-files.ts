@@ -25,6 +25,8 @@ export interface RunSettings extends JobStreams {
   /** How many tasks may run at once. */
   readonly taskLimit: number | undefined
   readonly needsOwnJob: boolean
+  /** Whether a sweep's tasks all work in the run's one copy of the project. */
+  readonly sharesFolder: boolean
   readonly cacheNames: readonly string[]
   readonly withheldNames: readonly string[]
 }
@@ -56,6 +58,7 @@ export function renderRunFiles(
     taskCount: sweep?.tasks.length,
     taskLimit: sweep?.limit,
     needsOwnJob: plan.needsOwnJob,
+    sharesFolder: sweep !== undefined && plan.flags.sharedFolder === true,
     cacheNames: CACHE_NAMES,
     withheldNames: WITHHELD_NAMES,
   }

@@ -23,6 +23,7 @@ export const JobOptions = Type.Partial(
     container: Type.String(),
     /** False for --no-copy. */
     copy: Type.Boolean(),
+    sharedFolder: Type.Boolean(),
     copySecret: Texts,
     sbatch: Texts,
     data: Texts,

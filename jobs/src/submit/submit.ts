@@ -14,12 +14,13 @@ import { formatJobCommand, readSiteOptions, rememberCluster } from '../cluster/s
 import { slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
+import { listUnfetched, saveUnfetched } from '../laptop/unfetched.ts'
 import { recordVariables } from '../laptop/variables.ts'
 import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
 import { JobOptions, type RunRecord, readRecord, saveRecord } from './run-record.ts'
-import { projectTarget, uploadInput } from './upload-input.ts'
+import { projectTarget, reportMissing, uploadInput } from './upload-input.ts'
 
 /** What the login node has reported about its cluster. */
 interface Site {
@@ -71,16 +72,18 @@ export async function submitJob(
   await using warmUp = site.settings.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
 
   const result = await withFolderLock(deps, plan.gate.root, async () => {
-    const uploaded =
-      input && (await uploadInput(deps, connection, input, { run, store: site.store, isClean: flags.clean === true }))
+    const uploaded = input && (await uploadInput(deps, connection, input, { run, store: site.store, plan }))
     warmUp?.skip()
     await saveRecord(deps, run, record)
     const addedFiles = Object.fromEntries(
       Array.from(plan.addedFiles, ([path, bytes]) => [path, bytes.toString('base64')]),
     )
-    const workspace = uploaded && { mounts: uploaded.mounts, times: uploaded.times, addedFiles }
+    const workspace = uploaded && { ...uploaded, addedFiles }
     const response = await send(deps, connection, { name: run, files, options, workspace, continues: plan.retry?.run })
-    if (response.outcome === 'submitted' && response.overlaps !== null && uploaded?.hasHiddenState)
+    if (response.outcome !== 'submitted' || uploaded === undefined) return response
+    await saveUnfetched(deps, { run, host, job: response.job, folder: plan.gate.root, workingFolder: folder })
+    await reportMissing(deps, host, plan.gate.root, response.missing)
+    if (response.overlaps !== null && uploaded.kept.length > 0)
       deps.terminal.note(`Job ${response.overlaps} has not ended, so this job works in a copy at another path.`)
     return response
   })
@@ -128,7 +131,10 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
       hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. With another batch system, submit jobs there.`,
     })
   }
-  const { isManaged, unfetched } = found
+  const { isManaged } = found
+  // Those have been named already.
+  const pending = (await listUnfetched(deps)).filter((one) => one.host === host && (one.pending || one.isLost))
+  const unfetched = found.unfetched.filter((job) => !pending.some((one) => one.job === job))
   for (const notice of found.notices) deps.terminal.warn(printable(notice))
   if (!found.hasRsync)
     throw new CliError('job-rejected', `${host} has no rsync`, {

@@ -104,7 +104,7 @@ function sweepOf(values: readonly string[], labels = values): Sweep {
   const used = new Set<string>()
   const tasks = values.map((value, at) => {
     const plain = (labels[at] ?? '').normalize('NFC')
-    // NAME.log is the task's log, and hidden names would be set aside for review.
+    // NAME.log is the task's log, and a hidden name would need the user's yes.
     const safe = [...plain.replaceAll(/[^\p{L}\p{M}\p{N}_.=-]+|\.(?=(log)?$)/giu, '_')].slice(-MAX_NAME_CHARS).join('')
     let name = safe.replace(/^(?=[.-]|$)/, '_')
     while (used.has(name.toLowerCase())) name = `${name}-${at + 1}`

@@ -1,28 +1,24 @@
+import { statSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatFirst } from '@muster/protocol/format/count.ts'
-import { withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { type Connection, request } from '../cluster/connection.ts'
 import type { MountRequest, WorkspaceRequest } from '../cluster/requests.ts'
 import { upload } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
-import {
-  type CarriedState,
-  postdateEdits,
-  readCarriedState,
-  STATE_DAYS,
-  saveCarriedState,
-  selectUntouched,
-} from '../laptop/carried-state.ts'
-import { projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
+import { type Destination, projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
+import type { ProjectFiles } from '../laptop/project-files.ts'
+import { isStillHeld, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Dataset, JobInput } from './data.ts'
+import type { JobPlan } from './plan-job.ts'
 
 /** Where and how a job's input is uploaded. */
 export interface UploadOptions {
   readonly run: string
   /** The folder of all runs, as rsync names it. */
   readonly store: string
-  /** Whether to drop what earlier jobs have left. */
-  readonly isClean: boolean
+  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep'>
 }
 
 const MAX_NAMED = 6
@@ -35,62 +31,72 @@ export async function uploadInput(
   deps: JobsDeps,
   connection: Connection,
   input: JobInput,
-  { run, store, isClean }: UploadOptions,
-): Promise<Omit<WorkspaceRequest, 'addedFiles'> & { readonly hasHiddenState: boolean }> {
+  { run, store, plan: { flags, gate, sweep } }: UploadOptions,
+): Promise<Omit<WorkspaceRequest, 'addedFiles'>> {
   const { folder, files, listedAt } = input
-  const project = projectOnCluster(deps, connection.host, folder)
-  const state = await selectState(deps, connection, input, project, isClean)
+  const id = projectOnCluster(deps, connection.host, folder)
+  const cache = { id, target: projectTarget(id) }
   const mounts: MountRequest[] = []
-  for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, project)))
-  const isCarried = (path: string) => state.entries.has(path)
-  await upload(deps, connection, { id: project, folder, files, store, target: projectTarget(project), isCarried })
-
-  const fetched = [...state.entries].filter(([, { kind }]) => kind === 'fetched')
-  const stamps = new Map([...fetched.map(([path, { stamp }]) => [path, stamp] as const), ...files.stamps])
-  await saveUpload(deps, run, { folder, stamps, listedAt, produced: new Set(fetched.map(([path]) => path)) })
-  const hidden = describeHidden(input, state.entries)
-  if (hidden !== '')
-    deps.terminal.note(`Continuing from what earlier jobs left: ${hidden}. To start without it, add --clean.`)
-  return { mounts, times: postdateEdits(files, state), hasHiddenState: hidden !== '' }
-}
-
-async function selectState(
-  deps: JobsDeps,
-  connection: Connection,
-  input: JobInput,
-  project: string,
-  isClean: boolean,
-): Promise<CarriedState> {
-  const stored = await readCarriedState(deps, project)
-  const untouched: CarriedState['entries'] = isClean ? new Map() : selectUntouched(input.folder, input.files, stored)
-  const isUsable = !stored.isExpired && !stored.isInDoubt
-  const paths = isUsable ? [...untouched.keys()] : []
-  const wholeFolders = paths.filter((path) => untouched.get(path)?.kind === 'withheld')
-  const missing = await request(deps, connection, 'select_state', {
-    target: projectTarget(project),
-    paths,
-    wholeFolders,
+  for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, id)))
+  await upload(deps, connection, { ...cache, folder, files, store })
+  await saveUpload(deps, run, {
+    project: { name: '', folder, file: '', cache, ...describeGiven(files) },
+    outside: listOutside(input, gate.consent.list()),
+    readOnly: [...input.readOnly],
+    accept: (flags.accept ?? []).map((path) => resolve(followLinks(deps.environment.workingFolder), path)),
+    hasTaskFolders: sweep !== undefined && flags.sharedFolder !== true,
+    listedAt,
   })
-  // A part of a tool's records is worse than none.
-  const isLost = !isUsable || missing.length > 0
-  if (missing.length > 0)
-    await request(deps, connection, 'select_state', { target: projectTarget(project), paths: [], wholeFolders: [] })
-  const lost = isLost ? describeHidden(input, untouched) : ''
-  if (lost !== '') {
-    const cause = stored.isExpired ? `expired after ${STATE_DAYS} days` : `is incomplete on ${connection.host}`
-    deps.terminal.warn(`What earlier jobs left ${cause}, so this job has only your own files: ${lost}`)
-  }
-  const state = { entries: isLost ? new Map() : untouched, periods: stored.periods, isInDoubt: false }
-  await saveCarriedState(deps, project, state)
-  return state
+
+  await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
+    ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
+    kept: kept.filter((one) => isStillHeld(folder, one)),
+    edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
+  }))
+  const state = await readProjectState(deps, folder)
+  const kept = state.kept.filter(({ host }) => host === connection.host).map(({ path }) => path)
+  if (kept.length > 0)
+    deps.terminal.note(printable(`The job also gets what is kept on the cluster: ${formatFirst(kept, MAX_NAMED)}.`))
+  return { mounts, kept, times: Object.fromEntries(state.edits.map(({ path, time }) => [path, time])) }
 }
 
-/** Names the state that differs from what the laptop would upload. */
-function describeHidden({ files }: JobInput, entries: CarriedState['entries']): string {
-  const hidden = [...entries].filter(([path, { kind }]) => kind !== 'fetched' || !files.stamps.has(path))
-  const outermost = (path: string) => withParents(path).findLast((one) => one !== '.' && !files.stamps.has(one)) ?? path
-  const names = [...new Set(hidden.map(([path]) => outermost(path)))].toSorted()
-  return printable(formatFirst(names, MAX_NAMED))
+/** Says once that a cluster no longer has some of the folders that it kept. The caller must hold the project's lock. */
+export async function reportMissing(
+  deps: JobsDeps,
+  host: string,
+  folder: string,
+  missing: readonly string[],
+): Promise<void> {
+  if (missing.length === 0) return
+  deps.terminal.warn(
+    printable(`An earlier job made ${formatFirst(missing, MAX_NAMED)}, which ${host} no longer has. Make it again.`),
+  )
+  await updateProjectState(deps, folder, ({ kept }) => ({
+    kept: kept.filter((one) => one.host !== host || !missing.includes(one.path)),
+  }))
+}
+
+function describeGiven({ stamps, versions }: ProjectFiles): Pick<Destination, 'stamps' | 'versions'> {
+  return { stamps: [...stamps], versions: [...versions] }
+}
+
+/** Lists the job's copies of what is outside the project, and the other folders that the user has allowed. */
+function listOutside({ folder: root, datasets }: JobInput, allowed: readonly string[]): Destination[] {
+  const copies = datasets.flatMap(({ id, folder, files, mounts }) =>
+    mounts
+      .filter(({ kind }) => kind === 'copy' || kind === 'partial-copy')
+      .map(({ name, inner }) => ({
+        name,
+        folder,
+        file: inner,
+        cache: { id, target: `.data/${id}` },
+        ...describeGiven(files),
+      })),
+  )
+  const others = allowed
+    .filter((real) => statSync(real, { throwIfNoEntry: false })?.isDirectory() && pathBelow(real, root) === undefined)
+    .map((folder) => ({ name: relative(root, folder), folder, file: '', stamps: [], versions: [] }))
+  return [...copies, ...others].filter(({ folder, file }) => pathBelow(root, join(folder, file)) === undefined)
 }
 
 /** Uploads a dataset, unless the cluster has this version of it. */

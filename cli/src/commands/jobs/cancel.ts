@@ -1,6 +1,7 @@
 import { endOf } from '@muster/jobs/cluster/job-status.ts'
 import { findRun, type ListedRun } from '@muster/jobs/cluster/runs.ts'
 import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
+import { updateUnfetched } from '@muster/jobs/laptop/unfetched.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -32,6 +33,7 @@ async function cancel(deps: CliDeps, jobs: readonly string[], cluster: string | 
       terminal.print(`Job ${job} has already ended: it ${end.message}.`)
       continue
     }
+    await updateUnfetched(deps, name, { isCanceled: true })
     const children = await connection.call('cancel_run', { name }, deps.signal)
     canceled.push(job)
     terminal.print(

@@ -8,7 +8,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import { jobsDeps } from '../../jobs-deps.ts'
-import { addClusterOption, parseJobId } from './options.ts'
+import { addClusterOption, addResultOptions, parseJobId } from './options.ts'
 import { reportDetached } from './run.ts'
 
 interface Flags {
@@ -18,18 +18,22 @@ interface Flags {
   readonly fetch?: boolean
   readonly out?: string
   readonly yes?: boolean
+  readonly accept?: readonly string[]
+  readonly allowWrite?: readonly string[]
+  readonly discard?: boolean
 }
 
 /** `muster logs` */
 export function addLogs(parent: Command, host: CommandHost): void {
   const task = new Option('--task <name>', 'Show the log of one task of a sweep, by its name or number')
-  const command = addClusterOption(parent.command('logs'))
+  const command = addResultOptions(addClusterOption(parent.command('logs')))
     .argument('[job]', 'Job ID (default: the latest one from this folder)', parseJobId)
     .option('--no-follow', 'Print the output so far, without waiting for the job to end')
     .addOption(task.argParser(parseTaskName).conflicts(['fetch', 'out']))
     .option('--fetch', 'Only fetch the files that the job has written so far')
     .option('--out <path>', 'Folder for the results (default: the one that the job came from)')
-    .option('--yes', 'Download very large results without confirmation')
+    .option('--yes', 'Download very large results, and delete many files, without confirmation')
+    .option('--discard', 'Give up the results that you have not accepted, and delete them on the cluster')
   command.action((job: string | undefined, flags: Flags) =>
     host.run(command, (deps) => logs(jobsDeps(deps), job, flags)),
   )
@@ -41,7 +45,7 @@ function parseTaskName(text: string): string {
 }
 
 async function logs(deps: JobsDeps, job: string | undefined, flags: Flags): Promise<ExitCode> {
-  const { task, fetch, out: to, yes } = flags
+  const { task, fetch, out: to, yes, accept, allowWrite, discard } = flags
   await using connection = await connectToCluster(deps, flags.cluster)
   const run = await findRun(deps, connection, job)
   const until = flags.follow ? 'end' : 'once'
@@ -56,5 +60,12 @@ async function logs(deps: JobsDeps, job: string | undefined, flags: Flags): Prom
     throw error
   })
   const folder = to && resolve(deps.environment.workingFolder, to)
-  return await finishJob(deps, connection, run, status ?? run.status, { to: folder, fetch, yes })
+  return await finishJob(deps, connection, run, status ?? run.status, {
+    to: folder,
+    fetch,
+    yes,
+    accept,
+    allowWrite,
+    discard,
+  })
 }

@@ -64,7 +64,7 @@ async function findOrSubmit(deps: JobsDeps, connection: Connection, flags: Flags
   // Otherwise the new notebook would start without the work of one that ended while the laptop was closed.
   const quiet = { ...deps, terminal: { ...terminal, printJson: () => undefined } }
   for (const ended of own.filter(({ hasFiles }) => hasFiles).toReversed())
-    await finishJob(quiet, connection, ended, ended.status, { isAttended: terminal.isInteractive, yes: flags.yes })
+    await finishJob(quiet, connection, ended, ended.status, { yes: flags.yes })
   const argv = ['bash', '-c', 'exec bash "$MUSTER_RUN/program/shell/notebook.sh"']
   const request = { argv, flags: { time: DEFAULT_HOURS * 60, ...flags }, isNotebook: true }
   const run = await submitJob(deps, connection, await planJob(deps, connection.host, request))

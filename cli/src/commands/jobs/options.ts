@@ -10,12 +10,29 @@ export function addClusterOption(command: Command): Command {
   )
 }
 
+const repeated = (value: string, previous: readonly string[] = []) => collect(value, previous)
+
+/** Adds the options that answer the questions about a job's results. */
+export function addResultOptions(command: Command): Command {
+  return command
+    .option(
+      '--accept <path>',
+      'Accept code and settings that come back at or below this path (repeatable, remembered)',
+      repeated,
+    )
+    .option(
+      '--allow-write <path>',
+      'Let results be written to this path outside the project (repeatable, remembered)',
+      repeated,
+    )
+}
+
 /** Adds the options of `SubmitFlags`. @param defaultTime - for the help text */
 export function addSubmitOptions(command: Command, defaultTime: string): Command {
-  const repeated = (value: string, previous: readonly string[] = []) => collect(value, previous)
   const installOn = new Option('--install-on <machine>', 'Use "login" if workers have no internet access (remembered)')
-  return addClusterOption(command)
-    .option('--yes', 'Copy a large folder and large results without confirmation')
+  return addResultOptions(addClusterOption(command))
+    .option('--yes', 'Copy a large folder and large results, and delete many files, without confirmation')
+    .option('--project <folder>', 'The folder that jobs get a copy of: this one, or one above it (remembered)')
     .optionsGroup('Resources:')
     .option('--cpus <count>', 'CPUs, all on one worker (default: 1)', integerOption(1, 4096))
     .addOption(memoryOption("Memory, such as 16G (default: the CPUs' share of the worker)"))
@@ -41,7 +58,6 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       'Let this project send a package or data from outside it (repeatable, remembered)',
       repeated,
     )
-    .option('--clean', 'Start from your files alone, without what earlier jobs left')
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
     .optionsGroup("On another institution's cluster:")
     .option('--account <name>', 'Slurm account or HTCondor accounting group to charge (remembered)')

@@ -3,6 +3,7 @@ import { endOf } from '@muster/jobs/cluster/job-status.ts'
 import { findRun, type Run } from '@muster/jobs/cluster/runs.ts'
 import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
 import type { JobsDeps } from '@muster/jobs/deps.ts'
+import { updateUnfetched } from '@muster/jobs/laptop/unfetched.ts'
 import { requireUnrecorded } from '@muster/jobs/laptop/variables.ts'
 import { finishJob } from '@muster/jobs/results/finish.ts'
 import { type FollowOptions, followJob } from '@muster/jobs/results/follow.ts'
@@ -40,9 +41,9 @@ Examples:
   muster run --gpus 1 -- bash
 
 Copies this project to the cluster, except for credentials and what .musterignore lists,
-installs the packages that you have, and runs the command there. New and changed files
-come back, and never overwrite your own changes. Code and settings among them are set
-aside for you to review. The project's next job continues from all of them.
+installs the packages that you have, and runs the command there. What the job writes or
+deletes then happens to your folder, but never to a file that you have changed. Code and
+settings in your own folders need your yes. The next job gets what you then have.
 
 The exit code is the command's, or 125 if its software or data cannot be set up. If you
 close your laptop, the job keeps running: continue with "muster logs".`
@@ -74,6 +75,7 @@ export function addRun(parent: Command, host: CommandHost): void {
     command.addOption(
       option.conflicts(sweeps.filter((other) => other !== option).map((other) => other.attributeName())),
     )
+  command.option('--shared-folder', 'Let all tasks work in one folder, instead of each in its own copy')
   command.optionsGroup('Options:')
   command.action((argv: readonly string[], flags: Flags) =>
     host.run(command, (deps) => run(jobsDeps(deps), argv, flags)),
@@ -172,7 +174,7 @@ async function attach(
     })
   return status === undefined
     ? await cancelAndFinish(deps, connection, run, { ...following, yes, isInterrupting: !isSession })
-    : await finishJob(deps, connection, run, status, { yes, isAttended: isSession })
+    : await finishJob(deps, connection, run, status, { yes })
 }
 
 const isInterrupted = ({ signal }: JobsDeps) => String(signal.reason).includes('Ctrl-C')
@@ -196,14 +198,14 @@ export async function cancelAndFinish(
 ): Promise<ExitCode> {
   const deps = { ...interrupted, signal: new AbortController().signal }
   deps.terminal.note(`Canceling job ${run.job}…`)
+  await updateUnfetched(deps, run.name, { isCanceled: true })
   await connection.call(
     'cancel_run',
     { name: run.name, graceSeconds: options.isInterrupting ? INTERRUPT_SECONDS : 0 },
     deps.signal,
   )
   const status = await followJob(deps, connection, run, options)
-  const isAttended = deps.terminal.isInteractive && isInterrupted(interrupted)
-  return await finishJob(deps, connection, run, status, { isAttended, yes: options.yes })
+  return await finishJob(deps, connection, run, status, { yes: options.yes })
 }
 
 /** Tells the user how to return to a job. */

@@ -1,18 +1,21 @@
 """Finds what a run has written, and the path in the project at which each file belongs."""
 
 import os
+import re
 import stat
 from collections import Counter
 from pathlib import Path
-from typing import Dict, List, Optional, Set
+from typing import Collection, Dict, List, Optional, Set
 
 from muster.encoding import escape_path
-from muster.files import is_below, is_folder, list_folder, read_json, walk, write_json
-from muster.manifest import FOLDER, Stamps, read_manifest
+from muster.files import is_below, is_folder, list_folder, read_json, read_text, walk, write_json
+from muster.manifest import FOLDER, Stamps, list_gone, read_manifest
 from muster.run import Run
 from muster.sweep import claimed_tasks
 
 REPOSITORIES = (".git", ".hg", ".svn")
+# Entries that identify a Python or conda environment, under any name.
+ENVIRONMENT_FILES = ("pyvenv.cfg", "conda-meta")
 
 
 class Changes:
@@ -21,31 +24,61 @@ class Changes:
     def __init__(self, run: Run, current: Stamps, has_ended: bool) -> None:
         self._run = run
         self._project = run.settings.project_path
-        self._own_folder = "job-" + (run.read("first-job") or run.job)
+        self.own_folder = "job-" + (run.read("first-job") or run.job)
         # The new and changed files, links and folders.
         self.sources: Dict[str, Path] = {}
         # Changed folders that never go to the laptop, such as node_modules.
         self.withheld: Dict[str, Path] = {}
-        # The folders that receive what the job wrote above the project.
-        self.outside: Set[str] = set()
+        # The paths that several tasks have written.
+        self.collisions: Set[str] = set()
         # The files of failed or canceled tasks that arrive among those of the completed ones.
         self.unfinished: List[str] = []
         # The new names of the results whose own are not valid UTF-8.
         self.renamed: List[str] = []
+        # The input that the job had deleted when it recorded its exit, and the results that have disappeared since.
+        self.deleted: List[str] = []
+        self.lost: List[str] = []
 
         manifest, tree = read_manifest(run), run.tree
-        provided = [os.path.normpath(f"{self._project}/{name}") for name in self._list_provided()]
+        self._provided = [os.path.normpath(f"{self._project}/{name}") for name in self._list_provided()]
+        self._withheld_by_content = {self._name_of(path) for path in _find_withheld(current)}
         for path, stamp in current.items():
-            if manifest.get(path) == stamp or any(is_below(path, one) for one in provided) or _is_git_cache(path):
+            if manifest.get(path) == stamp or not self._is_own(path):
                 continue
             if stamp != FOLDER or is_below(path, self._project):
                 self._add(self._name_of(path), tree / path)
-        gone = [path for path in manifest if path not in current and is_below(path, self._project)]
-        self.deleted = [self._name_of(path) for path in gone if not any(is_below(path, one) for one in provided)]
+        at_exit = read_json(run.folder / "at-exit") if has_ended else None
+        if at_exit is not None:
+            self._compare_with_exit(at_exit, list_gone(manifest, current), current)
         if run.is_sweep:
             self._add_tasks(has_ended)
         self._escape_names(self.sources)
         self._escape_names(self.withheld)
+
+    def _is_own(self, path: str) -> bool:
+        # NFS gives such a name to a deleted file that is still open.
+        is_temporary = _is_git_cache(path) or re.search("/[.]nfs[0-9a-f]{16,}$", path)
+        return not is_temporary and not any(is_below(path, one) for one in self._provided)
+
+    def _compare_with_exit(self, at_exit: Dict[str, List[str]], gone: List[str], current: Stamps) -> None:
+        run = self._run
+        vanished = [path for path in at_exit["written"] if path not in current and self._is_own(path)]
+        # The jobs that it has submitted may have deleted files after its exit.
+        has_children = run.has("children") or run.has("own-end")
+        is_purged = not has_children and bool(vanished or set(gone).difference(at_exit["gone"]))
+        if is_purged:
+            self.lost = [escape_path(self._name_of(path)) for path in vanished]
+        has_exited = len(run.task_codes()) == run.settings.task_count if run.is_sweep else run.has("exit")
+        if is_purged or not has_exited or run.has("canceled"):
+            return
+        for path in sorted(set(gone).intersection(at_exit["gone"]).difference(at_exit["purged"])):
+            name = self._name_of(path)
+            folder = self._find_withheld_folder(name)
+            if folder not in (None, name):
+                if os.path.lexists(run.files / str(folder)):
+                    self._add(name, run.tree / path)
+            elif self._is_own(path) and not is_below(self._project, path):
+                self.deleted.append(escape_path(name))
 
     def _escape_names(self, sources: Dict[str, Path]) -> None:
         for name in sorted(name for name in sources if escape_path(name) != name):
@@ -66,8 +99,7 @@ class Changes:
         levels = parts.count("..")
         if levels == 0:
             return "/".join(parts)
-        folder = f"{self._own_folder}/outside" + (f"-{levels}" if levels > 1 else "")
-        self.outside.add(folder)
+        folder = f"{self.own_folder}/outside" + (f"-{levels}" if levels > 1 else "")
         return "/".join([folder, *parts[levels:]])
 
     def _add(self, name: str, source: Path) -> None:
@@ -79,8 +111,12 @@ class Changes:
 
     def _find_withheld_folder(self, name: str) -> Optional[str]:
         parts = name.split("/")
-        names = self._run.settings.withheld_names
-        return next(("/".join(parts[: at + 1]) for at, part in enumerate(parts) if part in names), None)
+        for at, part in enumerate(parts):
+            folder = "/".join(parts[: at + 1])
+            is_r_library = f"/{folder}".endswith("/renv/library")
+            if part in self._run.settings.withheld_names or folder in self._withheld_by_content or is_r_library:
+                return folder
+        return None
 
     def _add_tasks(self, has_ended: bool) -> None:
         """A path that only one task has written is kept. The others, and the logs, go to job-ID/TASK."""
@@ -89,13 +125,15 @@ class Changes:
         folders = [entry for entry in entries if is_folder(entry)]
         for log in entries:
             if log.is_file():
-                self._add(f"{self._own_folder}/{log.name}", log)
+                self._add(f"{self.own_folder}/{log.name}", log)
         if has_ended:
             self._add_logs_of_killed_tasks()
+            self._find_lost_results_of_tasks()
         # One task cannot show yet which of its files collide.
         if len(folders) < 2 and not has_ended:
             return
         listed = [(task, name, stat.S_ISDIR(stats.st_mode)) for task in folders for name, stats in walk(task)]
+        self._withheld_by_content.update(_find_withheld({name for _, name, _ in listed}))
         taken = set(read_json(run.folder / "inherited", []))
         # Paths are compared in lower case, as a Mac does.
         writers = Counter(name.lower() for name in [*taken, *self.sources, *(name for _, name, _ in listed)])
@@ -109,13 +147,22 @@ class Changes:
             collides = writers[(self._find_withheld_folder(name) or name).lower()] > 1
             if not collides:
                 self._add(name, task / name)
+            else:
+                self.collisions.add(escape_path(self._find_withheld_folder(name) or name))
             if collides or (may_collide and task.name in completed):
-                self._add(f"{self._own_folder}/{task.name}/{name}", task / name)
+                self._add(f"{self.own_folder}/{task.name}/{name}", task / name)
             if collides or task.name in completed:
                 taken.add(name.lower())
             elif has_ended and name in self.sources:
                 self.unfinished.append(escape_path(name))
         write_json(run.folder / "taken", sorted(taken))
+
+    def _find_lost_results_of_tasks(self) -> None:
+        folder = self._run.folder
+        for record in list_folder(folder / "written"):
+            for path in read_text(record).split("\0")[:-1]:
+                if not os.path.lexists(f"{folder}/tasks/{path}"):
+                    self.lost.append(escape_path(path.partition("/")[2]))
 
     def _add_logs_of_killed_tasks(self) -> None:
         """A runner that was killed could not add its last task's log to the results."""
@@ -124,7 +171,17 @@ class Changes:
         for task in run.tasks() if killed else []:
             log = run.folder / f"logs/{task.number}"
             if task.number in killed and log.is_file() and log.stat().st_size > 0:
-                self._add(f"{self._own_folder}/{task.name}.log", log)
+                self._add(f"{self.own_folder}/{task.name}.log", log)
+
+
+def _find_withheld(paths: Collection[str]) -> Set[str]:
+    """Finds the environments and the bare repositories among these paths, whatever their names."""
+    found = set()
+    for path in paths:
+        folder, _, name = path.rpartition("/")
+        if name in ENVIRONMENT_FILES or (name == "HEAD" and f"{folder}/objects" in paths and f"{folder}/refs" in paths):
+            found.add(folder)
+    return found
 
 
 def _is_git_cache(path: str) -> bool:

@@ -8,8 +8,6 @@ from muster.login.status import read_status
 
 # How long a run's output is kept after its results were fetched, and an upload after its last use.
 KEPT_DAYS = 90
-# How long a project's state is kept after its last run.
-STATE_DAYS = 30
 # Age at which a run without a job is an abandoned submission.
 ABANDONED_DAYS = 0.5
 
@@ -34,9 +32,9 @@ def delete_expired_uploads(site: Site) -> None:
     in_use = {version for run in site.runs() if not run.has("end") for version in run.read("data-versions").split()}
     expired = []
     for project in list_folder(site.store / ".projects"):
-        # The tree stays, because it may have results that were never fetched.
-        limits = {"state": STATE_DAYS, "upload": KEPT_DAYS}
-        expired += [project / name for name, days in limits.items() if age_in_days(project / "used") > days]
+        # The rest stays: the tree may have results that were never fetched, and the laptop has no copy of kept/.
+        if age_in_days(project / "used") > KEPT_DAYS:
+            expired.append(project / "upload")
     for dataset in list_folder(site.store / ".data"):
         versions = sorted(dataset.glob("v-*"), key=lambda version: version.stat().st_mtime)
         unused = [version for version in versions if version.name not in in_use]

@@ -6,17 +6,17 @@ import time
 from base64 import b64encode
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Union
 
 from muster.encoding import Json, escape_path
-from muster.files import copy_entry, copy_tree, is_below, read_json, real_path, remove, walk, write_json
+from muster.files import copy_entry, copy_tree, is_below, read_json, real_path, remove, write_json
 from muster.locks import locked
 from muster.login.changes import REPOSITORIES, Changes
+from muster.login.kept import cache_results, keep_folders, project_of
 from muster.login.site import Request
-from muster.login.state import project_of, save_state
 from muster.login.status import has_ended
 from muster.login.uploads import mark_used, read_listing
-from muster.login.workspace import delete_workspace
+from muster.login.workspace import delete_workspace, has_own_tree
 from muster.manifest import scan, without_ctime
 from muster.run import Run
 
@@ -62,22 +62,29 @@ class Download:
         real = real_path(source)
         if not any(is_below(real, folder) for folder in self._folders):
             return {"kind": "outside-link"}
-        if real in self._names:
-            return {"kind": "alias", "target": self._names[real]}
-        in_project = os.path.relpath(real, self._project)
-        if os.path.isfile(real) and self._uploaded.get(in_project, [0])[0] <= MAX_RETURNED_INPUT_BYTES:
-            return {**self._describe_file(name, real), "target": escape_path(in_project)}
         target = os.path.relpath(real, source.parent)
+        uploaded_bytes = self._uploaded.get(os.path.relpath(real, self._project), [0])[0]
+        if real in self._names:
+            # The two may arrive in different places, as those of a sweep's tasks can.
+            if os.path.normpath(os.path.join(os.path.dirname(name), target)) != self._names[real]:
+                return {"kind": "alias", "target": self._names[real]}
+        elif os.path.isfile(real) and uploaded_bytes <= MAX_RETURNED_INPUT_BYTES:
+            return self._describe_file(name, real)
         if is_below(os.path.normpath(os.path.join(os.path.dirname(name), target)), ".."):
             return {"kind": "outside-link"}
         return {"kind": "link", "target": escape_path(target)}
 
 
-def collect(request: Request, name: str) -> Optional[Json]:
-    """Emits the list of a run's results. Large ones are gathered in results/. Returns None if they were fetched."""
+def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Union[Json, str]:
+    """Emits the list of a run's results, or of those below the paths in `only`. Large ones are gathered in results/."""
     run = request.site.run(name)
-    if not run.has("files"):
-        return None
+    if not has_own_tree(run):
+        return "fetched" if run.has("fetched") else "lost"
+    selected = set(only or [])
+
+    def is_selected(path: str) -> bool:
+        return only is None or path in selected or any(str(parent) in selected for parent in Path(path).parents)
+
     is_final = has_ended(run)
     current = scan(run)
     changes = Changes(run, current, is_final)
@@ -87,14 +94,8 @@ def collect(request: Request, name: str) -> Optional[Json]:
     # Links come last, so that they can refer to the files.
     for path, source in sorted(changes.sources.items(), key=lambda item: item[1].is_symlink()):
         with suppress(*tolerated):
-            download.add(path, source)
-    # The laptop has an earlier job's link as a file, which is outdated once the target changes.
-    written = set(download.files.values())
-    for path, stats in walk(
-        project_of(run) / "state", lambda path: os.path.basename(path) in run.settings.withheld_names
-    ):
-        if stat.S_ISLNK(stats.st_mode) and path not in changes.sources and real_path(run.files / path) in written:
-            download.add(path, run.files / path)
+            if is_selected(path):
+                download.add(path, source)
     is_inline = is_final and sum(entry.get("size", 0) for entry in download.entries) <= INLINE_BYTES
     remove(run.folder / "results")
     for entry in download.entries:
@@ -114,35 +115,58 @@ def collect(request: Request, name: str) -> Optional[Json]:
     times = [time.time(), *(entry.get("time", 0) for entry in download.entries)]
     return {
         "folder": f"{request.site.rsync_path(run.store)}/{run.name}",
-        "outside": sorted(changes.outside),
+        "ownFolder": changes.own_folder,
+        "collisions": sorted(changes.collisions)[:MAX_NAMED],
+        "lost": changes.lost[:MAX_NAMED],
         "unfinished": sorted(changes.unfinished)[:MAX_NAMED],
         "renamed": changes.renamed[:MAX_NAMED],
         "latestTime": min(max(times), time.time() + 60),
     }
 
 
-def release(request: Request, name: str, carried: List[str]) -> Json:
-    """Adds the `carried` results to the project's state, and deletes the run's files, unless they changed again.
+def release(request: Request, name: str, cached: List[Json], kept: List[str], is_complete: bool) -> Json:
+    """Saves what the project's next job needs. If the laptop has all results, it then deletes the run's files.
 
-    A repository that the job has written to never reaches the laptop, so it is kept until the user deletes it.
+    Nothing happens if they have changed since `collect`. What the job has written to one of the user's own
+    repositories reaches neither the laptop nor the next job, so it stays with the run until she deletes it.
     """
     run = request.site.run(name)
     mark_used(project_of(run))
     with locked(project_of(run) / "lock"):
-        if run.has("files"):
+        changes = None
+        if has_own_tree(run):
             current = scan(run)
             if not has_ended(run) or without_ctime(current) != read_json(run.folder / "collected"):
-                return {"isReleased": False, "kept": []}
+                return {"isReleased": False, "repositories": []}
             changes = Changes(run, current, has_ended=True)
-            repositories = [path for path in changes.withheld if os.path.basename(path) in REPOSITORIES]
-            for path in repositories:
-                copy_tree(changes.withheld[path], run.folder / "kept" / path, is_shared=True)
+        for upload in cached:
+            cache_results(run.store / upload["target"] / "upload", upload["names"], changes.sources if changes else {})
+        withheld = changes.withheld if changes else {}
+        keep_folders(run, {path: withheld[path] for path in kept if path in withheld})
+        kept = [*read_json(run.folder / "kept-folders", []), *kept]
+        if not is_complete:
+            write_json(run.folder / "kept-folders", kept)
+            remove(run.folder / "results")
+            return {"isReleased": True, "repositories": []}
+        repositories = [path for path in withheld if os.path.basename(path) in REPOSITORIES and path not in kept]
+        for path in repositories:
+            copy_tree(withheld[path], run.folder / "kept" / path, is_shared=True)
+        if repositories:
             write_json(run.folder / "repositories", repositories)
-            sources = {**changes.sources, **changes.withheld}
-            save_state(run, {path: sources[path] for path in carried if path in sources}, list(changes.withheld))
-            delete_workspace(run)
-    for leftover in ("results", "tasks", "staging", "collected", "manifest", "runtime", "notebook"):
+        # It comes first, because a run with neither files nor this mark has lost its results.
+        run.write("fetched")
+        delete_workspace(run)
+    for leftover in (
+        "results",
+        "tasks",
+        "written",
+        "staging",
+        "collected",
+        "manifest",
+        "at-exit",
+        "runtime",
+        "notebook",
+    ):
         with suppress(OSError):
             remove(run.folder / leftover)
-    run.write("fetched")
-    return {"isReleased": True, "kept": read_json(run.folder / "repositories", [])}
+    return {"isReleased": True, "repositories": read_json(run.folder / "repositories", [])}

@@ -14,7 +14,7 @@ from typing import Callable, Dict, Iterable, List
 
 from muster.encoding import Json, format_json, snake_case
 from muster.errors import Failure
-from muster.login import control, follow, queue, results, state, submit, summary, uploads
+from muster.login import control, follow, queue, results, submit, summary, uploads
 from muster.login.site import Request, Site
 from muster.programs import restore_locale
 
@@ -23,7 +23,6 @@ METHODS: List[Callable[..., object]] = [
     submit.warm_up,
     submit.end_warm_up,
     submit.submit,
-    state.select_state,
     uploads.compare_upload,
     uploads.write_upload,
     uploads.find_data,

@@ -72,10 +72,10 @@ def submit(
     with locked(lock):
         try:
             if run.job:
-                return {"outcome": "submitted", "job": run.job, "overlaps": None}
+                return {"outcome": "submitted", "job": run.job, "overlaps": None, "missing": []}
             _create_run(request, run, files, continues)
-            overlaps = create_workspace(site, run, **snake_case(workspace)) if workspace else None
-            result = {**_enqueue(request, run, options), "overlaps": overlaps}
+            overlaps, missing = create_workspace(site, run, **snake_case(workspace)) if workspace else (None, [])
+            result = {**_enqueue(request, run, options), "overlaps": overlaps, "missing": missing}
         finally:
             if not run.job:
                 if os.path.lexists(run.folder / "tree"):
@@ -98,7 +98,7 @@ def _create_run(request: Request, run: Run, files: Dict[str, str], continues: st
     for path, text in {"setup": "", "stdout": "", "stderr": "", "attached": "", **files}.items():
         write_file(run.folder / path, text)
     if run.is_sweep:
-        for folder in ("logs", "tasks", "runners", "attempts", "claims", "ended", "staging"):
+        for folder in ("logs", "tasks", "runners", "attempts", "claims", "ended", "staging", "written"):
             (run.folder / folder).mkdir(exist_ok=True)
     if continues:
         # The results of repeated tasks go where they would have gone in that run.

@@ -5,7 +5,7 @@ import stat
 from base64 import b64decode
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Tuple
 
 from muster.encoding import Json
 from muster.errors import Failure
@@ -22,24 +22,30 @@ from muster.files import (
     write_link,
 )
 from muster.locks import locked
+from muster.login.kept import project_of, restore_kept, retarget_link, usual_tree_of
 from muster.login.site import Site
-from muster.login.state import project_of, retarget_link, usual_tree_of
 from muster.login.status import has_ended
 from muster.login.uploads import apply_listing, read_listing
 from muster.manifest import scan, write_manifest
 from muster.run import Run
 
+# How much of a large folder from outside the project is copied for each run, smallest files first.
+MAX_COPIED_BYTES = 50_000_000
+
 
 def create_workspace(
-    site: Site, run: Run, mounts: List[Json], added_files: Dict[str, str], times: Dict[str, float]
-) -> Optional[str]:
-    """Copies the upload, the state and the data. Returns the job that occupies the project's usual path, if any."""
+    site: Site, run: Run, mounts: List[Json], added_files: Dict[str, str], times: Dict[str, float], kept: List[str]
+) -> Tuple[Optional[str], List[str]]:
+    """Copies the upload, the kept folders and the data.
+
+    Returns the job that occupies the project's usual path, if any, and the kept folders that are missing.
+    """
     with locked(project_of(run) / "lock"):
         occupant = _claim_tree(site, run)
         files = run.files
         files.mkdir(parents=True)
         _copy_upload(run, times)
-        _copy_state(run)
+        missing = restore_kept(run, kept, list(added_files))
     for mount in mounts:
         _mount(run, mount)
     for name, content in added_files.items():
@@ -51,7 +57,7 @@ def create_workspace(
     run.write("data-versions", "\n".join(mount["version"] for mount in mounts))
     write_link(run.folder / "files", Path("tree", run.settings.project_path))
     write_manifest(run, scan(run))
-    return occupant
+    return occupant, missing
 
 
 def _claim_tree(site: Site, run: Run) -> Optional[str]:
@@ -80,6 +86,11 @@ def _move_tree_into(run: Run) -> None:
     usual.rename(own)
 
 
+def has_own_tree(run: Run) -> bool:
+    """After a purge, the run's link may lead to nothing, or to the tree of a later run."""
+    return run.has("files") and (run.tree != usual_tree_of(run) or read_text(project_of(run) / "owner") == run.name)
+
+
 def delete_workspace(run: Run) -> None:
     tree = run.tree
     remove(run.folder / "files")
@@ -105,22 +116,15 @@ def _copy_upload(run: Run, times: Dict[str, float]) -> None:
         entry = listing.pop(name, None)
         # A sweep's tasks never write to their input. But another sweep may have write-protected a file that it shares.
         is_protected = stats.st_nlink > 1 and not stats.st_mode & stat.S_IWUSR
-        copy_entry(upload / name, files / name, is_shared=run.is_sweep and not is_protected and name not in times)
+        copy_entry(
+            upload / name, files / name, is_shared=run.has_task_folders and not is_protected and name not in times
+        )
         if entry is not None:
             apply_listing(files / name, entry)
             if name in times:
                 os.utime(files / name, (times[name], times[name]))
     if listing:
         raise Failure(f"{min(listing)} is missing from the upload")
-
-
-def _copy_state(run: Run) -> None:
-    state, files = project_of(run) / "state", run.files
-    tree, usual_tree = run.tree, usual_tree_of(run)
-    for name, stats in walk(state):
-        copy_entry(state / name, files / name, is_shared=run.is_sweep and bool(stats.st_mode & stat.S_IWUSR))
-        set_writable(files / name, True)
-        retarget_link(files / name, usual_tree, tree)
 
 
 def _mount(run: Run, mount: Json) -> None:
@@ -131,6 +135,19 @@ def _mount(run: Run, mount: Json) -> None:
     elif mount["kind"] == "copy":
         copy_tree(source, path)
         set_tree_writable(path, True)
+    elif mount["kind"] == "partial-copy":
+        _copy_partly(source, path)
     else:
         remove(path)
         write_link(path, source)
+
+
+def _copy_partly(source: Path, target: Path) -> None:
+    """The job can add, replace and delete any file, but write only into the small ones. The others are hard links."""
+    copy_entry(source, target)
+    room = MAX_COPIED_BYTES
+    for name, stats in sorted(walk(source), key=lambda entry: entry[1].st_size):
+        room -= stats.st_size
+        copy_entry(source / name, target / name, is_shared=room < 0)
+        if room >= 0:
+            set_writable(target / name, True)

@@ -9,6 +9,7 @@ from typing import List
 
 from muster.batch.detect import batch_of
 from muster.files import remove
+from muster.manifest import record_exit, record_start
 from muster.programs import say
 from muster.run import Run
 from muster.worker.setup import Prepared, set_up, set_up_job
@@ -26,6 +27,7 @@ def run_job(run: Run) -> int:
     run.write("started", batch_of(run).allocation().node)
     settings = run.settings
     command = build_command(run, set_up_job(run), settings.command)
+    record_start(run)
     outcome = _await_session(run) if settings.input == "session" else run_supervised(run, command, run.folder / "usage")
     if settings.error_file in ("", settings.output_file):
         save_log(run, command.folder, settings.output_file, ["stdout", "stderr"])
@@ -33,6 +35,7 @@ def run_job(run: Run) -> int:
         save_log(run, command.folder, settings.output_file, ["stdout"])
         save_log(run, command.folder, settings.error_file, ["stderr"])
     if not outcome.was_terminated:
+        record_exit(run)
         run.write("exit", outcome.code)
         shutil.rmtree(run.secrets, ignore_errors=True)
     return outcome.code

@@ -9,7 +9,9 @@ from typing import List, NamedTuple, Set
 
 from muster.batch.detect import batch_of
 from muster.files import copy_entry, is_below, read_tail, read_text, remove, walk, write_link
+from muster.manifest import record_exit, record_start
 from muster.run import Run, Task
+from muster.sweep import is_fully_claimed
 from muster.worker.job import build_command, save_log
 from muster.worker.setup import Prepared
 from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, stamp_of
@@ -34,8 +36,12 @@ class TaskExecutor:
         self._prepared = prepared._replace(env={**prepared.env, **self._batch.sweep_variables(all_numbers)})
         self._attempt = attempt
         self._staged = run.folder / f"staging/{attempt}.results"
+        self._staged_names: List[str] = []
         self._usage = run.folder / f"staging/{attempt}.usage"
-        self._folders = TaskFolders(run, bool(prepared.wrapper)) if run.settings.project_path else None
+        has_folders = run.settings.project_path and run.has_task_folders
+        self._folders = TaskFolders(run, bool(prepared.wrapper)) if has_folders else None
+        if run.settings.shares_folder:
+            record_start(run)
         # The errors of the login profile concern every task.
         self._preamble = os.fsencode(read_tail(run.folder / f"runners/{self._allocation.runner}", MAX_PREAMBLE_BYTES))
         self._temporary = {folder: set(os.listdir(folder)) for folder in self._batch.private_folders()}
@@ -59,6 +65,12 @@ class TaskExecutor:
             meter = UsageMeter(run, self._allocation, self._usage)
             if folder is None:
                 end = supervisor.run(command, lambda: None, log.fileno(), meter)
+                if settings.shares_folder:
+                    pattern = settings.output_file or settings.error_file
+                    save_log(run, command.folder, pattern, [f"logs/{task.number}"], task.number)
+                    # Any of the tasks that are running now may be the last to end.
+                    if is_fully_claimed(run):
+                        record_exit(run)
             else:
                 command = command._replace(argv=folder.prefix + command.argv)
                 end = supervisor.run(command, folder.enter, log.fileno(), meter)
@@ -81,7 +93,7 @@ class TaskExecutor:
             is_in_overlay = folder.covered and is_below(name, folder.covered)
             project = folder.changes if is_in_overlay else folder.tree / settings.project_path
             save_log(run, project / settings.subfolder, pattern, [f"logs/{task.number}"], task.number)
-        _stage_results(run, folder, self._staged)
+        self._staged_names = _stage_results(run, folder, self._staged)
 
     def _clear_temporary_folders(self) -> None:
         """What the batch system deletes after each job must not pile up, or reach the next task."""
@@ -108,6 +120,11 @@ class TaskExecutor:
         if has_ended:
             self._usage.touch()
             os.rename(self._usage, f"{folder}/ended/{task.number}.{end.code}")
+        if has_ended and self._staged_names:
+            # This shows later whether the site has purged any of them.
+            with suppress(OSError), open(f"{folder}/written/{self._attempt}", "ab") as record:
+                record.write(os.fsencode("".join(f"{task.name}/{name}\0" for name in self._staged_names)))
+        self._staged_names = []
 
 
 def _guess_job_folders(run: Run) -> Set[Path]:
@@ -145,7 +162,9 @@ def _is_system_file(name: str) -> bool:
     return name.startswith((".", "_condor", "krb5cc"))
 
 
-def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> None:
+def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> List[str]:
+    """Returns the paths of the results in `staged`."""
+    names = []
     project, caches = run.settings.project_path, run.settings.cache_names
     for entry, stats in walk(folder.changes, lambda path: os.path.basename(path) in caches):
         # An overlay records a deletion as a device, which is not copied.
@@ -157,3 +176,6 @@ def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> None:
             write_link(target, os.path.relpath(os.readlink(source), (folder.tree / name).parent))
         else:
             copy_entry(source, target)
+        if is_below(name, project) and stat.S_ISREG(stats.st_mode):
+            names.append(name[len(project) + 1 :])
+    return names
