@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, symlinkSync, truncateSy
 import { join } from 'node:path'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
-import { deletedFolderOf, expireDeleted, hasRecordedExit, markDeleted } from '../src/results/delete-files.ts'
+import { deletedFolderOf, expireDeleted, hasRecordedExit, startRetention } from '../src/results/delete-files.ts'
 import { createLaptop } from './laptop.ts'
 
 test('a deleted file is kept aside, and its folder goes only if nothing else is in it', async () => {
@@ -63,12 +63,12 @@ test.each([
   [101, 0, { reply: 'y' }, 101],
   [1, 100e6 + 1, {}, 0],
   [1, 100e6 + 1, { yes: true }, 1],
-])('of %d files with %d bytes and %j, %d are deleted', async (count, bytes, answers, expected) => {
+])('of %d files with %d bytes and %j, %d are deleted', async (count, bytes, approvals, expected) => {
   const { root, write, upload, merge } = createLaptop()
   const deleted = Array.from({ length: count }, (_, index) => `${index}.csv`)
   write(Object.fromEntries(deleted.map((path) => [`local/${path}`, ''])))
   truncateSync(join(root, 'local/0.csv'), bytes)
-  const { pending } = await merge(await upload(), { deleted, ...answers })
+  const { pending } = await merge(await upload(), { deleted, ...approvals })
   expect([readdirSync(join(root, 'local')).length, pending.length]).toEqual([count - expected, count - expected])
 })
 
@@ -97,7 +97,7 @@ test('only a command that has ended by itself deletes', () => {
 test('deleted files are kept for 30 days', () => {
   const { deps } = createLaptop()
   const at = (days: number) => ({ ...deps, clock: { ...deps.clock, now: () => 2e12 + days * DAY_MS } })
-  markDeleted(at(0), 'run')
+  startRetention(at(0), 'run')
   const isKept = [29.9, 30.1].map((days) => {
     expireDeleted(at(days))
     return existsSync(deletedFolderOf(deps, 'run'))

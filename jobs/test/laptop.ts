@@ -10,9 +10,9 @@ import { onTestFinished } from 'vitest'
 import type { JobsDeps } from '../src/deps.ts'
 import { openCredentialFinder } from '../src/laptop/credential-files.ts'
 import { listProjectFiles, type ProjectFiles } from '../src/laptop/project-files.ts'
-import { type Accepted, type Answers, acceptResults } from '../src/results/accept-results.ts'
+import { type Accepted, type Approvals, acceptResults } from '../src/results/accept-results.ts'
 
-type MergeOptions = Partial<Answers & { readonly reply: string; readonly deleted: readonly string[] }>
+type MergeOptions = Partial<Approvals & { readonly reply: string; readonly deleted: readonly string[] }>
 
 /** A home with a project in `local/`, a job's downloaded results in `job/`, and a CLI that runs with --quiet. */
 export function createLaptop<Deps extends JobsDeps = JobsDeps>(
@@ -51,7 +51,7 @@ export function createLaptop<Deps extends JobsDeps = JobsDeps>(
     upload: async (allowed: readonly string[] = []) =>
       listProjectFiles(folder, await openCredentialFinder(deps), allowed),
     /** Applies `job/` and the job's deletions to the project. The user answers only if `reply` is given. */
-    async merge({ stamps, versions }: ProjectFiles, { reply, deleted = [], ...answers }: MergeOptions = {}) {
+    async merge({ stamps, versions }: ProjectFiles, { reply, deleted = [], ...approvals }: MergeOptions = {}) {
       const [download, backup, trash] = [join(root, 'job'), join(root, 'replaced'), join(root, 'deleted')]
       mkdirSync(download, { recursive: true })
       if (reply !== undefined) input.write(`${reply}\n`)
@@ -59,7 +59,7 @@ export function createLaptop<Deps extends JobsDeps = JobsDeps>(
       const [accepted] = await acceptResults(
         { ...deps, terminal },
         [{ download, folder, stamps, versions, readOnly: [], backup, trash, deleted, job: '7' }],
-        { accept: [], yes: false, listedAt: 0, ...answers },
+        { accept: [], yes: false, listedAt: 0, ...approvals },
       )
       rmSync(download, { recursive: true })
       return accepted as Accepted

@@ -31,6 +31,8 @@ describe('in her own folders', () => {
     'plot.png',
     'src/fit.json',
     'model.pt',
+    'result-12',
+    'src/12_submission.sh',
     'metrics.yaml',
     'table.csv.gz',
     '.snakemake/log/a',

@@ -123,9 +123,9 @@ export const REAL_WORK: Steps<Target> = {
       await runIn(
         target,
         'container',
-        `muster run --container docker://busybox --values a,b -- sh -c 'cat /etc/os-release > {}'`,
+        `muster run --container docker://busybox --values a,b -- sh -c 'cat /etc/os-release > {}.txt'`,
       )
-      for (const name of ['a', 'b']) expect(read(target, `container/${name}`)).toBe('ID=busybox\n')
+      for (const name of ['a', 'b']) expect(read(target, `container/${name}.txt`)).toBe('ID=busybox\n')
     },
   },
 

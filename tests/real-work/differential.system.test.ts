@@ -9,7 +9,8 @@ import { PROXY } from './internet.ts'
 
 /*
  * Each folder has a `laptop.sh` that sets up the researcher's environment and COMMAND. One copy runs on the laptop and
- * another through `muster run`, twice with an edit between. Their output and their data must be equal.
+ * another through `muster run`, twice with an edit between. Their output, and all that changes in the folder
+ * and beside it, must be equal.
  */
 
 interface Trial {
@@ -17,6 +18,10 @@ interface Trial {
   readonly edit: string
   /** What the project needs from outside itself. */
   readonly outside?: string
+  /** Her answers, as options of `muster run`. */
+  readonly options?: string
+  /** A pattern for the names that must differ, such as logs with a job's ID. */
+  readonly differs?: string
 }
 
 const PRINT_MORE = `echo 'print("edited")' >>main.py`
@@ -35,9 +40,17 @@ const TRIALS: Readonly<Record<string, Trial>> = {
   'f10-script-activates': { edit: PRINT_MORE },
   'f11-commit-in-results': { edit: 'git commit -qm Second --allow-empty' },
 }
+/** Trials of which folder a job gets, and of what it leaves there. */
+const FOLDER_TRIALS: Readonly<Record<string, Trial>> = {
+  'f15-nested-project': { edit: 'cp ../data/in.csv ../data/more.csv' },
+  'f16-make-clean': { edit: 'sed -i s/=1000/=7/ Makefile; make -s clean', options: '--accept sim' },
+  'f17-cleared-results': { edit: 'muster run -- python3 simulate.py 1' },
+  'f18-linked-output': { edit: 'sed -i s/0.1/0.2/ train.py', options: '--allow-write ../disk' },
+  'f22-figures-beside-code': { edit: 'echo newer >../data/in.csv', options: '--project ..' },
+}
 const OWN_TRIALS: Readonly<Record<string, Trial>> = {
-  snakemake: { edit: 'echo "rows: 5" >config.yaml' },
-  submitit: { edit: 'sed -i s/2/33/ model.py' },
+  snakemake: { edit: 'echo "rows: 5" >config.yaml', differs: '.snakemake' },
+  submitit: { edit: 'sed -i s/2/33/ model.py', differs: 'logs' },
   dask: { edit: 'sed -i s/2/33/ model.py' },
   'site-module': { edit: 'SEED=8' },
   'setup-install': { edit: 'sed -i s/installed/edited/ .venv/lib/*/site-packages/labmodel80.py' },
@@ -53,7 +66,31 @@ const ON_LAPTOP = `${TRUST} https_proxy=${PROXY} MUSTER_CLUSTER=campus UV_PYTHON
 export PATH=$PATH:~/bin:/usr/local/bin GIT_{AUTHOR,COMMITTER}_{NAME=Ada,EMAIL=ada@example.org,DATE=2026-01-01T00:00Z}`
 /** Each worker installs on its own disk, and Muster's program runs on the oldest Python that it supports. */
 const ON_CLUSTER = `${TRUST} ${HUB_SETTINGS.join(' ')} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python`
-const LIST_DATA = `find . -name '.?*' -prune -o -name '*.csv' -exec cksum {} + | sort`
+/** Repositories, caches, what installing a package leaves, and the logs of the jobs that a workflow tool submits. */
+const ALWAYS_DIFFERS = ['.git', '__pycache__', '.venv', '*.egg-info', 'slurm-*.out']
+
+/**
+ * Defines `list`, which prints all of a trial's folder, and `changes`, which compares that with $BEFORE. Only changes
+ * count, because the setup writes its own path into some files.
+ */
+function defineListing({ differs }: Trial): string {
+  const names = [...ALWAYS_DIFFERS, ...(differs === undefined ? [] : [differs])].map((name) => `-name '${name}'`)
+  const isEnvironment = `-type d -exec test -e {}/pyvenv.cfg -o -e {}/conda-meta ';'`
+  const find = `find . '(' ${names.join(' -o ')} -o ${isEnvironment} ')' -prune -o`
+  return `list() (cd "$TOP"; { ${find} -type f -exec cksum {} +; ${find} -printf '%y %p %l\\n' -perm -100 -printf 'x %p\\n'; } | sort)
+    changes() { diff <(echo "$BEFORE") <(list) | sed -En 's/^> //p; s/^< ([0-9]+ )*/was /p'; }`
+}
+
+/** Defines `muster`. On the laptop's side, it runs the command itself. On the other, no result may be held back. */
+function defineMuster(side: 'here' | 'there', { outside, options = '' }: Trial): string {
+  if (side === 'here') return 'muster() { shift 2; "$@"; }'
+  return `muster() {
+    local code=0
+    command muster run ${options} ${outside ? `--allow ${outside}` : ''} "\${@:2}" 2>"$TOP.log" || code=$?
+    cat "$TOP.log" >&2
+    [[ $code == 0 ]] && ! grep -q 'These changes stay on the cluster' "$TOP.log"
+  }`
+}
 
 describe('a job gives the result that the laptop gives', { tags: ['slurm', 'conda-channel'], timeout: 900_000 }, () => {
   const stack = new AsyncDisposableStack()
@@ -65,16 +102,19 @@ describe('a job gives the result that the laptop gives', { tags: ['slurm', 'cond
       execFileSync(campus.laptop.shell, ['tar', '--extract', `--one-top-level=${side}`], { input })
   }
 
-  async function compare(parent: string, name: string, { edit, outside }: Trial): Promise<void> {
+  async function compare(parent: string, name: string, trial: Trial): Promise<void> {
     copy(parent, name)
-    const twice = (side: string, first: string, second: string) =>
-      shell(`cd ${side}/${name}; REMOTE=file://$PWD.git; git init -q --bare "$PWD.git"; source laptop.sh >&2
-        ${first} "\${COMMAND[@]}"; ${LIST_DATA}; echo =====; ${edit}; ${second} "\${COMMAND[@]}"; ${LIST_DATA}`)
-    const expected = await twice('here', '', '')
-    const refused = `muster run --yes -- "\${COMMAND[@]}" 2>&1 | grep -q -- --allow`
-    expect(
-      await twice('there', outside ? `${refused}; muster run --allow ${outside} --` : 'muster run --', 'muster run --'),
-    ).toBe(expected)
+    const refused = `command muster run --yes -- "\${COMMAND[@]}" 2>&1 | grep -q -- --allow`
+    const run = `muster run -- "\${COMMAND[@]}"; changes`
+    const twice = (side: 'here' | 'there') =>
+      shell(`cd ${side}/${name}; TOP=$PWD; REMOTE=file://$PWD.git; git init -q --bare "$PWD.git"
+        ${defineListing(trial)}
+        ${defineMuster(side, trial)}
+        source laptop.sh >&2; BEFORE=$(list)
+        ${side === 'there' && trial.outside ? refused : ''}
+        ${run}; echo =====; ${trial.edit}; ${run}`)
+    const expected = await twice('here')
+    expect(await twice('there')).toBe(expected)
     expect(new Set(expected.split('\n=====\n')).size, 'the edit changes the result').toBe(2)
   }
 
@@ -91,15 +131,26 @@ describe('a job gives the result that the laptop gives', { tags: ['slurm', 'cond
     compare(join(import.meta.dirname, 'trials'), name, trial),
   )
 
+  describe('trials-6: her folder', { tags: ['outside-data'] }, () => {
+    const parent = join(OUTSIDE_DATA, 'trials-6')
+    test.each(Object.entries(FOLDER_TRIALS))('%s', (name, trial) => compare(parent, name, trial))
+
+    test('f21: tasks that append to one table cause a warning, and can share a folder', async () => {
+      copy(parent, 'f21-sweep-appends')
+      const sweep = (options: string) => `cd there/f21-*; muster run ${options} --array 1-4%1 -- python3 main.py {}`
+      expect(await shell(`${sweep('')} 2>&1`)).toMatch(/Several tasks changed results\.csv.*--shared-folder/)
+      expect(await shell(`${sweep('--shared-folder')}; sort results.csv`)).toBe('1,1\n2,4\n3,9\n4,16')
+    })
+  })
+
   describe('trials-5', { tags: ['outside-data'] }, () => {
     const parent = join(OUTSIDE_DATA, 'trials-5')
     test.each(Object.entries(TRIALS))('%s', (name, trial) => compare(parent, name, trial))
 
-    test('f12: the next job runs the new program, and the laptop keeps its own', async () => {
+    test("f12: the program that a job builds waits for her yes, and is then hers and the next job's", async () => {
       copy(parent, 'f12-build-then-run')
-      expect(await shell('cd there/f12-*; source laptop.sh >&2; muster run -- ./sim; ./sim')).toBe(
-        'new model\nold model',
-      )
+      const commands = 'source laptop.sh >&2; ./sim; muster logs --accept sim >&2; muster run -- ./sim; ./sim'
+      expect(await shell(`cd there/f12-*; ${commands}`)).toBe('old model\nnew model\nnew model')
     })
 
     test('f13: a sweep on CPUs gets no CUDA libraries, one thread for each CPU, and one copy of its model', async () => {

@@ -73,12 +73,13 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     expect(ended.code).toBe(7)
     expect(ended.stderr).toContain('#top\n.musterignore\nin\njob.sh\nnotes\n')
     expect(ended.stderr).toContain('failed with exit code 7')
-    expect(ended.stderr).toContain('deleted files that are kept here: in, in/#1')
     expect(ended.stderr).toContain('are not fetched: up\n')
     expect(ended.stderr).toContain('Credentials are not copied: clouds.yaml')
-    expect(ended.stderr).toMatch(/\.muster-review-\d+: lab\.yaml, out\/-rf\n/)
-    for (const name of names) expect(read(folder, 'in', name)).toBe(name)
-    for (const name of names.filter((one) => one !== '-rf')) expect(read(folder, 'out', name)).toBe(name)
+    expect(ended.stderr).toContain('--accept lab.yaml')
+    const accepted = await laptop.muster(folder, ['logs', '--accept', '.']).ended
+    expect(accepted.code, accepted.stderr).toBe(7)
+    expect(existsSync(join(folder, 'in'))).toBe(false)
+    for (const name of names) expect(read(folder, 'out', name)).toBe(name)
     expect(read(folder, 'notes')).toBe('new\n')
     expect(readdirSync(join(folder, '.git'))).toEqual(['config'])
     expect(globSync('.muster-results-*', { cwd: folder })).toEqual([])
@@ -148,7 +149,15 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
 
   test('SIGTERM leaves the job running, and a canceled job still returns its files', async () => {
     const folder = laptop.project({})
-    const run = laptop.muster(folder, ['run', '--cpus', '4', '--', 'sh', '-c', 'touch partial; echo start; sleep 600'])
+    const run = laptop.muster(folder, [
+      'run',
+      '--cpus',
+      '4',
+      '--',
+      'sh',
+      '-c',
+      'touch partial.csv; echo start; sleep 600',
+    ])
     await printed(run, /start\n/)
     const [, job = ''] = /Job (\d+) was not canceled/.exec((await run.stop('SIGTERM')).stderr) ?? []
     const waiting = laptop.muster(folder, ['run', '--no-copy', '--', 'pwd'])
@@ -158,7 +167,7 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     const elsewhere = { XDG_STATE_HOME: laptop.project({}) }
     expect((await laptop.muster(folder, ['logs', job], elsewhere).ended).stderr).toContain('--out FOLDER')
     expect(await laptop.muster(folder, ['logs', job, '--out', 'copy'], elsewhere).ended).toMatchObject({ code: 130 })
-    expect(readdirSync(join(folder, 'copy'))).toEqual(['partial'])
+    expect(readdirSync(join(folder, 'copy'))).toEqual(['partial.csv'])
   })
 
   test('an impossible request is refused before the upload, with the sizes of the workers', async () => {
@@ -169,7 +178,10 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
 
   test('a run waits for the jobs that it has submitted, lists them, and cancels them', async () => {
     const folder = laptop.project({})
-    writeFileSync(join(laptop.clusterHome, 'child.sh'), `HOME=${laptop.clusterHome}; ${awaitGate('child')}; touch late`)
+    writeFileSync(
+      join(laptop.clusterHome, 'child.sh'),
+      `HOME=${laptop.clusterHome}; ${awaitGate('child')}; touch late.csv`,
+    )
     // In HTCondor, only the head submits jobs.
     await laptop.head.run(`install -m 600 -o emmy ${dirname(laptop.home)}/key ~emmy/id`)
     const script = isSlurm
@@ -186,7 +198,7 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     await printed(run, /is waiting for the jobs/)
     openGate('child')
     await outputOf(run)
-    expect(readdirSync(folder)).toEqual(['late'])
+    expect(readdirSync(folder)).toEqual(['late.csv'])
   })
 
   test('input and signals reach the command, and its usage is reported', async () => {

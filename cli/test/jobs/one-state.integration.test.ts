@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, type TestOptions, test } from 'vitest'
 import { createCluster } from './cluster.ts'
 
 const QUEUED = ['--detach', '--sbatch=--hold']
-const TAGS = { tags: ['rsync', 'python3'], timeout: 60_000 }
+const TAGS: TestOptions = { tags: ['rsync', 'python3'], timeout: 60_000 }
 
 function createProject(files: Readonly<Record<string, string>> = {}) {
   const cluster = createCluster()
@@ -159,7 +159,7 @@ describe("a job's deletions", TAGS, () => {
     expect(list()).toEqual(['a.csv'])
   })
 
-  test.each(['*/files/new.csv', '.projects/*/tree', '2*'])(
+  test.each(['*/files/new.csv', '*/manifest', '.projects/*/tree', '2*'])(
     'do not happen if the site has purged %s, and she is told',
     async (pattern) => {
       const { list, run, muster, purge } = createProject(FILES)
@@ -167,7 +167,7 @@ describe("a job's deletions", TAGS, () => {
       purge(pattern)
       const { code, stderr } = await muster(['logs'])
       expect(stderr).toMatch(/results of job 1 are lost/)
-      expect([code === 0, list()]).toEqual([false, ['a.csv', 'b.csv']])
+      expect([code === 0, list()]).toEqual([false, expect.arrayContaining(['a.csv', 'b.csv'])])
     },
   )
 

@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readdirSync, symlinkSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { planJob } from '@muster/jobs/submit/plan-job.ts'
+import { describe, expect, type TestOptions, test } from 'vitest'
 import { createCluster } from './cluster.ts'
 
-const TAGS = { tags: ['rsync', 'python3'], timeout: 60_000 }
+const TAGS: TestOptions = { tags: ['rsync', 'python3'], timeout: 60_000 }
 
 describe('the project', TAGS, () => {
   const LIST = ['--', 'sh', '-c', 'ls ..']
@@ -55,6 +56,19 @@ describe('the project', TAGS, () => {
   test.each(['analysis', 'drafts'])('is %s alone if git tracks nothing there', async (folder) => {
     const { muster } = createRepository('data')
     expect((await muster(['run', ...LIST], `local/${folder}`)).stdout).toBe(`${folder}\n`)
+  })
+
+  test('has the software of the nearest project file', async () => {
+    const { root, write, deps } = createRepository()
+    write({
+      'local/requirements.txt': 'outer',
+      'local/analysis/requirements.txt': 'inner',
+      'local/analysis/setup.py': '',
+    })
+    const environment = { ...deps.environment, workingFolder: join(root, 'local/analysis') }
+    const { gate, software } = await planJob({ ...deps, environment }, 'lab', { argv: ['true'], flags: {} })
+    expect([gate.root, software.source]).toEqual([join(root, 'local'), 'analysis/requirements.txt'])
+    expect(JSON.parse(software.files.get('plan.json') ?? '')).toMatchObject({ root: 'analysis', isPackage: true })
   })
 
   test.each(['..', '../other'])('cannot be %s', async (folder) => {

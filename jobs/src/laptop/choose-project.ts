@@ -23,7 +23,7 @@ const Choice = Type.Object({
   /** Of the chosen folder. If the nearest project has moved, the same path leads to another one. */
   identity: Type.Optional(Type.String()),
   /** False for a default, which holds only until she can be asked. */
-  isAnswered: Type.Boolean(),
+  isChosen: Type.Boolean(),
 })
 
 const fileOf = (deps: JobsDeps, nearest: string) => statePath(deps, `${identifyFolder(nearest)}.root`)
@@ -39,11 +39,12 @@ export async function chooseProject(deps: JobsDeps, named: string | undefined): 
   if (named !== undefined) return await remember(deps, checkNamed(deps, named), true)
   const nearest = findNearest(deps)
   const chosen = await recall(deps, nearest)
-  if (chosen !== undefined && (chosen.isAnswered || !terminal.isInteractive)) return chosen.root
+  if (chosen !== undefined && (chosen.isChosen || !terminal.isInteractive)) return chosen.root
   const top = findRepositoryTop(environment)
-  if (top === undefined || top === nearest || !isOffered(deps, top) || !tracksFiles(environment, top, nearest))
+  if (top === undefined || top === nearest || !canStartIn(deps, top) || !tracksFiles(environment, top, nearest))
     return nearest
-  if (terminal.isInteractive) return await askForProject(deps, nearest, top, 'This folder is part of a git repository.')
+  if (terminal.isInteractive)
+    return await promptForProject(deps, nearest, top, 'This folder is part of a git repository.')
   if (!isLarge(measureFolder(top))) return await remember(deps, top, false)
   terminal.warn(
     printable(
@@ -59,14 +60,14 @@ export async function findFolderAbove(
   root: string,
   paths: readonly string[],
 ): Promise<string | undefined> {
-  if (paths.length === 0 || (await recall(deps, findNearest(deps)))?.isAnswered) return undefined
+  if (paths.length === 0 || (await recall(deps, findNearest(deps)))?.isChosen) return undefined
   return listCandidateRoots(deps.environment).find(
-    (folder) => [root, ...paths].every((path) => pathBelow(folder, path) !== undefined) && isOffered(deps, folder),
+    (folder) => [root, ...paths].every((path) => pathBelow(folder, path) !== undefined) && canStartIn(deps, folder),
   )
 }
 
 /** Asks which of two folders is the project, and remembers the answer. */
-export async function askForProject(deps: JobsDeps, inner: string, outer: string, reason: string): Promise<string> {
+export async function promptForProject(deps: JobsDeps, inner: string, outer: string, reason: string): Promise<string> {
   const lines = [outer, inner].map((folder) => printable(`${folder} (${formatSize(measureFolder(folder))})`))
   deps.terminal.report([`${reason} A job can get either folder:`, ...lines].join('\n  '), { projects: [outer, inner] })
   const isOuter = await deps.terminal.confirm(printable(`Is all of ${outer} the project?`), deps.signal)
@@ -82,7 +83,7 @@ function findNearest({ environment }: JobsDeps): string {
 }
 
 /** A job could not start in a folder that its project ignores. */
-function isOffered({ environment }: JobsDeps, folder: string): boolean {
+function canStartIn({ environment }: JobsDeps, folder: string): boolean {
   const inner = relative(folder, followLinks(environment.workingFolder))
   return inner === '' || !readIgnoreRules(folder).ignores(`${inner}/`)
 }
@@ -99,22 +100,22 @@ function checkNamed(deps: JobsDeps, named: string): string {
 function isAllowed(deps: JobsDeps, root: string): boolean {
   const { workingFolder, home } = deps.environment
   const isAbove = pathBelow(root, followLinks(workingFolder)) !== undefined
-  return isAbove && pathBelow(root, followLinks(home)) === undefined && isOffered(deps, root)
+  return isAbove && pathBelow(root, followLinks(home)) === undefined && canStartIn(deps, root)
 }
 
 async function recall(deps: JobsDeps, nearest: string) {
   const choice = decodeJson(Choice, await readIfPresent(fileOf(deps, nearest)))
   const root = resolve(nearest, choice?.path ?? '')
   return choice && choice.identity === identify(root) && isAllowed(deps, root)
-    ? { root, isAnswered: choice.isAnswered }
+    ? { root, isChosen: choice.isChosen }
     : undefined
 }
 
-async function remember(deps: JobsDeps, root: string, isAnswered: boolean): Promise<string> {
+async function remember(deps: JobsDeps, root: string, isChosen: boolean): Promise<string> {
   const nearest = findNearest(deps)
   await replaceFile(
     fileOf(deps, nearest),
-    JSON.stringify({ path: relative(nearest, root), identity: identify(root), isAnswered }),
+    JSON.stringify({ path: relative(nearest, root), identity: identify(root), isChosen }),
   )
   return root
 }

@@ -65,6 +65,6 @@ export async function updateProjectState(
 }
 
 /** Whether the folder that holds an environment or a repository on a cluster is still the same. */
-export function isStillHeld(folder: string, { path, holder }: ProjectState['kept'][number]): boolean {
+export function hasSameHolder(folder: string, { path, holder }: ProjectState['kept'][number]): boolean {
   return identify(join(folder, dirname(path))) === holder
 }

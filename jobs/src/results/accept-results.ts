@@ -24,7 +24,7 @@ export interface Delivery extends MergeInput, PolicyInput, Given {
 }
 
 /** The answers that the user has given in advance. */
-export interface Answers {
+export interface Approvals {
   /** The real paths of --accept. */
   readonly accept: readonly string[]
   /** Whether a large deletion needs no confirmation. */
@@ -42,7 +42,7 @@ export interface Accepted extends Merge {
 }
 
 /** A change that needs the user's yes. */
-interface Question {
+interface Prompt {
   readonly path: string
   /** Why she is asked every time. Without one, her yes is remembered. */
   readonly reason?: string
@@ -55,7 +55,7 @@ interface Review {
   /** The paths in the download, parents first. */
   readonly paths: readonly string[]
   readonly deletions: Deletions
-  readonly questions: readonly Question[]
+  readonly prompts: readonly Prompt[]
 }
 
 /** Deleting more than either needs a confirmation. */
@@ -69,21 +69,21 @@ const MAX_NAMED = 8
 export async function acceptResults(
   deps: JobsDeps,
   deliveries: readonly Delivery[],
-  answers: Answers,
+  approvals: Approvals,
 ): Promise<readonly Accepted[]> {
   const reviews: Review[] = []
   for (const delivery of deliveries) reviews.push(await review(deps, delivery))
-  const isAccepted = await askForAcceptance(deps, reviews, answers)
-  const mayDelete = answers.yes || (await confirmDeletions(deps, reviews))
+  const isAccepted = await promptForAcceptance(deps, reviews, approvals)
+  const mayDelete = approvals.yes || (await confirmDeletions(deps, reviews))
   const results: Accepted[] = []
   for (const one of reviews) {
     const { folder } = one.delivery
-    const { accepted = [], refused = [] } = Object.groupBy(one.questions, (question) =>
-      isAccepted(folder, question) ? 'accepted' : 'refused',
+    const { accepted = [], refused = [] } = Object.groupBy(one.prompts, (item) =>
+      isAccepted(folder, item) ? 'accepted' : 'refused',
     )
     // Only now, so that an open question does not block her other commands.
     results.push(
-      await withFolderLock(deps, folder, () => apply(deps, one, { ...answers, accepted, refused, mayDelete })),
+      await withFolderLock(deps, folder, () => apply(deps, one, { ...approvals, accepted, refused, mayDelete })),
     )
   }
   return results
@@ -95,7 +95,7 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   const all = listAndSanitize(download)
   const policy = await openResultPolicy(deps, delivery)
   const remembered = new Set((await readProjectState(deps, folder)).accepted)
-  const questions = new Map<string, Question>()
+  const prompts = new Map<string, Prompt>()
   const forbidden = new Set<string>()
   const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
   for (const path of all) {
@@ -103,9 +103,9 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
     const verdict = policy.judge(path)
     if (verdict.kind === 'never') forbidden.add(path)
     else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
-    else if (verdict.kind === 'ask-always') questions.set(path, { path, reason: verdict.reason })
-    else if (!withParents(path).some((one) => remembered.has(one)) && !questions.has(verdict.path))
-      questions.set(verdict.path, { path: verdict.path })
+    else if (verdict.kind === 'ask-always') prompts.set(path, { path, reason: verdict.reason })
+    else if (!withParents(path).some((one) => remembered.has(one)) && !prompts.has(verdict.path))
+      prompts.set(verdict.path, { path: verdict.path })
   }
   for (const path of forbidden) rmSync(join(download, path), { recursive: true })
   if (forbidden.size > 0) {
@@ -115,10 +115,10 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   const deletions = planDeletions(delivery, delivery.deleted)
   for (const path of deletions.files) {
     const reason = policy.explainDeletion(path)
-    if (reason !== undefined) questions.set(path, { path, reason: `deleted, and ${reason}` })
+    if (reason !== undefined) prompts.set(path, { path, reason: `deleted, and ${reason}` })
   }
   const paths = all.filter((path) => !isForbidden(path))
-  return { delivery, policy, paths, deletions, questions: [...questions.values()] }
+  return { delivery, policy, paths, deletions, prompts: [...prompts.values()] }
 }
 
 /** Lists a download. Its files are then never setuid, setgid or writable by others, and data is not executable. */
@@ -151,16 +151,16 @@ const displayPath = ({ environment }: JobsDeps, folder: string, path: string) =>
   relative(followLinks(environment.workingFolder), join(folder, path)) || '.'
 
 /** Asks one question about all that no option covers. @returns whether she has accepted a change */
-async function askForAcceptance(deps: JobsDeps, reviews: readonly Review[], { accept }: Answers) {
+async function promptForAcceptance(deps: JobsDeps, reviews: readonly Review[], { accept }: Approvals) {
   // What is asked about every time must be named exactly.
-  const isNamed = (folder: string, { path, reason }: Question) =>
+  const isNamed = (folder: string, { path, reason }: Prompt) =>
     accept.some((named) => {
       const inner = pathBelow(named, join(folder, path))
       return reason === undefined ? inner !== undefined : inner === ''
     })
-  const open = reviews.flatMap(({ delivery: { folder, download }, questions }) =>
-    questions
-      .filter((question) => !isNamed(folder, question))
+  const open = reviews.flatMap(({ delivery: { folder, download }, prompts }) =>
+    prompts
+      .filter((item) => !isNamed(folder, item))
       .map(({ path, reason }) => {
         const suffix = statsOf(join(download, path))?.isDirectory() ? '/' : ''
         return { name: displayPath(deps, folder, path) + suffix, reason }
@@ -194,9 +194,9 @@ export async function confirm({ terminal, signal }: JobsDeps, prompt: string): P
   return terminal.isInteractive && (await terminal.confirm(prompt, signal).catch(() => false))
 }
 
-interface Decision extends Answers {
-  readonly accepted: readonly Question[]
-  readonly refused: readonly Question[]
+interface Decision extends Approvals {
+  readonly accepted: readonly Prompt[]
+  readonly refused: readonly Prompt[]
   readonly mayDelete: boolean
 }
 

@@ -90,7 +90,7 @@ export function deletedFolderOf(deps: JobsDeps, run: string): string {
 }
 
 /** Starts the time for which a run's deleted files are kept. */
-export function markDeleted(deps: JobsDeps, run: string): void {
+export function startRetention(deps: JobsDeps, run: string): void {
   const now = deps.clock.now() / 1000
   mkdirSync(deletedFolderOf(deps, run), { recursive: true, mode: 0o700 })
   utimesSync(deletedFolderOf(deps, run), now, now)

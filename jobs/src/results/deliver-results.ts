@@ -7,8 +7,8 @@ import type { JobsDeps } from '../deps.ts'
 import { openWriteConsent } from '../laptop/consent.ts'
 import { type Destination, projectOf, statePath, type Upload } from '../laptop/local-state.ts'
 import { statsOf } from '../laptop/project-state.ts'
-import { type Accepted, type Answers, acceptResults, confirm, type Delivery } from './accept-results.ts'
-import { deletedFolderOf, expireDeleted, markDeleted, move } from './delete-files.ts'
+import { type Accepted, type Approvals, acceptResults, confirm, type Delivery } from './accept-results.ts'
+import { deletedFolderOf, expireDeleted, startRetention, move } from './delete-files.ts'
 
 /** A complete download of one run, in the project. */
 export interface Download {
@@ -56,12 +56,12 @@ export async function deliverResults(
   deps: JobsDeps,
   upload: Upload,
   download: Download,
-  answers: Answers,
+  approvals: Approvals,
 ): Promise<readonly Delivered[]> {
   const { run, job } = download
   const source = downloadFolderOf(upload.project.folder, run)
   const [project, ...outside] = findRoutes(upload, download, source)
-  const { allowed = [], refused = [] } = await askForWriting(deps, upload, download, outside)
+  const { allowed = [], refused = [] } = await promptForWriting(deps, upload, download, outside)
   const backups = statePath(deps, `replaced/${projectOf(deps, upload.project.folder)}`)
 
   const deliveries = [project, ...allowed].map(({ destination, deleted }, at): Delivery => {
@@ -91,8 +91,8 @@ export async function deliverResults(
     )
   }
 
-  if (download.deleted.length > 0) markDeleted(deps, run)
-  const accepted = await acceptResults(deps, deliveries, answers)
+  if (download.deleted.length > 0) startRetention(deps, run)
+  const accepted = await acceptResults(deps, deliveries, approvals)
   const expired = pathsIn(backups)
     .toSorted()
     .slice(0, -KEPT_BACKUPS)
@@ -159,7 +159,7 @@ function takeOut(source: string, { prefix, destination }: Route, target: string 
   for (const parent of withParents(dirname(prefix)).slice(0, -1)) ifAccessible(() => rmdirSync(join(source, parent)))
 }
 
-async function askForWriting(deps: JobsDeps, upload: Upload, download: Download, routes: readonly Route[]) {
+async function promptForWriting(deps: JobsDeps, upload: Upload, download: Download, routes: readonly Route[]) {
   const consent = await openWriteConsent(deps, upload.project.folder, download.allowWrite)
   const needed = routes.map(realOf).filter((real) => !consent.covers(real))
   if (needed.length > 0) {

@@ -29,7 +29,7 @@ import { hasRecordedExit } from './delete-files.ts'
 import { type Delivered, deliverResults, downloadFolderOf } from './deliver-results.ts'
 import { completeDownload } from './download.ts'
 import type { MergedResults } from './merge-results.ts'
-import { explainPending } from './pending-results.ts'
+import { explainPending } from '../cluster/pending-results.ts'
 import { releaseRun } from './release-run.ts'
 
 /** What became of a job's results. Paths are relative to the project. */

@@ -90,7 +90,9 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const isOrdinary = (step: string) => isLocalFolder(step) || (isNew(step) && !isPackage(step))
     return isCreated && !isPackage(path) && stepsTo(path).every((step) => isVisible(step) && isOrdinary(step))
   })
-  const isFreePlace = (path: string) => stepsTo(path).some((step) => isJobFolder(step) || isWorkflowState(step))
+  const isUnrestricted: (path: string) => boolean = memoize(
+    (path) => path !== '.' && (isUnrestricted(dirname(path)) || isWorkflowState(path) || isJobFolder(path)),
+  )
   const isForbidden = memoize((path) => {
     const name = nameOf(path)
     const isNeverCopied = NEVER_COPIED.some((one) => foldPath(one) === name) || name.startsWith('.muster-results-')
@@ -99,7 +101,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   })
 
   const nearby = [...withParents(folder), deps.environment.home].flatMap(pathsIn)
-  const given = [...stamps.keys()].filter((path) => !isFreePlace(path)).map((path) => join(folder, path))
+  const given = [...stamps.keys()].filter((path) => !isUnrestricted(dirname(path))).map((path) => join(folder, path))
   const paths = [...new Set([...given, ...nearby, ...pathsIn(join(folder, '.git', 'hooks'))])]
   const isInDefinition = matchLocations(await findDefinitionFiles(deps, folder, paths))
   const isLinked = matchLinkTargets(folder, paths)
@@ -124,8 +126,8 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     if (isLinked(join(folder, target)) || isReadOnly(join(folder, target))) return false
     const isToData = isData(target) && stepsTo(target).every(isVisible) && !sides(target).some(isProgram)
     const isToFolder = sides(target).some((one) => statsOf(one)?.isDirectory())
-    if (!isFreePlace(target) && (isToFolder || !isToData)) return false
-    if (isFreePlace(path)) return true
+    if (!isUnrestricted(target) && (isToFolder || !isToData)) return false
+    if (isUnrestricted(path)) return true
     // Such as `latest`, unless it is in the place of one of her own.
     const isReplaceable = isNew(path) || statsOf(join(folder, path))?.isSymbolicLink() === true
     return isToFolder ? /^[\w][\w-]*$/.test(nameOf(path)) && isReplaceable && !isPackage(target) : isData(path)
@@ -141,25 +143,26 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     if (theirs !== undefined && hers !== undefined && theirs !== hers)
       return { kind: 'ask-always', reason: 'a program for another platform than yours' }
 
-    const ask: Verdict = { kind: 'ask-once', path }
+    const once: Verdict = { kind: 'ask-once', path }
     // With this file, any folder would be a repository to git, which then runs what its `config` names.
-    if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return ask
-    if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...ask, path: findNewFolder(path) ?? path }
-    if (isFreePlace(path)) return ARRIVES
+    if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return once
+    if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...once, path: findNewFolder(path) ?? path }
+    if (isUnrestricted(path)) return ARRIVES
     const newFolder = findNewFolder(path)
-    if (newFolder !== undefined) return { ...ask, path: newFolder }
-    return stats?.isDirectory() || (isData(path) && ![source, local].some(isProgram)) ? ARRIVES : ask
+    if (newFolder !== undefined) return { ...once, path: newFolder }
+    return stats?.isDirectory() || (isData(path) && ![source, local].some(isProgram)) ? ARRIVES : once
   }
 
   /** Returns the new package or hidden folder that a path is a part of. */
   function findNewFolder(path: string): string | undefined {
-    if (isFreePlace(path)) return undefined
+    if (isUnrestricted(path)) return undefined
     const folders = stepsTo(path).filter((step) => statsOf(join(download, step))?.isDirectory())
     return folders.find((step) => isNew(step) && !isJobFolder(step))
   }
 
   function explainDeletion(path: string): string | undefined {
-    return [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) ? 'it keeps files private' : explainSensitive(path)
+    const isIgnoreFile = [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) && !isUnrestricted(path)
+    return isIgnoreFile ? 'it keeps files private' : explainSensitive(path)
   }
   return { judge, explainDeletion, isJobFolder }
 }

@@ -6,13 +6,13 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
 import type { JobsDeps } from '../deps.ts'
-import { askForProject, chooseProject, findFolderAbove } from '../laptop/choose-project.ts'
+import { promptForProject, chooseProject, findFolderAbove } from '../laptop/choose-project.ts'
 import { openGate, type UploadGate } from '../laptop/gate.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
 import { readRepository } from '../laptop/repository.ts'
 import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
-import { warnAboutPending } from '../results/pending-results.ts'
+import { warnAboutPending } from '../cluster/pending-results.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { attach, type JobInput, listInput, pathInJob } from './data.ts'
 import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
@@ -111,7 +111,7 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
         3,
       )}.`,
     )
-    if ((await askForProject(deps, root, above, reason)) === above)
+    if ((await promptForProject(deps, root, above, reason)) === above)
       return await planInProject(deps, request, above, nearest)
   }
   const alternative = above && printable(`To send all of ${above}, add --project ${relative(start, above)} instead. `)

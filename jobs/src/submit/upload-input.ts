@@ -9,7 +9,7 @@ import { upload } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
 import { type Destination, projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
 import type { ProjectFiles } from '../laptop/project-files.ts'
-import { isStillHeld, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { hasSameHolder, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Dataset, JobInput } from './data.ts'
 import type { JobPlan } from './plan-job.ts'
 
@@ -50,7 +50,7 @@ export async function uploadInput(
 
   await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
     ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
-    kept: kept.filter((one) => isStillHeld(folder, one)),
+    kept: kept.filter((one) => hasSameHolder(folder, one)),
     edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
   }))
   const state = await readProjectState(deps, folder)

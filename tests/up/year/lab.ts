@@ -105,7 +105,7 @@ export async function endangerJobs({ ada, endangered }: Lab): Promise<void> {
 
 /** Submits one job for each user. */
 export async function submitJobs(lab: Lab): Promise<void> {
-  const name = `run-${lab.batchJobs.length}`
+  const name = `run-${lab.batchJobs.length}.txt`
   const run = `mkdir -p project; cd project; muster run --detach -- sh -c 'sleep 8; id -un >${name}'`
   const options = JOB_OPTIONS[lab.random.integer(JOB_OPTIONS.length)]
   const [id] = await Promise.all([lab.emmy.run(run), submitBatchJob(lab, 'sleep 8', options)])

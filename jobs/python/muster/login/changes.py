@@ -50,6 +50,8 @@ class Changes:
         at_exit = read_json(run.folder / "at-exit") if has_ended else None
         if at_exit is not None:
             self._compare_with_exit(at_exit, list_gone(manifest, current), current)
+        if not run.has("manifest"):
+            self.lost.append("the list of its files")
         if run.is_sweep:
             self._add_tasks(has_ended)
         self._escape_names(self.sources)

@@ -1,6 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatFirst } from '@muster/protocol/format/count.ts'
-import { formatJobCommand } from '../cluster/select-cluster.ts'
+import { formatJobCommand } from './select-cluster.ts'
 import type { JobsDeps } from '../deps.ts'
 import { listUnfetched, type Unfetched } from '../laptop/unfetched.ts'
 
