@@ -13,7 +13,7 @@ import { applyToMachine, reportApply } from '../machines/apply-to-machine.ts'
 import { pairMachine, readPin } from '../machines/pair-machine.ts'
 import { readProposal } from '../machines/proposal.ts'
 import { readPinOverSsh } from '../own/pair-over-ssh.ts'
-import { isSshUrl } from '../ssh/ssh-host.ts'
+import { isSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 
 interface PairOptions extends ParameterOptions {
   readonly context?: string

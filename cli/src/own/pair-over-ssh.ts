@@ -3,7 +3,8 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type Pin, parsePin } from '@muster/protocol/pairing/pin.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { AS_ROOT, parseSshUrl, runInTerminal } from '../ssh/ssh-host.ts'
+import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
+import { AS_ROOT, runInTerminal } from '../ssh/ssh-host.ts'
 import { installCommand } from './own-cloud.ts'
 
 /** By itself, curl waits for over two minutes if its packets are dropped. */

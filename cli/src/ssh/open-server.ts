@@ -18,7 +18,8 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { findShipped, programFinder } from '../platform/linux-programs.ts'
 import { openRootShell, type RootShell } from './root-shell.ts'
-import { parseSshUrl, resolveSshHost } from './ssh-host.ts'
+import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
+import { resolveSshHost } from './ssh-host.ts'
 
 /** A login to the machine of `muster up --cloud ssh://`. It ends with this process. */
 export interface ServerLogin {

@@ -7,7 +7,8 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { commandOn, loginHint, SSH_FAILED, type SshHost } from './ssh-host.ts'
+import type { SshHost } from '@muster/runtime/workstation/ssh-address.ts'
+import { commandOn, loginHint, SSH_FAILED } from './ssh-host.ts'
 import { requireSsh } from './ssh-login.ts'
 
 /** Runs scripts as root on a machine, without a terminal. The user has given the password for sudo once, if it needs one. */

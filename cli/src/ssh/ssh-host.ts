@@ -3,38 +3,16 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import type { SshHost } from '@muster/runtime/workstation/ssh-address.ts'
 import { readSshSettings } from '@muster/runtime/workstation/ssh-config.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireSsh } from './ssh-login.ts'
 
-/** A machine that the user can log in to, with her own ssh configuration. */
-export interface SshHost {
-  /** A name, an address, or an alias in that configuration. */
-  readonly host: string
-  readonly user: string | undefined
-  readonly port: number | undefined
-}
-
-/** Neither part can start with a dash, so ssh cannot take it for an option. */
-const SSH_URL = /^ssh:\/\/(?:(\w[\w.@-]{0,63})@)?(\w[\w.-]{0,252}|\[[\da-f:]{2,45}\])(?::(\d{1,5}))?\/?$/i
 /** In a shell command, the prefix that makes a command run as root. Root's own machine may have no sudo. */
 export const AS_ROOT = '$([ "$(id -u)" = 0 ] || echo sudo)'
 /** The exit code with which ssh reports its own failure. */
 export const SSH_FAILED = 255
 const MAX_OUTPUT_CHARS = 64 * 1024
-
-/** Whether an argument is meant as `ssh://[user@]host[:port]`. */
-export function isSshUrl(text: string): boolean {
-  return /^ssh:/i.test(text)
-}
-
-/** Parses `ssh://[user@]host[:port]`. @throws {CliError} usage */
-export function parseSshUrl(text: string): SshHost {
-  const [, user, host, port] = SSH_URL.exec(text) ?? []
-  if (host === undefined || (port !== undefined && !(Number(port) >= 1 && Number(port) <= 65_535)))
-    throw new CliError('usage', 'That is not a valid ssh address', { hint: 'Write it as ssh://[USER@]HOST[:PORT].' })
-  return { host: host.replace(/^\[(.*)\]$/, '$1'), user, port: port === undefined ? undefined : Number(port) }
-}
 
 /** The next step after a failed login. */
 export function loginHint({ host, user, port }: SshHost): string {

@@ -6,7 +6,7 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { isSshUrl } from '../ssh/ssh-host.ts'
+import { isSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 
 /** A cloud account on this computer. */
 export interface NamedAccount {

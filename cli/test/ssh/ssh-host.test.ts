@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseSshUrl } from '../../src/ssh/ssh-host.ts'
+import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 
 test.each([
   ['ssh://ws3', { host: 'ws3' }],
