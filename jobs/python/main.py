@@ -18,6 +18,7 @@ MODES = {
     "stand-in": ("worker.stand_ins", "run_stand_in"),
     "activate": ("worker.shells", "print_activation"),
     "attach": ("login.control", "attach"),
+    "dispatch": ("machine.dispatcher", "dispatch"),
     "watch": ("login.control", "watch"),
 }
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { isActive } from '@muster/gateway/access/gateway-records.ts'
+import { isPlainMachine } from '@muster/jobs/submit/plain-machine.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
@@ -59,7 +60,7 @@ async function findSubject(
   const state = await loadUpState(deps)
   const hosts = await listSshHosts(join(deps.environment.home, '.ssh', 'config'))
   const cluster = named ?? deps.environment.cluster ?? defaultCluster(state) ?? hosts[0]
-  if (cluster !== undefined && cloud === undefined && (await isInvited(deps.environment.home, cluster)))
+  if (cluster !== undefined && cloud === undefined && (await hasOnlySsh(deps, cluster)))
     return { state, cluster, host: cluster, isInvited: true, clouds: [], credentials, accounts: [] }
   const used = entryOf(state.clusters, cluster ?? '')?.clouds
   const own = Object.entries(state.clouds).flatMap(([name, gateway]) =>
@@ -69,6 +70,10 @@ async function findSubject(
   const host = cluster === undefined ? undefined : await findSshHost(deps, cluster)
   const clouds = (cloud ?? credentials) !== undefined || isFirstUse ? [cloud] : own
   return { state, cluster, host, clouds, credentials, accounts: [] }
+}
+
+async function hasOnlySsh(deps: CliDeps, host: string): Promise<boolean> {
+  return (await isPlainMachine(deps, host)) || (await isInvited(deps.environment.home, host))
 }
 
 async function runStep(deps: CliDeps, { name, timeoutMs, run }: Step): Promise<TimedCheck> {

@@ -24,7 +24,7 @@ export interface Connection extends AsyncDisposable {
   rsync(args: readonly string[], request: ProgramRequest): Promise<void>
   /** Runs a command on this process's terminal, until it exits or the connection is lost. */
   session(command: string, signal: AbortSignal): Promise<void>
-  /** Forwards a Unix socket to a loopback port of a worker. Never resolves. */
+  /** Forwards a Unix socket to a loopback port of a worker, or of the host itself for `localhost`. Never resolves. */
   forward(ports: { local: string; node: string; remote: number }, signal: AbortSignal): Promise<void>
 }
 

@@ -1,6 +1,7 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { BatchRequest, BatchSystem, Directives } from './batch-system.ts'
+import { listSlurmOptions } from './slurm.ts'
 
 const OWN_LINES = 'Lines for the submit file go into ~/.config/muster/htcondor.sub on the cluster.'
 
@@ -39,12 +40,8 @@ export const htcondor: BatchSystem = {
   },
 }
 
-/** A script's directives are not translated, because it would still rely on Slurm's variables and on srun. */
-function refuseSlurmOptions({ nodes = 1, partition }: BatchRequest, directives: Directives): void {
-  const { options, array, outputFile: output, errorFile: error } = directives
-  const given = (values: object) => Object.entries(values).flatMap(([name, value]) => (value ? name : []))
-  const lines = [...options.keys(), ...given({ array, output, error })].map((name) => `#SBATCH --${name}`)
-  const names = [...given({ '--nodes': nodes > 1, '--partition': partition }), ...lines]
+function refuseSlurmOptions(request: BatchRequest, directives: Directives): void {
+  const names = listSlurmOptions(request, directives)
   if (names.length === 0) return
   throw new CliError('usage', `This cluster runs HTCondor, and only Slurm has ${names.join(', ')}`, {
     hint: `Leave that out. A job gets one worker, and takes --cpus, --memory, --gpus, --time and --array. ${OWN_LINES}`,

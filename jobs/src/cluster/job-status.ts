@@ -4,6 +4,9 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { type Static, Type } from 'typebox'
 
+/** On a plain machine, the start of a reason that names what a job is waiting for. */
+const WAITING = 'Waiting: '
+
 const Count = Type.Integer({ minimum: 0 })
 
 /** How far a sweep is. */
@@ -52,6 +55,10 @@ export function endOf({ state, code, node, reason, tasks }: JobStatus): JobEnd |
       ? 'Workers must run jobs as you, and share your home. If they share another folder, name it with --runs-folder.'
       : "Check the pool's limits, and run it again."
     return { exitCode: 1, message: `${what} (${reason})`, hint }
+  }
+  if (state === 'NODE_FAIL' && reason === 'ProcessesLost') {
+    const message = `was lost: ${node} has restarted, or has killed its processes`
+    return { exitCode: 75, message, ...(tasks === undefined && { hint: again }) }
   }
   if (state === 'FAILED' && tasks !== undefined)
     return { exitCode: 1, message: `failed in ${tasks.failed} of ${formatCount(tasks.total, 'task')}` }
@@ -103,6 +110,7 @@ function endOfCommand(exitCode: number): JobEnd {
 
 /** Whether a job waits for a free or a new worker. */
 export function needsWorker({ state, reason }: JobStatus): boolean {
+  if (reason.startsWith(WAITING)) return false
   return state === 'PENDING' && (reason === '' || needOf(parsePendingReason(reason)) === 'worker')
 }
 
@@ -114,6 +122,7 @@ export function formatProgress(status: JobStatus): string | undefined {
   if (state === 'UNAVAILABLE') return 'has no status, because the batch system is not responding on the head. Retrying'
   if (state === 'COMPLETING' || state === 'CONFIGURING' || endOf(status) !== undefined) return undefined
   if (state !== 'PENDING') return `is ${state.toLowerCase()}`
+  if (reason.startsWith(WAITING)) return `is waiting for ${reason.slice(WAITING.length)}`
   if (status.tasks !== undefined && status.tasks.done + status.tasks.failed > 0) return formatSweepPause(reason)
   if (reason.startsWith('NoMatch'))
     return 'is waiting for a worker. "condor_q -better-analyze" on the cluster shows which ones match'
@@ -171,7 +180,7 @@ export function formatState(status: JobStatus): string {
   const end = endOf(status)
   if (end?.exitCode === 0) return 'completed'
   const { state, code, tasks } = status
-  const name = state === 'CANCELLED' ? 'canceled' : state.toLowerCase().replaceAll('_', ' ')
+  const name = { CANCELLED: 'canceled', NODE_FAIL: 'lost' }[state] ?? state.toLowerCase().replaceAll('_', ' ')
   if (tasks !== undefined) return `${name} (${tasks.done}/${tasks.total} done)`
   return code !== undefined && ['FAILED', 'UNKNOWN'].includes(state) ? `failed (${code})` : name
 }

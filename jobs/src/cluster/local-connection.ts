@@ -83,7 +83,7 @@ export function openLocalConnection(deps: ComputerDeps, host: string): Connectio
       await once(spawn('sh', ['-c', LOGIN, host, command], { env, stdio: 'inherit', signal }), 'exit')
     },
     async forward({ local, node, remote }, signal) {
-      if (host !== LOCALHOST || node.split('.')[0] === hostname.split('.')[0])
+      if (host !== LOCALHOST || node === LOCALHOST || node.split('.')[0] === hostname.split('.')[0])
         return await forwardToLoopback(local, remote, signal)
       const options = ['-oBatchMode=yes', '-oStrictHostKeyChecking=accept-new', '-oForwardAgent=no', '-oForwardX11=no']
       const tunnel = ['-oExitOnForwardFailure=yes', '-oStreamLocalBindUnlink=yes', `-L${local}:127.0.0.1:${remote}`]

@@ -11,9 +11,11 @@ import type { ComputerDeps } from '../deps.ts'
 import { statePath } from '../laptop/local-state.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { socketsFolder } from './kept-login.ts'
+import { LOCALHOST } from './local-connection.ts'
 
 /** A running Jupyter server. */
 export interface NotebookServer {
+  /** `localhost` on a plain machine. */
   readonly node: string
   /** On the worker's loopback. */
   readonly port: number
@@ -51,9 +53,10 @@ export async function serveNotebook(
 
   const folder = await mkdtemp(join(socketsFolder(), 'muster-'))
   const ports = { local: join(folder, 's'), node: server.node, remote: server.port }
+  const name = server.node === LOCALHOST ? connection.host : server.node
   try {
     await listenForBrowser(local, ports.local, signal)
-    await Promise.all([show(), reconnecting({ ...deps, signal }, server.node, () => connection.forward(ports, signal))])
+    await Promise.all([show(), reconnecting({ ...deps, signal }, name, () => connection.forward(ports, signal))])
   } finally {
     failed.abort()
     await rm(folder, { recursive: true, force: true })

@@ -95,7 +95,7 @@ export const RESULTS = {
   prepare: Type.Union([
     Type.Object({ batch: Type.Literal('none') }),
     Type.Object({
-      batch: Type.Enum(['slurm', 'htcondor']),
+      batch: Type.Enum(['slurm', 'htcondor', 'plain']),
       isManaged: Type.Boolean(),
       hasRsync: Type.Boolean(),
       sharesHome: Type.Boolean(),
@@ -152,7 +152,7 @@ export const RESULTS = {
 export const EVENTS = {
   submit: Type.Object({ output: Text }),
   follow: Type.Union([
-    Type.Object({ status: JobStatus, notebook: Text }, { additionalProperties: false }),
+    Type.Object({ status: JobStatus, notebook: Text, isPlain: Type.Boolean() }, { additionalProperties: false }),
     Type.Object({ stream: Type.Enum(['setup', 'stdout', 'stderr']), data: Text, offset: Count }),
   ]),
   collect: Type.Object({ entries: Type.Array(ResultEntry) }),

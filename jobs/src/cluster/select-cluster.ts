@@ -1,5 +1,4 @@
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
@@ -9,6 +8,7 @@ import type { ComputerDeps } from '../deps.ts'
 import { projectOf, statePath } from '../laptop/local-state.ts'
 import { findProjectRoot } from '../laptop/project-root.ts'
 import { type Connection, listHosts, openConnection } from './connection.ts'
+import { parseDestination } from './destination.ts'
 
 /** The options that are the same for every job on a cluster, and so are remembered. */
 const SiteOptions = Type.Partial(Type.Object({ account: Type.String(), installOn: Type.String() }))
@@ -16,9 +16,6 @@ type SiteOptions = Readonly<Static<typeof SiteOptions>>
 
 /** The cluster that a folder last ran on. A foreign one is a host that Muster has not set up. */
 const LastCluster = Type.Object({ host: Type.String(), isForeign: Type.Boolean() })
-
-/** `[USER@]HOST`, which neither ssh nor rsync can take for an option or a path. */
-const SSH_HOST = /^\w[\w.@-]{0,200}$/
 
 const lastClusterFile = (deps: ComputerDeps) =>
   statePath(deps, `${projectOf(deps, findProjectRoot(deps.environment))}.cluster`)
@@ -36,10 +33,8 @@ export async function connectToCluster(deps: ComputerDeps, named: string | undef
   const remembered = last?.isForeign ? last.host : hosts.find((one) => one === last?.host)
   const host = named ?? deps.environment.cluster ?? remembered ?? (hosts.length === 1 ? hosts[0] : undefined)
   if (host !== undefined) {
-    if (SSH_HOST.test(host)) return await openConnection(deps, host, !hosts.includes(host))
-    throw new CliError('usage', `"${printable(host)}" is not the name of a cluster or an ssh host`, {
-      hint: 'Use NAME or USER@HOST. Set a port or a jump host in ~/.ssh/config.',
-    })
+    const { name } = parseDestination(host)
+    return await openConnection(deps, name, !hosts.includes(name))
   }
   if (hosts.length > 0) {
     throw new CliError('usage', `You have several clusters: ${hosts.join(', ')}`, {
@@ -47,7 +42,7 @@ export async function connectToCluster(deps: ComputerDeps, named: string | undef
     })
   }
   throw new CliError('not-found', 'No cluster is set up on this computer', {
-    hint: 'Create one with "muster up", or name any Slurm or HTCondor cluster that ssh reaches with --cluster HOST. On a login node, use --cluster localhost.',
+    hint: 'Create one with "muster up", or name any machine or cluster that ssh reaches with --cluster HOST. For this computer, use --cluster localhost.',
   })
 }
 
@@ -71,5 +66,5 @@ export async function readSiteOptions(deps: ComputerDeps, host: string): Promise
 export async function formatJobCommand(deps: ComputerDeps, host: string, command: string): Promise<string> {
   const hosts = await listHosts(deps)
   const isDefault = hosts.length === 1 && hosts[0] === host
-  return `muster ${command}${isDefault ? '' : ` --cluster ${host}`}`
+  return `muster ${command}${isDefault ? '' : ` --cluster ${host.includes('[') ? `'${host}'` : host}`}`
 }

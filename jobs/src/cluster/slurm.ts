@@ -100,3 +100,14 @@ function explainRejection(message: string, choices: ReadonlyMap<string, string>,
   ]
   return { reason, hint: hints.find(([pattern]) => pattern.test(reason))?.[1] }
 }
+
+/**
+ * Names the options of a job that only Slurm has. A script's directives are not translated, because it would still rely
+ * on Slurm's variables and on srun.
+ */
+export function listSlurmOptions({ nodes = 1, partition }: BatchRequest, directives: Directives): readonly string[] {
+  const { options, array, outputFile: output, errorFile: error } = directives
+  const given = (values: object) => Object.entries(values).flatMap(([name, value]) => (value ? name : []))
+  const lines = [...options.keys(), ...given({ array, output, error })].map((name) => `#SBATCH --${name}`)
+  return [...given({ '--nodes': nodes > 1, '--partition': partition }), ...lines]
+}

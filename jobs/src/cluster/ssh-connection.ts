@@ -14,7 +14,9 @@ import { findWakeNotice, NO_REASON, parseSshFailure } from '@muster/runtime/work
 import type { ComputerDeps } from '../deps.ts'
 import { readStore } from '../laptop/local-state.ts'
 import type { Connection } from './connection.ts'
+import { parseDestination } from './destination.ts'
 import { isAlive, keepLogin, throughSocket } from './kept-login.ts'
+import { LOCALHOST } from './local-connection.ts'
 import { createSession } from './session.ts'
 import {
   findStoppedBatchSystem,
@@ -55,7 +57,9 @@ const STALE_LOGIN = new CliError('cluster-unreachable', 'The kept ssh connection
 export async function openSshConnection(deps: ComputerDeps, host: string, isForeign: boolean): Promise<Connection> {
   const { environment, terminal } = deps
   const config = join(environment.home, '.ssh', 'config')
+  const { login, portOptions, rsyncHost, command: sshCommand } = parseDestination(host)
   const common = [
+    ...portOptions,
     // ssh ignores HOME, which "ssh-config" honors.
     ...(environment.home === accountHome() || !existsSync(config) ? [] : ['-F', config]),
     // After a laptop wakes up, the dead connection is noticed within half a minute.
@@ -70,7 +74,7 @@ export async function openSshConnection(deps: ComputerDeps, host: string, isFore
     ...['-oForwardAgent=no', '-oForwardX11=no', '-oPermitLocalCommand=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
-  const { socket, options: sharing } = await keepLogin(deps, common, host, isForeign)
+  const { socket, options: sharing } = await keepLogin(deps, common, login, isForeign)
   const isKept = () => socket !== undefined && existsSync(socket)
   const options = [...common, '-oClearAllForwardings=yes', ...sharing]
   /** Undefined until the first success. */
@@ -110,7 +114,7 @@ export async function openSshConnection(deps: ComputerDeps, host: string, isFore
 
   /** ssh discards the errors of its proxy when it shares a connection, so another login has to show them. */
   function probe(request: ProgramRequest) {
-    return start(deps, 'ssh', [...PROBE_OPTIONS, ...common, host, 'true'], request)
+    return start(deps, 'ssh', [...PROBE_OPTIONS, ...common, login, 'true'], request)
   }
 
   async function announceWake(signal: AbortSignal): Promise<void> {
@@ -153,11 +157,11 @@ export async function openSshConnection(deps: ComputerDeps, host: string, isFore
       onLine?.(line)
     }
     const running = { ...request, signal: AbortSignal.any([signal, dead.signal]), onLine: onOutput }
-    if (!wasKept) return await execute('ssh', [...options, host, command], running, responded.signal)
+    if (!wasKept) return await execute('ssh', [...options, login, command], running, responded.signal)
     checkLogin(socket).catch(() => undefined)
     try {
       // Reading the configuration may look up the head's address, which takes longer than all the rest.
-      const { code, errors } = await start(deps, 'ssh', [...throughSocket(socket), '-T', host, command], running)
+      const { code, errors } = await start(deps, 'ssh', [...throughSocket(socket), '-T', login, command], running)
       if (code === 0) return
       const failure = {
         program: 'ssh',
@@ -188,25 +192,26 @@ export async function openSshConnection(deps: ComputerDeps, host: string, isFore
   return {
     host,
     isKeyRefused: () => isKeyRefused,
-    formatCommand: (command) => `ssh ${host} ${command}`,
+    formatCommand: (command) => `${sshCommand} ${command}`,
     call: (...args) =>
       session
         .call(...args)
         .catch((error: unknown) => (error === STALE_LOGIN ? session.call(...args) : Promise.reject(error))),
-    execute: (command, request) => execute('ssh', [...options, host, command], request),
+    execute: (command, request) => execute('ssh', [...options, login, command], request),
     async rsync(args, request) {
       if (isForeign) await session.suspend()
       const shell = [...(session.isNoisy() ? SKIP_NOISE.local : []), 'ssh', ...options].map(quoteForDisplay).join(' ')
+      const paths = args.map((arg) => (arg.startsWith(`${host}:`) ? rsyncHost + arg.slice(host.length) : arg))
       await execute(
         'rsync',
-        [...PORTABLE_RSYNC, ...(session.isNoisy() ? SKIP_NOISE.options : []), '-e', shell, ...args],
+        [...PORTABLE_RSYNC, ...(session.isNoisy() ? SKIP_NOISE.options : []), '-e', shell, ...paths],
         request,
       )
     },
     async session(command, signal) {
       if (isForeign) await session.suspend()
       const env = { ...environment.childEnv, TERM: environment.variables['TERM'] }
-      await once(spawn('ssh', ['-q', ...options, '-tt', host, command], { env, stdio: 'inherit', signal }), 'exit')
+      await once(spawn('ssh', ['-q', ...options, '-tt', login, command], { env, stdio: 'inherit', signal }), 'exit')
     },
     async forward({ local, node, remote }, signal) {
       const tunnel = ['-oExitOnForwardFailure=yes', '-oStreamLocalBindUnlink=yes']
@@ -215,9 +220,11 @@ export async function openSshConnection(deps: ComputerDeps, host: string, isFore
       // A site's workers accept only its login node, which therefore makes the second hop.
       const relay = `/tmp/muster-${Buffer.from(deps.random.bytes(12)).toString('hex')}`
       const hop = `ssh -oBatchMode=yes -oStrictHostKeyChecking=accept-new -L${relay}:127.0.0.1:${remote} ${node} cat`
-      const relayed = [...sharing, `-L${local}:${relay}`, host, `sh -c 'trap "rm -f ${relay}" EXIT; ${hop}'`]
+      const relayed = [...sharing, `-L${local}:${relay}`, login, `sh -c 'trap "rm -f ${relay}" EXIT; ${hop}'`]
+      const toLoginNode = [...sharing, `-L${local}:127.0.0.1:${remote}`, login, 'cat']
+      const route = node === LOCALHOST ? toLoginNode : isForeign ? relayed : direct
       if (isForeign) await rm(local, { force: true })
-      await execute('ssh', [...common, ...tunnel, ...(isForeign ? relayed : direct)], {
+      await execute('ssh', [...common, ...tunnel, ...route], {
         signal,
         input: new PassThrough(),
       })
@@ -233,6 +240,7 @@ function explainFailure(
   >,
 ): CliError {
   const { program, host, reason } = failure
+  const ssh = parseDestination(host).command
   if (failure.isNew && reason.includes('Could not resolve hostname')) {
     return new CliError('not-found', `"${host}" is not set up on this computer, and ssh cannot find it: ${reason}`, {
       hint: `Check the name and your network. For a cluster of Muster's, run: muster cluster ssh-config ${host}`,
@@ -241,12 +249,12 @@ function explainFailure(
   const stopped = findStoppedBatchSystem(reason)
   if (stopped !== undefined) {
     return new CliError('job-failed', `ssh works, but ${stopped.name} does not respond on ${host}`, {
-      hint: `Try again in a minute. An administrator can restart it with: ssh ${host} sudo systemctl restart ${stopped.unit}`,
+      hint: `Try again in a minute. An administrator can restart it with: ${ssh} sudo systemctl restart ${stopped.unit}`,
     })
   }
   if (failure.isPassing) {
     return new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
-      hint: `The head may be rebooting. Otherwise check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+      hint: `The head may be rebooting. Otherwise check your network, and that "${ssh}" works. Jobs that were submitted keep running.`,
     })
   }
   const hints: readonly (readonly [boolean, string])[] = [
@@ -256,9 +264,9 @@ function explainFailure(
     ],
     [
       /Permission denied \(|authentication failures/.test(reason),
-      `Check that "ssh ${host}" works. A key with a passphrase may need ssh-add, and a second factor needs a terminal.`,
+      `Check that "${ssh}" works. A key with a passphrase may need ssh-add, and a second factor needs a terminal.`,
     ],
-    [/Host key verification|Bad configuration/.test(reason), `Check that "ssh ${host}" works.`],
+    [/Host key verification|Bad configuration/.test(reason), `Check that "${ssh}" works.`],
     [
       /python3 was not found|SyntaxError/.test(reason),
       'Muster needs Python 3.6 or later there. Export its path as MUSTER_PYTHON in ~/.bashrc.',

@@ -11,6 +11,7 @@ import {
   sanitizeStatus,
   type TaskCounts,
 } from '../cluster/job-status.ts'
+import { LOCALHOST } from '../cluster/local-connection.ts'
 import { createProgress } from '../cluster/progress.ts'
 import type { EventOf } from '../cluster/requests.ts'
 import type { Run } from '../cluster/runs.ts'
@@ -135,7 +136,7 @@ export async function followJob(
     onStatus(sanitizeStatus(event.status))
     const [, port, token] = /^(\d{1,5}) ([0-9a-f]{48})$/.exec(event.notebook) ?? []
     if (state === 'RUNNING' && token !== undefined && /^\w[\w.-]*$/.test(node))
-      onNotebook?.({ node, port: Number(port), token })
+      onNotebook?.({ node: event.isPlain ? LOCALHOST : node, port: Number(port), token })
   }
 
   try {

@@ -29,6 +29,7 @@ import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
 export interface SubmitFlags extends JobOptions, SweepFlags {
   readonly cluster?: string
   readonly runsFolder?: string
+  readonly allowDirect?: boolean
   readonly yes?: boolean
   readonly allow?: readonly string[]
   readonly clean?: boolean

@@ -6,7 +6,7 @@ import { protectValues } from './sweep.ts'
 
 /** What the program on the cluster knows about a run. `Settings` in run.py is its counterpart. */
 export interface RunSettings extends JobStreams {
-  readonly batch: 'slurm' | 'htcondor'
+  readonly batch: 'slurm' | 'htcondor' | 'plain'
   readonly isManaged: boolean
   /** The project's folder on the cluster, relative to that of all runs. */
   readonly project: string

@@ -7,6 +7,7 @@ import type { BatchSystem } from '../cluster/batch-system.ts'
 import { type Connection, reconnecting } from '../cluster/connection.ts'
 import { htcondor } from '../cluster/htcondor.ts'
 import { listLoginScripts } from '../cluster/local-connection.ts'
+import { plain } from '../cluster/plain.ts'
 import type { Requests, ResultOf } from '../cluster/requests.ts'
 import { fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
 import type { Run, RunInfo } from '../cluster/runs.ts'
@@ -16,6 +17,7 @@ import type { JobsDeps } from '../deps.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
 import { recordVariables } from '../laptop/variables.ts'
 import type { JobStreams } from './job-streams.ts'
+import { admitToMachine } from './plain-machine.ts'
 import type { JobPlan } from './plan-job.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
 import { JobOptions, type RunRecord, readRecord, saveRecord } from './run-record.ts'
@@ -125,7 +127,7 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
   const found = await connection.call('prepare', { project, runsFolder: flags.runsFolder }, deps.signal)
   if (found.batch === 'none') {
     throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
-      hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. With another batch system, submit jobs there.`,
+      hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. Without them, jobs run only on Linux, and not on a cluster's head.`,
     })
   }
   const { isManaged, unfetched } = found
@@ -158,14 +160,15 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
     workers.length === 0
       ? 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
       : `Its workers have ${formatWorkerSizes(workers)}. Request less, or add a larger flavor to the cluster's definition.`
-  if (workers.length > 0 && !workers.some((worker) => fits(flags, worker))) {
+  if (found.batch === 'plain') await admitToMachine(deps, host, flags, workers)
+  else if (workers.length > 0 && !workers.some((worker) => fits(flags, worker))) {
     const message = `No worker of ${host} is large enough for this job`
     if (isManaged) throw new CliError('job-rejected', message, { hint })
     // Another institution's pool may add workers, or pass jobs on to other pools.
     deps.terminal.warn(`${message}, so it may never start. They have ${printable(formatWorkerSizes(workers))}.`)
   }
   return {
-    batch: found.batch === 'htcondor' ? htcondor : slurm,
+    batch: { slurm, htcondor, plain }[found.batch],
     settings: { batch: found.batch, isManaged, project },
     store: found.rsyncPath,
     sizeHint: isManaged ? hint : undefined,

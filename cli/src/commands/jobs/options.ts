@@ -6,7 +6,7 @@ import { collect, integerOption, memoryOption } from '../../option-parsers.ts'
 export function addClusterOption(command: Command): Command {
   return command.option(
     '--cluster <cluster>',
-    'A cluster, any ssh host with Slurm or HTCondor, or localhost on a login node (default: MUSTER_CLUSTER, or the last one used in this folder)',
+    'A cluster, any ssh host as [USER@]HOST[:PORT], or localhost (default: MUSTER_CLUSTER, or the last one used in this folder)',
   )
 }
 
@@ -43,6 +43,8 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     )
     .option('--clean', 'Start from your files alone, without what earlier jobs left')
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
+    .optionsGroup('On a machine without a batch system:')
+    .option('--allow-direct', 'Let jobs run directly on this host, without confirmation (remembered)')
     .optionsGroup("On another institution's cluster:")
     .option('--account <name>', 'Slurm account or HTCondor accounting group to charge (remembered)')
     .option('--partition <name>', 'Partition (Slurm only)')

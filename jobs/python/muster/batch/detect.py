@@ -2,12 +2,14 @@
 
 import os
 import shutil
+import sys
 from pathlib import Path
 from typing import List, Optional
 
 from muster.batch.htcondor import MANAGED_CONFIG, HTCondor
+from muster.batch.plain import Plain
 from muster.batch.slurm import Slurm
-from muster.batch.system import BatchSystem
+from muster.batch.system import CLUSTER_FILE, BatchSystem
 from muster.files import read_text
 from muster.programs import read_login_variables
 from muster.run import Run
@@ -17,6 +19,8 @@ SITE_VARIABLES = ("SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "CONDOR_C
 
 
 def batch_of(run: Run) -> BatchSystem:
+    if run.settings.batch == Plain.name:
+        return Plain()
     return HTCondor() if run.settings.batch == HTCondor.name else Slurm()
 
 
@@ -31,7 +35,9 @@ def detect_batch(notices: List[str]) -> Optional[BatchSystem]:
         del os.environ[name]
     has_condor = shutil.which("condor_submit") is not None
     if not shutil.which("sbatch"):
-        return HTCondor() if has_condor else None
+        # The head of a cluster of Muster's may not have installed its batch system yet.
+        is_plain = sys.platform == "linux" and not CLUSTER_FILE.exists()
+        return HTCondor() if has_condor else Plain() if is_plain else None
     choice = read_text(Path.home() / ".config/muster/batch").lower()
     if has_condor and not choice:
         notices.append(

@@ -80,6 +80,10 @@ class BatchSystem(ABC):
     def shares_home(self) -> bool:
         return True
 
+    def warnings(self) -> List[str]:
+        """Lists what the user must know before she submits a job."""
+        return []
+
     def choices(self) -> Dict[str, str]:
         """Describes what a rejected job could have requested."""
         return {}

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Dict, List
 
+from muster.batch.plain import Plain
 from muster.errors import Failure
 from muster.login.site import Request
 from muster.login.status import is_final, read_status
@@ -24,6 +25,8 @@ MILESTONES = {
     "notebook",
     "children",
     "all-claimed",
+    "progress.json",
+    "outcome",
 }
 
 
@@ -32,7 +35,7 @@ class QuerySchedule:
 
     def __init__(self, run: Run) -> None:
         self._run = run
-        self._longest = 2 if run.settings.is_managed else 60
+        self._longest = 2 if run.settings.is_managed or run.settings.batch == Plain.name else 60
         self._milestones: List[str] = []
         self._interval = 1.0
         self._due_at = 0.0
@@ -68,14 +71,14 @@ def follow(request: Request, name: str, until: str, task: str, has_input: bool, 
         if number is None:
             return
         files = {"stdout": run.folder / f"logs/{number}"}
-    schedule = QuerySchedule(run)
+    schedule, is_plain = QuerySchedule(run), run.settings.batch == Plain.name
     active_at = time.monotonic()
     while True:
         is_done = False
         if schedule.is_due():
             is_ready = until == "session" and run.has("session-ready")
             status = read_status(run)
-            request.emit({"status": status, "notebook": run.read("notebook")})
+            request.emit({"status": status, "notebook": run.read("notebook"), "isPlain": is_plain})
             is_done = is_final(status) or is_ready or until == "once" or (bool(task) and number in run.task_codes())
             if has_input:
                 with suppress(OSError):

@@ -4,6 +4,7 @@ from contextlib import suppress
 from typing import List
 
 from muster.batch.detect import batch_of
+from muster.batch.plain import LOST
 from muster.batch.system import FINAL_STATES, OwnJob
 from muster.encoding import Json
 from muster.errors import ProgramFailure
@@ -106,4 +107,6 @@ def _sweep_status(run: Run) -> Json:
         return {**status, "state": "RUNNING" if running else "PENDING"}
     if not failed:
         return {**status, "state": "COMPLETED", "code": 0}
+    if reason == LOST.reason:
+        return {**status, "state": LOST.state, "node": LOST.node}
     return {**status, "state": "CANCELLED"} if run.has("canceled") else {**status, "state": "FAILED", "code": 1}

@@ -21,6 +21,7 @@ from muster.run import Run
 
 # Time after which the user learns what a submission is waiting for.
 SLOW_SECONDS = 10
+MESSAGE_OF_THE_DAY = Path("/run/motd.d/muster")
 
 
 def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
@@ -45,7 +46,7 @@ def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
         "rsyncPath": "." if problem else site.rsync_path(site.store),
         "unfetched": [run.job for run in ended if run.settings.project == project and site.is_ours(run)],
         # Only an interactive login shows the cluster's warnings by itself.
-        "notices": site.notices + re.findall("(?m)^Muster: (.*)", read_text(Path("/run/motd.d/muster"))),
+        "notices": [*site.notices, *batch.warnings(), *re.findall("(?m)^Muster: (.*)", read_text(MESSAGE_OF_THE_DAY))],
     }
 
 

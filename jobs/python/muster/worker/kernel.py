@@ -31,9 +31,9 @@ def adopt_orphans() -> None:
         _call("prctl", PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
-def die_with_parent() -> None:
+def die_with_parent(number: int = signal.SIGKILL) -> None:
     with suppress(OSError):
-        _call("prctl", PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
+        _call("prctl", PR_SET_PDEATHSIG, number, 0, 0, 0)
 
 
 def mount_private_overlay(target: bytes, options: bytes) -> None:

@@ -6,7 +6,7 @@ import threading
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Container, Dict, List, Optional
 
 from muster.batch.system import Allocation
 from muster.files import read_text
@@ -88,9 +88,15 @@ def _sum_field(name: str, text: str) -> int:
     return sum(int(number) for number in re.findall(rf"(?m)^{name} +(\d+)", text))
 
 
-def process_tree(root: int) -> List[int]:
+def anonymous_kib(pids: List[int]) -> int:
+    """Returns the memory of these processes that no file backs."""
+    return _sum_field("Pss_Anon:", "".join(_read(pid, "smaps_rollup") for pid in pids))
+
+
+def process_tree(root: int, excluded: Container[int] = ()) -> List[int]:
+    """Lists a process and its descendants, parents first. It leaves out those in `excluded`, and theirs."""
     children: Dict[int, List[int]] = {}
-    for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
+    for pid in (int(name) for name in os.listdir("/proc") if name.isdigit() and int(name) not in excluded):
         for parent in _read_stat(pid)[1:2]:
             children.setdefault(int(parent), []).append(pid)
     tree = [root]

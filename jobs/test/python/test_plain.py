@@ -1,0 +1,150 @@
+"""The rules of a plain machine that a test over ssh cannot reach, or only slowly."""
+
+import os
+import shutil
+import signal
+import subprocess
+import time
+from pathlib import Path
+from typing import Iterator, List
+
+import pytest
+
+from muster.batch.plain import LOST, Plain
+from muster.errors import ProgramFailure
+from muster.files import write_file, write_json
+from muster.login.status import read_status
+from muster.machine import hardware
+from muster.machine.logout import find_launcher
+from muster.machine.processes import identify
+from muster.machine.reservations import Line, Resources, Unavailable, release
+from muster.private_folder import user_name
+from muster.run import Run
+
+PROGRAM = Path(hardware.__file__).parents[2]
+
+
+@pytest.fixture(autouse=True)
+def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MUSTER_LOCK_NAMESPACE", os.urandom(6).hex())
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:/usr/bin:/bin")
+
+
+@pytest.fixture
+def stranger() -> Iterator["subprocess.Popen[bytes]"]:
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
+        yield process
+
+
+def install(name: str, script: str) -> None:
+    write_file(Path.home() / "bin" / name, "#!/bin/sh\n" + script, 0o755)
+
+
+def create_run() -> Run:
+    run = Run(Path.home() / "muster-runs/1")
+    write_json(run.folder / "settings.json", {"batch": "plain", "isManaged": False})
+    return run
+
+
+@pytest.mark.parametrize("field", [1, 2], ids=["start time", "boot"])
+def test_a_reused_process_id_is_neither_signaled_nor_taken_for_the_job(
+    stranger: "subprocess.Popen[bytes]", field: int
+) -> None:
+    run, identity = create_run(), identify(stranger.pid).split()
+    identity[field] += "0"
+    run.write("dispatcher", " ".join(identity))
+    Plain().cancel(run, ["1"])
+    assert Plain().job_state(run) == LOST
+    stranger.communicate()
+    assert stranger.returncode == 0
+
+
+def test_a_dispatcher_that_nobody_has_reaped_is_gone(stranger: "subprocess.Popen[bytes]") -> None:
+    run = create_run()
+    run.write("dispatcher", identify(stranger.pid))
+    assert Plain().job_state(run).state == "PENDING"
+    stranger.send_signal(signal.SIGKILL)
+    os.waitid(os.P_PID, stranger.pid, os.WEXITED | os.WNOWAIT)
+    assert Plain().job_state(run) == LOST
+
+
+@pytest.mark.parametrize(
+    "outcome, code, state",
+    [("", "", "NODE_FAIL"), ("", "3", "FAILED"), ("COMPLETED", "", "FAILED"), ("TIMEOUT", "", "TIMEOUT")],
+)
+def test_only_a_recorded_exit_code_of_0_is_a_success(outcome: str, code: str, state: str) -> None:
+    run = create_run()
+    run.write("outcome", outcome)
+    run.write("exit", code)
+    assert read_status(run)["state"] == state
+
+
+def test_a_job_is_ended_at_its_time_limit() -> None:
+    run = create_run()
+    shutil.copytree(PROGRAM, run.folder / "program")
+    write_file(Path.home() / ".profile", "sleep 60")
+    write_json(run.folder / "request.json", {"job": "1", "resources": {"seconds": 1}})
+    subprocess.run(run.command_for("dispatch"), check=True, timeout=50)
+    assert read_status(run)["state"] == "TIMEOUT"
+
+
+@pytest.mark.parametrize("option", ["cpus=100000", "memory=1000000000", "gpus=1"])
+def test_a_job_that_can_never_start_is_rejected(option: str) -> None:
+    install("nvidia-smi", "exit 9")
+    with pytest.raises(ProgramFailure):
+        Plain().submit(create_run(), [option], print)
+
+
+def test_memory_is_not_reserved_twice() -> None:
+    most = Resources(cpus=0, memory_mib=hardware.total_memory_mib() * 2 // 3)
+    first, line = Line(most).reserve(), Line(most)
+    with pytest.raises(Unavailable, match="memory"):
+        line.reserve()
+    release(first.locks)
+    release(line.reserve().locks)
+
+
+@pytest.mark.parametrize("answer", ["echo 'GPU-a, 77, [Not Found]'", "exit 15"])
+def test_a_gpu_is_checked_again_before_a_job_gets_it(answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(time, "monotonic", lambda: 100.0)
+    listing = 'case $1 in --query-gpu=*) echo "0, GPU-a, Tesla T4"; exit;; esac\n'
+    install("nvidia-smi", listing)
+    others, line = Line(Resources(cpus=len(hardware.list_cpus()))).reserve(), Line(Resources(gpus=1))
+    with pytest.raises(Unavailable, match="CPUs"):
+        line.reserve()
+    install("nvidia-smi", listing + answer)
+    release(others.locks)
+    with pytest.raises(Unavailable, match="GPU 0 is used by (process 77|an unknown process)"):
+        line.reserve()
+    line.leave()
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"cpu.max": "50000 100000\n", "memory.max": "1048576\n"},
+        {"cpu/cpu.cfs_quota_us": "100000\n", "cpu/cpu.cfs_period_us": "100000\n", "memory.max": "1048576\n"},
+    ],
+)
+def test_a_container_has_only_its_share_of_the_host(tmp_path: Path, files: "dict[str, str]") -> None:
+    for name, text in files.items():
+        write_file(tmp_path / name, text)
+    assert (len(hardware.list_cpus(tmp_path)), hardware.total_memory_mib(tmp_path)) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    "properties, is_killed",
+    [
+        (["b true", "as 0", 'as 1 "other"'], True),
+        (["b true", "as 0", 'as 1 "USER"'], False),
+        (["b true", 'as 1 "other"', 'as 1 "third"'], False),
+        (["b false", 'as 2 "other" "USER"', 'as 1 "third"'], True),
+        (["b false", "as 0", "as 0"], False),
+    ],
+)
+def test_the_settings_of_logind_decide_whether_a_logout_kills(properties: List[str], is_killed: bool) -> None:
+    install("busctl", "cat <<END\n" + "\n".join(properties).replace("USER", user_name()) + "\nEND")
+    install("loginctl", "echo Linger=yes")
+    install("systemd-run", "exit 1")
+    assert find_launcher() == (None if is_killed else [])
