@@ -19,6 +19,8 @@ class Settings(NamedTuple):
     project: str = ""
     project_path: str = ""
     subfolder: str = ""
+    laptop_path: str = ""
+    path_in_home: str = ""
     buckets: List[Dict[str, str]] = []
     install_on: str = "worker"
     input: str = "none"

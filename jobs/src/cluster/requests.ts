@@ -136,6 +136,7 @@ export const RESULTS = {
     failed: Type.Array(Type.Object({ index: Count, name: Text, state: Text, code: orNull(Count) })),
     failedChildren: Type.Array(Type.Object({ job: Text, state: Text })),
     log: Type.Object({ text: Text, task: Text }),
+    recordedPath: orNull(Text),
     isManaged: Type.Boolean(),
     workers: Type.Array(Texts),
   }),

@@ -2,6 +2,7 @@ import { basename, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { readStart } from '@muster/runtime/workstation/inspect-file.ts'
 import type { RunRecord } from '../submit/run-record.ts'
+import { namesLaptopPath } from '../submit/same-path.ts'
 
 /** The next step for a job that uses paths above its folder. */
 export const WIDEN_PROJECT =
@@ -9,7 +10,7 @@ export const WIDEN_PROJECT =
 
 /** Returns the next step if a job failed because its files differ from the laptop's. @param output - its end; untrusted */
 export function explainFileFailure(
-  { folder, command, options }: Pick<RunRecord, 'folder' | 'command' | 'options'>,
+  { folder, root = folder, command, options }: Pick<RunRecord, 'folder' | 'root' | 'command' | 'options'>,
   output: string,
 ): string | undefined {
   const program = command.find((arg) => arg.startsWith('./') || arg.endsWith('.sh'))
@@ -18,6 +19,8 @@ export function explainFileFailure(
     return 'A program was built for another system. List it in .musterignore, and build it in a job: muster run -- make'
   if (program !== undefined && isMissing && /^#!.*\r\n/.test(readStart(join(folder, program))))
     return printable(`${program} has the line endings of Windows. Convert it with dos2unix.`)
+  if (options.samePath !== true && namesLaptopPath(root, output))
+    return "The job has used this computer's path of the project. To run it at that path, add --same-path."
   if (isMissing && /(^|[\s'"‘])\.\.\//.test(output))
     return `Add what the job reads from outside the project with --data ../PATH`
   if (output.includes('Invalid cross-device link'))

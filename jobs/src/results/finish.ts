@@ -58,6 +58,10 @@ export async function finishJob(
   const isFetching = run.hasFiles && (end !== undefined || options.fetch === true)
   const results = isFetching ? await fetchResults(deps, connection, run, end !== undefined, options) : NO_RESULTS
   if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
+  if (summary?.recordedPath && record?.options.container === undefined) {
+    const name = printable(summary.recordedPath.slice(0, 200))
+    terminal.note(`${name} has the job's path on ${host} in it. To run jobs at this computer's path, add --same-path.`)
+  }
   if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
   terminal.printJson({
     ...{ cluster: host, job, state, exitCode: end?.exitCode, ...results, usage: summary?.usage },

@@ -98,14 +98,23 @@ export function requireNamedInputs(
 }
 
 /** Warns about scripts that contain absolute paths of this computer. They may well have others for the cluster. */
-export function warnAboutAbsolutePaths(root: string, scripts: readonly Script[], home: string): readonly string[] {
+export function warnAboutAbsolutePaths(
+  root: string,
+  scripts: readonly Script[],
+  home: string,
+  isAtSamePath = false,
+): readonly string[] {
+  const expand = (path: string) => path.replace(/^(~|\$HOME)/, () => home)
+  const isInProject = (path: string) => pathBelow(root, expand(path)) !== undefined
   return scripts.flatMap(({ path, text }) => {
     const paths = withoutComments(text).match(/(?<=[\s"'=(])(?:~|\$HOME)?\/[^\s"'`;,)*{$\0]{2,500}/g) ?? []
     const local = paths.find((found) => {
-      const full = found.replace(/^(~|\$HOME)/, () => home)
-      const isOwn = pathBelow(root, full) !== undefined || /^[^.]/.test(pathBelow(home, full) ?? '')
+      const full = expand(found)
+      const isOwn = isInProject(found) ? !isAtSamePath : /^[^.]/.test(pathBelow(home, full) ?? '')
       return isOwn && existsSync(full) && !isInEnvironment(full)
     })
-    return local ? printable(`${path} names ${local}, which the job does not have. Use a relative path.`) : []
+    if (local === undefined) return []
+    const remedy = `Use a relative path${isInProject(local) ? ', or add --same-path' : ''}.`
+    return printable(`${path} names ${local}, which the job does not have. ${remedy}`)
   })
 }

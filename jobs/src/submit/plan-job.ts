@@ -23,6 +23,7 @@ import { type JobInput, pathInJob } from './data.ts'
 import { isLocalTarget, warnAboutAbsolutePaths } from './outside-paths.ts'
 import { type InputPlan, planInput } from './plan-input.ts'
 import type { JobOptions } from './run-record.ts'
+import { planSamePath, type SamePath } from './same-path.ts'
 import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
 
 /** The options that `run` and `notebook` share. */
@@ -55,6 +56,7 @@ export interface JobPlan extends JobRequest, InputPlan {
   readonly hasSteps: boolean
   /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
   readonly needsOwnJob: boolean
+  readonly samePath: SamePath | undefined
 }
 
 /** Above either limit, uploading needs a confirmation. */
@@ -82,6 +84,7 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const argv = withValue(planned.argv)
   const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
   const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
+  const samePath = await planSamePath(deps, host, gate.root, { ...flags, hasSteps: hasRanks || hasSrun })
 
   const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
   // A retry has the values of its first attempt.
@@ -97,7 +100,12 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   ])
     terminal.warn(warning)
   if (host !== LOCALHOST)
-    for (const warning of warnAboutAbsolutePaths(gate.root, planned.sources, deps.environment.home))
+    for (const warning of warnAboutAbsolutePaths(
+      gate.root,
+      planned.sources,
+      deps.environment.home,
+      samePath !== undefined,
+    ))
       terminal.warn(warning)
   if (input !== undefined) await reviewInput(deps, gate, input, request)
   for (const note of software.notes) terminal.note(note)
@@ -110,11 +118,12 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
     ...planned,
     argv,
     typedArgv: withValue(request.argv),
-    flags: { ...ranks, ...flags },
+    flags: { ...ranks, ...flags, ...(samePath && { samePath: true }) },
     directives,
     sweep,
     variables,
     hasSteps,
+    samePath,
     needsOwnJob: usesJobId(texts, directives),
   }
 }

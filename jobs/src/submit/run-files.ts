@@ -2,10 +2,11 @@ import { shortHash } from '../laptop/local-state.ts'
 import { CACHE_NAMES, WITHHELD_NAMES } from '../laptop/project-files.ts'
 import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
+import type { SamePath } from './same-path.ts'
 import { protectValues } from './sweep.ts'
 
 /** What the program on the cluster knows about a run. `Settings` in run.py is its counterpart. */
-export interface RunSettings extends JobStreams {
+export interface RunSettings extends JobStreams, Partial<SamePath> {
   readonly batch: 'slurm' | 'htcondor' | 'plain'
   readonly isManaged: boolean
   /** The project's folder on the cluster, relative to that of all runs. */
@@ -44,6 +45,7 @@ export function renderRunFiles(
   const settings: RunSettings = {
     ...site,
     ...streams,
+    ...plan.samePath,
     command: sweep === undefined ? argv : protectValues(argv, sweep),
     variables: Object.fromEntries(plain),
     hasSecrets: secrets.size > 0,
@@ -73,7 +75,7 @@ export function renderRunFiles(
 }
 
 /** The project keeps its name, and as many folders above it as the paths that start with `..` need. */
-function projectPathOf({ input, addedFiles, software }: JobPlan): string | undefined {
+function projectPathOf({ input, addedFiles, software, samePath }: JobPlan): string | undefined {
   if (input === undefined) return undefined
   const mounted = input.datasets.flatMap(({ mounts }) => mounts.map(({ name }) => name))
   const levelsUp = (paths: readonly string[]) =>
@@ -81,6 +83,7 @@ function projectPathOf({ input, addedFiles, software }: JobPlan): string | undef
   const inRepository = levelsUp([...addedFiles.keys()])
   const depth = Math.max(MIN_DEPTH, inRepository, levelsUp([...mounted, ...software.aliases]))
   const names: string[] = [...Array(depth).fill('_'), ...input.folder.split('/').filter(Boolean)].slice(-depth)
+  if (samePath !== undefined) return names.join('/')
   // Batch scripts rarely quote $SLURM_SUBMIT_DIR. But git knows the folders below its top by their names.
   return names.map((name, at) => (at < depth - inRepository ? name.replaceAll(/[^\w.+-]/g, '_') : name)).join('/')
 }

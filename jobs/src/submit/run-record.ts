@@ -23,6 +23,7 @@ export const JobOptions = Type.Partial(
     container: Type.String(),
     /** False for --no-copy. */
     copy: Type.Boolean(),
+    samePath: Type.Boolean(),
     copySecret: Texts,
     sbatch: Texts,
     data: Texts,
@@ -35,6 +36,8 @@ export type JobOptions = Readonly<Static<typeof JobOptions>>
 const RunRecord = Type.Object({
   muster: Type.String(),
   folder: Type.String(),
+  /** The project, which contains `folder`. */
+  root: Type.Optional(Type.String()),
   command: Texts,
   options: JobOptions,
   /** The variables whose values were typed, as in `--env NAME=VALUE`, and are not recorded. */

@@ -175,12 +175,13 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
   }
 }
 
-function recordOf(deps: JobsDeps, { typedArgv, flags, variables, software, sweep, commit }: JobPlan): RunRecord {
+function recordOf(deps: JobsDeps, { typedArgv, flags, variables, software, sweep, commit, gate }: JobPlan): RunRecord {
   const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
   const { env, unrecorded } = recordVariables(flags, variables)
   return {
     muster: deps.version,
     folder: deps.environment.workingFolder,
+    root: gate.root,
     command: typedArgv,
     options: { ...options, env },
     unrecorded,

@@ -42,6 +42,8 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       repeated,
     )
     .option('--clean', 'Start from your files alone, without what earlier jobs left')
+    .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")
+    .option('--no-same-path', 'Stop doing so')
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
     .optionsGroup('On a machine without a batch system:')
     .option('--allow-direct', 'Let jobs run directly on this host, without confirmation (remembered)')

@@ -60,6 +60,8 @@ def submit_child(run: Run, sbatch: str, arguments: List[str]) -> int:
         raise Failure("sbatch: error: this run has been canceled")
     submission = parse_arguments(arguments)
     if not INFORMATIONAL.intersection(submission.options):
+        if run.settings.laptop_path:
+            raise Failure("sbatch: error: other jobs would not have this job's path. Run it with --no-same-path.")
         arguments = _insert_setup(run, submission) or arguments
     # With --wait, the ID comes long before the end.
     with subprocess.Popen([sbatch, *arguments], env=_child_variables(), stdout=subprocess.PIPE) as child:

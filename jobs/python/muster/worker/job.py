@@ -11,6 +11,7 @@ from muster.batch.detect import batch_of
 from muster.files import remove
 from muster.programs import say
 from muster.run import Run
+from muster.worker.same_path import at_laptop_path
 from muster.worker.setup import Prepared, set_up, set_up_job
 from muster.worker.supervise import Command, Outcome, run_supervised
 
@@ -73,7 +74,8 @@ def build_command(run: Run, prepared: Prepared, argv: List[str]) -> Command:
     if "OMP_NUM_THREADS" in prepared.env:
         env["OMP_NUM_THREADS"] = prepared.env["OMP_NUM_THREADS"]
     # env accepts leading variables, and runs a script that has no #! line.
-    return Command([*prepared.wrapper, "env" if prepared.wrapper else "/usr/bin/env", "--", *argv], env, folder)
+    command = Command([*prepared.wrapper, "env" if prepared.wrapper else "/usr/bin/env", "--", *argv], env, folder)
+    return at_laptop_path(run, command, prepared.root) if run.settings.laptop_path else command
 
 
 def save_log(run: Run, folder: Path, pattern: str, logs: List[str], task: int = 0) -> None:

@@ -4,11 +4,15 @@ import errno
 import os
 import signal
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Union
 
 # From <linux/sched.h> and <linux/prctl.h>. They are the same on all architectures.
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+# From <sys/mount.h>.
+MS_RDONLY, MS_REMOUNT, MS_BIND, MS_MOVE, MS_REC = 0x1, 0x20, 0x1000, 0x2000, 0x4000
+MS_UNBINDABLE, MS_PRIVATE, MNT_DETACH = 0x20000, 0x40000, 0x2
 
 _libc: Any = None
 # Python can be built without ctypes.
@@ -36,11 +40,27 @@ def die_with_parent(number: int = signal.SIGKILL) -> None:
         _call("prctl", PR_SET_PDEATHSIG, number, 0, 0, 0)
 
 
-def mount_private_overlay(target: bytes, options: bytes) -> None:
+def enter_private_mounts() -> None:
     """The process keeps its user ID in the new namespaces, so it loses the right to mount with its next exec."""
     uid, gid = os.getuid(), os.getgid()
     _call("unshare", CLONE_NEWUSER | CLONE_NEWNS)
     for name, text in (("setgroups", "deny"), ("uid_map", f"{uid} {uid} 1"), ("gid_map", f"{gid} {gid} 1")):
         with open("/proc/self/" + name, "wb", buffering=0) as file:
             file.write(text.encode())
+
+
+def mount(source: Union[str, Path], target: Path, flags: int, kind: str = "", options: bytes = b"") -> None:
+    _call("mount", os.fsencode(source), os.fsencode(target), kind.encode(), flags, options)
+
+
+def replace_root(folder: Path) -> None:
+    """Unlike chroot, this still lets the command create user namespaces. See NOTES in pivot_root(2)."""
+    os.chdir(folder)
+    _call("pivot_root", b".", b".")
+    _call("umount2", b".", MNT_DETACH)
+    os.chdir("/")
+
+
+def mount_private_overlay(target: bytes, options: bytes) -> None:
+    enter_private_mounts()
     _call("mount", b"overlay", target, b"overlay", 0, options)

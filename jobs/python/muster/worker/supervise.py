@@ -11,7 +11,7 @@ import time
 import traceback
 from contextlib import suppress
 from pathlib import Path
-from typing import Callable, Dict, List, NamedTuple
+from typing import Callable, Dict, Iterable, List, NamedTuple, Optional
 
 from muster.batch.detect import batch_of
 from muster.programs import Variables, exit_code_of, replace_process
@@ -33,6 +33,8 @@ class Command(NamedTuple):
     argv: List[str]
     env: Variables
     folder: Path
+    # Runs in the new process, and returns the path at which that finds `folder`.
+    enter: Optional[Callable[[], Path]] = None
 
 
 class Outcome(NamedTuple):
@@ -110,7 +112,7 @@ def execute(command: Command, descriptors: Dict[int, int]) -> int:
     signal.pthread_sigmask(signal.SIG_SETMASK, [])
     for stream, descriptor in descriptors.items():
         os.dup2(descriptor, stream)
-    os.chdir(command.folder)
+    os.chdir(command.enter() if command.enter else command.folder)
     return replace_process(command.argv, command.env)
 
 
@@ -142,9 +144,9 @@ def _poll_signals(run: Run, forward: Callable[[int], None]) -> None:
             sent += 1
 
 
-def fork(work: Callable[[], int]) -> int:
+def fork(work: Callable[[], int], blocked: Iterable[int] = FORWARDED) -> int:
     """Both processes continue with signals blocked, so that none is lost before they have their handlers."""
-    signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED)
+    signal.pthread_sigmask(signal.SIG_BLOCK, blocked)
     pid = os.fork()
     if pid != 0:
         return pid
