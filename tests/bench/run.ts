@@ -4,10 +4,12 @@ import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { explainMissing } from '../needs/missing.ts'
+import { PLAIN_MACHINE_NEEDS } from '../plain-machine/machine.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { cachedPackages } from '../real-work/servers.ts'
 import { type Laptop, startLaptop } from '../slurm/laptop.ts'
 import { until } from '../until.ts'
+import { startPlainRig, timePlainTasks } from './plain-machine.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
 import { countStatusRoundTrips } from './status.ts'
@@ -38,15 +40,16 @@ interface Rig {
 export const run: Benchmark = {
   name: 'run',
   title: 'muster run, compared with rsync, ssh, Slurm and micromamba by hand',
-  missing: () => explainMissing('slurm', 'conda-channel', 'slow-links', 'lxd-clouds'),
+  missing: () => explainMissing('slurm', 'conda-channel', 'slow-links', 'lxd-clouds', ...PLAIN_MACHINE_NEEDS),
   async run({ runs }) {
     const status = await countStatusRoundTrips()
+    const plain = await timePlainRun(runs)
     await using laptop = await startLaptop('Slurm', LINK)
     const rig = await prepare(laptop)
     await serveChannel(laptop)
     const first = await timeAnalysis(rig, Math.min(runs, MAX_INSTALLATIONS), 'first')
     const warm = await timeAnalysis(rig, runs, 'warm')
-    const trivial = await timeTrivial(rig, runs)
+    const trivial = await timeTrivial(rig.time, laptop.project({}), runs, 'srun')
     const help = await timeHelp(rig, runs)
     return {
       name: run.name,
@@ -54,6 +57,7 @@ export const run: Benchmark = {
       rows: Object.entries({
         '--help, and an empty Node.js': help,
         'warm run of sort': trivial,
+        'the same on a plain machine': plain,
         'warm analysis': warm,
         'first environment': first,
       }).map(([what, { muster, byHand }]) => ({ what, numbers: { 'Muster s': muster, 'by hand s': byHand } })),
@@ -62,12 +66,14 @@ export const run: Benchmark = {
         atMost('the same without a kept login', 21, status.first),
         atMost('ratio of --help', 4, help.muster / help.byHand),
         atMost('ratio of a warm run of sort', 1.2, trivial.muster / trivial.byHand),
+        atMost('the same on a plain machine', 1.2, plain.muster / plain.byHand),
         atMost('ratio of a warm analysis', 1.2, warm.muster / warm.byHand),
         atMost('ratio of a first environment', 1.2, first.muster / first.byHand),
       ],
       notes: [
         'both sides upload the folder, run on one idle worker with 4 slots, and download the results',
         `both keep their ssh connection, which has a round trip of ${ROUND_TRIP_MS} ms; all rows are medians`,
+        'the plain machine is this computer, with sshd alone; by hand, ssh runs the command itself',
         'the analysis is examples/analysis, with a local channel; only Muster must install micromamba too',
       ],
     }
@@ -77,12 +83,13 @@ export const run: Benchmark = {
 /** Measures a sweep that consists of overhead. */
 export const sweep: Benchmark = {
   name: 'sweep',
-  title: 'A sweep of short tasks, compared with sbatch --array',
-  missing: () => explainMissing('slurm', 'sshd', 'slow-links'),
+  title: 'A sweep of short tasks, compared with sbatch --array and GNU parallel',
+  missing: () => explainMissing('slurm', 'slow-links', 'parallel', ...PLAIN_MACHINE_NEEDS),
   async run({ runs, report }) {
+    const tasks = runs < 10 ? QUICK_TASKS : TASKS
+    const plain = await timePlainSweep(tasks)
     await using laptop = await startLaptop('Slurm', LINK)
     const rig = await prepare(laptop)
-    const tasks = runs < 10 ? QUICK_TASKS : TASKS
     const rounds = []
     while (rounds.length < SWEEP_ROUNDS) {
       const round = await timeSweep(rig, tasks)
@@ -94,14 +101,19 @@ export const sweep: Benchmark = {
     return {
       name: sweep.name,
       title: sweep.title,
-      rows: [{ what: `${tasks} tasks`, numbers: { 'Muster s': muster, 'by hand s': manual } }],
+      rows: [
+        { what: `${tasks} tasks`, numbers: { 'Muster s': muster, 'by hand s': manual } },
+        { what: 'the same on a plain machine', numbers: { 'Muster s': plain.muster, 'by hand s': plain.byHand } },
+      ],
       targets: [
         atMost('ratio of the sweep', 0.7, muster / manual),
+        atMost('the same on a plain machine', 1.5, plain.muster / plain.byHand),
         atMost("copies of the sweep's input on the cluster", 1, Math.max(...rounds.map(({ copies }) => copies))),
       ],
       notes: [
         'both sides upload the folder, run on one idle worker with 4 slots, and download the results',
         `each task copies 100 bytes of a 50 MB input; the connection has a round trip of ${ROUND_TRIP_MS} ms`,
+        'the plain machine is this computer; GNU parallel uses all its CPUs too, and keeps a log for each task',
         `medians of ${SWEEP_ROUNDS} alternating runs, each of which starts with nothing on the cluster`,
       ],
     }
@@ -169,14 +181,29 @@ function timeHelp({ time }: Rig, runs: number): Promise<Comparison> {
   )
 }
 
-function timeTrivial({ laptop, time }: Rig, runs: number): Promise<Comparison> {
-  const folder = laptop.project({})
+/** @param launcher - what precedes the command without Muster */
+function timeTrivial(time: Rig['time'], folder: string, runs: number, launcher: string): Promise<Comparison> {
   const timeSort = (commands: string) => time(folder, `echo $$ >in.csv; rm -f out.csv\n${commands}\ncmp in.csv out.csv`)
   const command = 'sort -o out.csv in.csv'
   return alternate(
     runs,
     () => timeSort(`muster run -- ${command}`),
-    () => timeSort(byHand(`srun ${command}`)),
+    () => timeSort(byHand(`${launcher} ${command}`)),
+  )
+}
+
+async function timePlainRun(runs: number): Promise<Comparison> {
+  await using rig = await startPlainRig(ROUND_TRIP_MS)
+  return await timeTrivial(rig.time, rig.machine.project(), runs, '')
+}
+
+async function timePlainSweep(tasks: number): Promise<Comparison> {
+  await using rig = await startPlainRig(ROUND_TRIP_MS)
+  const timeTasks = (commands: string) => timePlainTasks(rig, { tasks, inputBytes: INPUT_BYTES }, commands)
+  return await alternate(
+    SWEEP_ROUNDS,
+    () => timeTasks(`muster run --array 1-${tasks} -- sh task.sh {}`),
+    () => timeTasks(byHand(`seq ${tasks} | parallel "sh task.sh {} >{}.log 2>&1"`)),
   )
 }
 

@@ -70,6 +70,7 @@ const PROGRAMS = {
   openssl: ['openssl'],
   openstack: ['python3-openstackclient', '/usr/bin/openstack'],
   ovmf: ['ovmf', '/usr/share/OVMF'],
+  parallel: ['parallel'],
   ping: ['iputils-ping'],
   promtool: ['prometheus'],
   ps: ['procps'],
