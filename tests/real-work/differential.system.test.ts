@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, type TestOptions, test } from 'vitest'
 import { OUTSIDE_DATA } from '../needs/catalog.ts'
 import { type Campus, startCampus } from './campus.ts'
 import { HOOK_TIMEOUT_MS, keepIfRequested } from './cases.ts'
@@ -55,7 +55,10 @@ export PATH=$PATH:~/bin:/usr/local/bin GIT_{AUTHOR,COMMITTER}_{NAME=Ada,EMAIL=ad
 const ON_CLUSTER = `${TRUST} ${HUB_SETTINGS.join(' ')} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python`
 const LIST_DATA = `find . -name '.?*' -prune -o -name '*.csv' -exec cksum {} + | sort`
 
-describe('a job gives the result that the laptop gives', { tags: ['slurm', 'conda-channel'], timeout: 900_000 }, () => {
+const TARGETS = ['Slurm', 'a bare sshd'] as const
+const OPTIONS: TestOptions = { tags: ['slurm', 'conda-channel'], timeout: 900_000 }
+
+describe.each(TARGETS)('a job on %s gives the result that the laptop gives', OPTIONS, (target) => {
   const stack = new AsyncDisposableStack()
   let campus: Campus
   const shell = (script: string) => campus.laptop.run(`bash -ec ${quoteShell(`${ON_LAPTOP}\n${script}`)}`)
@@ -79,17 +82,25 @@ describe('a job gives the result that the laptop gives', { tags: ['slurm', 'cond
   }
 
   beforeAll(async () => {
-    campus = await startCampus(stack, 'Slurm', true)
+    campus = await startCampus(stack, target === 'Slurm' ? 'Slurm' : 'none', true)
     await campus.laptop.install()
     const create = 'micromamba create -qy -c conda-forge'
     await shell(`${create} -p ~/tools uv python=3.11; mkdir bin; ln -s ~/tools/bin/{uv,python3.11} bin
       echo '${ON_CLUSTER}' | ssh campus 'cat >.bashrc; https_proxy=${PROXY} ${create} -p ~/old python=3.6'`)
+    if (target !== 'Slurm') await shell('mkdir empty; cd empty; muster run --allow-direct --software none -- true')
   }, HOOK_TIMEOUT_MS)
   afterAll(() => keepIfRequested(campus?.laptop).finally(() => stack.disposeAsync()), HOOK_TIMEOUT_MS)
 
   test.each(Object.entries(OWN_TRIALS))('%s', (name, trial) =>
     compare(join(import.meta.dirname, 'trials'), name, trial),
   )
+
+  test('f24: MLflow continues on either side', { tags: ['outside-data'] }, async () => {
+    copy(join(OUTSIDE_DATA, 'trials-6'), 'f24-mlflow')
+    const output = await shell(`cd there/f24-*; source laptop.sh >&2; "\${COMMAND[@]}"
+      muster run --same-path -- "\${COMMAND[@]}"; "\${COMMAND[@]}"; find mlruns -name model.txt | wc -l`)
+    expect(output).toBe('logged\nlogged\nlogged\n3')
+  })
 
   describe('trials-5', { tags: ['outside-data'] }, () => {
     const parent = join(OUTSIDE_DATA, 'trials-5')
@@ -104,8 +115,9 @@ describe('a job gives the result that the laptop gives', { tags: ['slurm', 'cond
 
     test('f13: a sweep on CPUs gets no CUDA libraries, one thread for each CPU, and one copy of its model', async () => {
       copy(parent, 'f13-model-sweep')
+      const oneWorker = target === 'Slurm' ? '--sbatch=--nodelist=node1' : ''
       const logs = await shell(
-        'cd there/f13-*; muster run --array 1-3 --sbatch=--nodelist=node1 -- python main.py {}; cat job-*/*.log',
+        `cd there/f13-*; muster run --array 1-3 ${oneWorker} -- python main.py {}; cat job-*/*.log`,
       )
       expect(logs.match(/, 1 threads$|^\(1, 384\)/gm), logs).toHaveLength(6)
       expect(await shell(`ssh campus 'cat muster-runs/*/packages.txt'`)).not.toMatch(/nvidia|cuda/)
