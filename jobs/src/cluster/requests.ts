@@ -102,7 +102,7 @@ export const RESULTS = {
   prepare: Type.Union([
     Type.Object({ batch: Type.Literal('none') }),
     Type.Object({
-      batch: Type.Enum(['slurm', 'htcondor']),
+      batch: Type.Enum(['slurm', 'htcondor', 'plain']),
       isManaged: Type.Boolean(),
       hasRsync: Type.Boolean(),
       sharesHome: Type.Boolean(),
@@ -142,6 +142,7 @@ export const RESULTS = {
     failed: Type.Array(Type.Object({ index: Count, name: Text, state: Text, code: orNull(Count) })),
     failedChildren: Type.Array(Type.Object({ job: Text, state: Text })),
     log: Type.Object({ text: Text, task: Text }),
+    recordedPath: orNull(Text),
     isManaged: Type.Boolean(),
     workers: Type.Array(Texts),
   }),
@@ -168,7 +169,7 @@ export const RESULTS = {
 export const EVENTS = {
   submit: Type.Object({ output: Text }),
   follow: Type.Union([
-    Type.Object({ status: JobStatus, notebook: Text }, { additionalProperties: false }),
+    Type.Object({ status: JobStatus, notebook: Text, isPlain: Type.Boolean() }, { additionalProperties: false }),
     Type.Object({ stream: Type.Enum(['setup', 'stdout', 'stderr']), data: Text, offset: Count }),
   ]),
   collect: Type.Object({ entries: Type.Array(ResultEntry) }),

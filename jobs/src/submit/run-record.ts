@@ -24,6 +24,7 @@ export const JobOptions = Type.Partial(
     /** False for --no-copy. */
     copy: Type.Boolean(),
     sharedFolder: Type.Boolean(),
+    samePath: Type.Boolean(),
     copySecret: Texts,
     sbatch: Texts,
     data: Texts,
@@ -36,6 +37,8 @@ export type JobOptions = Readonly<Static<typeof JobOptions>>
 const RunRecord = Type.Object({
   muster: Type.String(),
   folder: Type.String(),
+  /** The project, which contains `folder`. */
+  root: Type.Optional(Type.String()),
   command: Texts,
   options: JobOptions,
   /** The variables whose values were typed, as in `--env NAME=VALUE`, and are not recorded. */

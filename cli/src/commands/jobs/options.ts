@@ -6,7 +6,7 @@ import { collect, integerOption, memoryOption } from '../../option-parsers.ts'
 export function addClusterOption(command: Command): Command {
   return command.option(
     '--cluster <cluster>',
-    'A cluster, any ssh host with Slurm or HTCondor, or localhost on a login node (default: MUSTER_CLUSTER, or the last one used in this folder)',
+    'A cluster, any ssh host as [USER@]HOST[:PORT], or localhost (default: MUSTER_CLUSTER, or the last one used in this folder)',
   )
 }
 
@@ -58,7 +58,11 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       'Let this project send a package or data from outside it (repeatable, remembered)',
       repeated,
     )
+    .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")
+    .option('--no-same-path', 'Stop doing so')
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
+    .optionsGroup('On a machine without a batch system:')
+    .option('--allow-direct', 'Let jobs run directly on this host, without confirmation (remembered)')
     .optionsGroup("On another institution's cluster:")
     .option('--account <name>', 'Slurm account or HTCondor accounting group to charge (remembered)')
     .option('--partition <name>', 'Partition (Slurm only)')
