@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { existsSync, symlinkSync, utimesSync } from 'node:fs'
+import { existsSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, test } from 'vitest'
@@ -61,7 +61,7 @@ function setUp() {
 describe("the user's environment", () => {
   test('is the one that the command names, or else the active one, or else the one in the project', async () => {
     const { root, write, install, plan, variables } = setUp()
-    write({ 'local/requirements.txt': 'listed', 'local/run.sh': 'source other/bin/activate' })
+    write({ 'local/requirements.txt': '', 'local/run.sh': 'source other/bin/activate' })
     install('local/.venv', 'inside')
     install('local/other', 'named')
     install('active', 'active')
@@ -72,6 +72,32 @@ describe("the user's environment", () => {
       expect((await plan(command)).names).toEqual(['named'])
     expect((await plan('python', { software: 'requirements.txt' })).names).toEqual([])
     await expect(plan('.venv/bin/python run.sh')).rejects.toThrow('several environments')
+  })
+
+  test.each([
+    ['requirements.txt', 'six>=9\nappnope\nlisted; python_version < "3"', 'six\nlisted'],
+    ['pyproject.toml', '[project]\ndependencies = ["Six"]', '[project]\ndependencies = ["six", "listed"]'],
+    ['environment.yml', 'dependencies: [python=3.9, pip: [six]]', 'dependencies: [six, listed]'],
+  ])('gives way to %s only if it lacks a listed package', async (name, satisfied, longer) => {
+    const { write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    write({ [`local/${name}`]: satisfied })
+    expect((await plan()).software.source).toBe('your .venv')
+    write({ [`local/${name}`]: longer })
+    const { software } = await plan()
+    expect([software.source, software.notes[0]]).toEqual([name, `Not using your .venv, which lacks listed of ${name}.`])
+  })
+
+  test("keeps a package whose name starts with conda's, and needs no consent for pip's own checkout", async () => {
+    const { root, write, install, plan } = setUp()
+    const editable = (path: string) => ({ url: pathToFileURL(join(root, path)), dir_info: { editable: true } })
+    write({ 'local/venv/src/lib/lib.py': '', 'local/.musterignore': 'private', 'local/private/src/diary/a': '' })
+    install('local/venv', 'conda_inject')
+    install('local/venv', 'sklearn')
+    install('local/venv', 'lib', editable('local/venv/src/lib'))
+    expect(await plan()).toMatchObject({ names: ['conda-inject'], omitted: ['sklearn'], projects: [{ name: 'lib' }] })
+    install('local/venv', 'diary', editable('local/private/src/diary'))
+    await expect(plan()).rejects.toThrow('the source of diary, which is left out of the upload')
   })
 
   test('gives way to the lock for uv run, also inside a script', async () => {
@@ -255,6 +281,62 @@ describe('a project that poses as an environment', () => {
 })
 
 describe('without an environment', () => {
+  /** Puts a program on the PATH that prints what Python or R would say about itself. */
+  function withProgram(name: string, print: (root: string) => string, folder = 'system/bin') {
+    const laptop = setUp()
+    const { root, write, variables } = laptop
+    write({ [`${folder}/${name}`]: `#!/bin/sh\n: >${root}/ran\necho '${print(root)}'` }, 0o755)
+    variables['PATH'] = join(root, folder)
+    return laptop
+  }
+  const describePython = (root: string) => JSON.stringify([`${root}/system`, '3.11.4', `${root}/system/${SITE}`])
+
+  test("the system's Python is used if it has all that the file lists", async () => {
+    const { root, write, install, plan } = withProgram('python3', describePython)
+    for (const name of ['listed', 'extra', 'imported', 'unused']) install('system', name)
+    rmSync(join(root, 'system/pyvenv.cfg'))
+    write({
+      [`system/${SITE}/listed-1.0.dist-info/METADATA`]: 'Name: listed\nVersion: 1\nRequires-Dist: extra; extra == "a"',
+      'local/requirements.txt': 'listed[a]',
+      'local/main.py': 'import os, imported.part as b',
+    })
+    expect((await plan('python3 main.py')).names.toSorted()).toEqual(['extra', 'imported', 'listed'])
+    expect((await plan(`${root}/system/bin/python3 main.py`)).argv).toEqual(['python3', 'main.py'])
+    for (const text of ['listed\nlacking', 'listed\n-e .']) {
+      write({ 'local/requirements.txt': text })
+      expect((await plan('python3 main.py')).software.source).toBe('requirements.txt')
+    }
+  })
+
+  test("R's library gives the versions of what the project mentions", async () => {
+    const { write, plan } = withProgram('Rscript', (root) => `4.2.2\n${root}/library`)
+    const description = (name: string, more: string) => ({
+      [`library/${name}/DESCRIPTION`]: `Package: ${name}\nVersion: 1.0-2\nBuilt: R 4.2.2\n${more}`,
+    })
+    write({
+      ...description('R6', 'Repository: CRAN\nImports: utils,\n  limma (>= 1)'),
+      ...description('limma', 'biocViews: Genetics'),
+      ...description('unused', 'Repository: CRAN'),
+      ...description('labtools', 'RemoteType: github'),
+      'local/main.R': 'library(R6) # here\n# unused\nlabtools::fit()',
+      'local/requirements.txt': 'numpy',
+    })
+    const { condaAttempts, software } = await plan('Rscript main.R')
+    expect(condaAttempts[0]?.specs).toEqual(['r-base=4.2.2', 'bioconductor-limma=1.0_2', 'r-r6=1.0_2'])
+    expect([software.notes.at(-1), software.programs]).toEqual([expect.stringContaining('labtools'), []])
+    write({ 'local/DESCRIPTION': 'Imports: unused' })
+    expect((await plan('Rscript main.R')).condaAttempts[0]?.specs).toContain('r-unused=1.0_2')
+    write({ 'local/DESCRIPTION': 'Imports: lacking' })
+    expect((await plan('Rscript main.R')).software.source).toBe('DESCRIPTION')
+  })
+
+  test.each(['python3', 'Rscript'])("the project's own %s is never run", async (name) => {
+    const { root, plan } = withProgram(name, describePython, 'local/tools')
+    await plan(`${name} main`)
+    await plan(`${root}/local/tools/${name} main`)
+    expect(existsSync(join(root, 'ran'))).toBe(false)
+  })
+
   test('her own project is never taken from the repository that pip freeze has named', async () => {
     const { write, plan } = setUp()
     write({

@@ -22,11 +22,11 @@ describe('the batch script', { tags: ['python3'] }, () => {
   })
 
   test('a job gets all that the profile sets', () => {
-    const { root, write, shell } = createRun('echo "$TEXT|$GONE|$(module)|$(umask)|$(ulimit -n)|$(own)|$MUSTER_CACHE"')
+    const { root, write, shell } = createRun('echo "$TEXT|$GONE|$(greet)|$(umask)|$(ulimit -n)|$(own)|$MUSTER_CACHE"')
     write({ 'site/own': '#!/bin/sh\necho found' }, 0o755)
     write({
       '.profile': `export TEXT='a "$b"\nc' MUSTER_SCRATCH=~ PATH=~/site:$PATH
-        unset GONE; module() { echo loaded; }; export -f module; umask 027; ulimit -n 99; cd /`,
+        unset GONE; greet() { echo loaded; }; export -f greet; umask 027; ulimit -n 99; cd /`,
     })
     expect(shell(`unset MUSTER_SCRATCH; GONE=1 ${START.slurm()}`).stdout).toContain(
       `a "$b"\nc||loaded|0027|99|found|${root}/muster-${process.getuid?.()}\n`,

@@ -135,3 +135,50 @@ test('a job inherits the numbers that its modules read, but nothing that could b
   expect(Object.fromEntries(plan.variables.plain)).toEqual({ SEED: '7', PYTHONHASHSEED: '0' })
   expect(printed()).toContain('reads MODE, CARD_PIN, but')
 })
+
+test.each([
+  ['./job.sh', true, false],
+  ['A=1 bash -e job.sh', true, false],
+  ['time ./job.sh', false, true],
+  ['bash outer.sh', false, true],
+  ['make', false, true],
+  ['sbatch job.sh', false, false],
+  ['bash submit.sh', false, false],
+  ['bash late.sh', false, true],
+])('the #SBATCH lines under "%s" apply: %s, and cause a warning: %s', async (command, isApplied, isWarned) => {
+  const { write, plan, printed } = setUp()
+  write({
+    'local/job.sh': '#!/bin/sh\n#SBATCH --mem=30G\nmpirun ./a',
+    'local/outer.sh': './job.sh',
+    'local/Makefile': 'all:\n\t./job.sh',
+    'local/submit.sh': 'sbatch --wait \\\n  job.sh',
+    'local/late.sh': 'date\n#SBATCH --mem=30G',
+  })
+  const { directives, flags } = await plan({}, command.split(' '))
+  expect([directives.options.has('mem'), printed().includes('#SBATCH')]).toEqual([isApplied, isWarned])
+  expect(flags.nodes === 1, 'mpirun gets its slots').toBe(!/sbatch|submit|late/.test(command))
+})
+
+test('the #SBATCH lines of a script outside the project apply once she has allowed it', async () => {
+  const { write, plan } = setUp()
+  write({ 'shared/job': '#SBATCH --mem=30G' })
+  const { directives } = await plan({ allow: ['../shared'] }, ['bash', '../shared/job'])
+  expect(directives.options.get('mem')).toBe('30G')
+})
+
+test.each([
+  [
+    { LANG: 'de_DE.UTF-8', LC_CTYPE: 'UTF-8', TZ: ':Europe/Berlin' },
+    'LANG=de_DE.UTF-8 LC_CTYPE=C.UTF-8 TZ=Europe/Berlin',
+  ],
+  [{ LANG: 'hush-hush', LC_ALL: 'en_US.hush', LC_OTHER: 'C', TZ: 'Hush/Hush' }, ''],
+  [{ TZ: '' }, 'TZ=UTC'],
+])('of %j, a job gets only the names of locales and time zones', async (variables, expected) => {
+  const { deps } = createLaptop(variables)
+  const notes: string[] = []
+  const terminal = { ...deps.terminal, note: (text: string) => void notes.push(text) }
+  const { locale } = await planJob({ ...deps, terminal }, 'lab', { argv: ['date'], flags: {} })
+  const pairs = Array.from(locale, (pair) => pair.join('='))
+  expect(pairs.join(' ')).toBe(expected)
+  for (const pair of pairs) expect(notes.join()).toContain(pair)
+})

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { scanCommand } from '../src/laptop/scripts.ts'
 import { explainSoftwareFailure, type Failure } from '../src/software/explain-failure.ts'
 import { planSoftware, type SoftwareRequest } from '../src/software/plan-software.ts'
 import type { RecipeSettings } from '../src/software/recipe.ts'
@@ -29,6 +30,7 @@ function plan(files: Files, request: Partial<SoftwareRequest> = {}) {
   const result = planSoftware({
     folder: makeFolder(files),
     paths: new Set(Object.keys(files)),
+    scan: scanCommand(request.argv ?? defaults.argv),
     ...defaults,
     ...request,
   })

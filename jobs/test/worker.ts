@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { readProgram } from '../src/cluster/read-program.ts'
+import { scanCommand } from '../src/laptop/scripts.ts'
 import { planSoftware } from '../src/software/plan-software.ts'
 import { createLaptop } from './laptop.ts'
 
@@ -21,6 +22,7 @@ export function createRun(command: string, batch: keyof typeof START = 'slurm') 
     folder: root,
     paths: undefined,
     argv: [],
+    scan: scanCommand([]),
     choice: undefined,
     image: undefined,
     isNotebook: false,

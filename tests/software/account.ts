@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { readProgram } from '@muster/jobs/cluster/read-program.ts'
+import { scanCommand } from '@muster/jobs/laptop/scripts.ts'
 import { planSoftware, type SoftwareRequest } from '@muster/jobs/software/plan-software.ts'
 import { hasRoot } from '../needs/probes.ts'
 import { startProgram } from '../program.ts'
@@ -74,6 +75,7 @@ export function createAccount(mirror: Mirror) {
         folder,
         paths,
         argv,
+        scan: scanCommand(argv),
         choice: undefined,
         image: undefined,
         isNotebook: false,

@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  chownSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -55,6 +56,25 @@ describe('a login node', { tags: ['rsync', 'python3'] }, () => {
     mkdirSync(join(root, 'group'))
     chmodSync(join(root, 'group'), 0o777)
     await expect(run('true', '--runs-folder', join(root, 'group/ada'))).rejects.toThrow('other users can replace')
+  })
+
+  test("accepts a runs folder on a group's storage, with one warning", { tags: ['root'] }, async () => {
+    const { root, run, muster } = createCluster()
+    mkdirSync(join(root, 'group'))
+    chmodSync(join(root, 'group'), 0o2770)
+    chownSync(join(root, 'group'), 54_321, 54_321)
+    const first = await run('true', '--runs-folder', join(root, 'group/ada'))
+    expect(first.stderr).toContain('on shared storage')
+    expect((await run('true')).stderr).not.toContain('on shared storage')
+    expect(JSON.parse((await muster(['jobs', '--json'])).stdout).jobs).toHaveLength(2)
+  })
+
+  test('refuses a runs folder that a stranger has planted in a public one', { tags: ['root'] }, async () => {
+    const { root, run } = createCluster()
+    mkdirSync(join(root, 'scratch/ada'), { recursive: true })
+    chmodSync(join(root, 'scratch'), 0o1777)
+    chownSync(join(root, 'scratch/ada'), 54_321, 54_321)
+    await expect(run('true', '--runs-folder', join(root, 'scratch/ada/runs'))).rejects.toThrow('belongs to 54321')
   })
 
   test("runs and lists nothing from a runs folder that has become another user's", async () => {

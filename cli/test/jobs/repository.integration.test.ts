@@ -5,7 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { createLaptop } from '../laptop.ts'
 import { createCluster } from './cluster.ts'
 
-const QUERIES = `git rev-parse HEAD; git branch --show-current; git describe --always --dirty; git describe --tags --always
+const QUERIES = `git diff --raw; git diff-index --name-status HEAD; git diff --cached --no-renames; git rev-parse --short HEAD
+git rev-parse HEAD; git branch --show-current; git describe --always --dirty; git describe --tags --always
 git log -1 --format=%s; git show -s --format=%ci; git rev-parse --show-prefix; git status --short; git diff --full-index`
 
 function createRepository(commands: string) {
@@ -38,12 +39,41 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     ['a merge', 'git branch side; next 2; next 3; git tag v1; git checkout side; next 4; git merge main', 'local/sub'],
     ['a rename after the tag', 'git tag v1; git mv data sub/b; echo more >>sub/b; git commit -am 2', 'local'],
     ['a project in a subfolder', 'next 2; touch sub/.musterignore', 'local/sub'],
+    ['no changes', 'ln -s data link; head -c 600000 /dev/zero >large; git add .; next 2', 'local'],
+    [
+      'staged changes',
+      'echo 1 >new; echo 2 >>data; git add .; echo 3 >>data; echo 4 >later; git add -N later',
+      'local',
+    ],
+    ['a new mode', 'chmod +x data', 'local'],
+    ['its own settings', 'git config core.abbrev 12; touch notes; echo notes >.git/info/exclude', 'local'],
     ['a work tree', 'git tag v1; git worktree add --detach ../other', 'other'],
   ])('responds as on the laptop, with %s', async (_, commands, folder) => {
     const { shell, muster } = createRepository(commands)
     const { stdout, stderr } = await muster(['run', '--', 'sh', '-ec', QUERIES], folder)
     expect(stdout, stderr).toBe(shell(QUERIES, folder))
     expect(stderr).not.toMatch(/Repositories|above its folder|only the commits/)
+  })
+
+  test('shows what the job itself has changed', async () => {
+    const script = 'echo more >>data; cd sub; git diff'
+    const expected = createRepository('').shell(script)
+    expect((await createRepository('').run(script)).stdout).toBe(expected)
+  })
+
+  test('names a deleted file without having its content', async () => {
+    const { run, shell } = createRepository('echo hush >gone; git add .; next 2; rm gone; git mv data moved')
+    const names = 'git status --short; git diff --raw; git describe --always --dirty'
+    expect((await run(names)).stdout).toBe(shell(names))
+    const { stdout } = await run('git diff; git cat-file --batch --batch-all-objects')
+    expect([stdout.includes('was not sent'), stdout.includes('hush')]).toEqual([true, false])
+  })
+
+  test('does not take its index from another repository', async () => {
+    const { run } = createRepository(
+      'git init ../other; cd ../other; touch diary; git add .; ln -sf "$PWD/.git/index" ../local/.git/index',
+    )
+    expect((await run('git ls-files')).stdout).toBe('.env\ndata\nsub/a\n')
   })
 
   test('lacks the history, which a job that counts commits is warned about', async () => {

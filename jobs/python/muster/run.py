@@ -15,7 +15,9 @@ class Settings(NamedTuple):
     is_managed: bool
     command: List[str] = []
     variables: Dict[str, str] = {}
+    locale: Dict[str, str] = {}
     has_secrets: bool = False
+    requests_gpus: bool = False
     project: str = ""
     project_path: str = ""
     subfolder: str = ""

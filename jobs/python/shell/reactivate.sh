@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Sourced by a job's scripts after a command such as `module load`.
+# Sourced by keep-first.sh, and by the `activate` of a job's environment.
 # Puts the job's software first again, unless the script has activated an environment that is on the cluster.
 case ${CONDA_PREFIX-} in */envs/*) return 0 ;; esac
 if [ -n "${MUSTER_PATH-}" ] && [ ! -e "${VIRTUAL_ENV-}/pyvenv.cfg" ]; then

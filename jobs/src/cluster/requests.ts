@@ -31,7 +31,7 @@ export interface WorkspaceRequest {
 
 /** The parameters of each method. */
 export interface Requests {
-  prepare: { project: string; runsFolder?: string | undefined }
+  prepare: { project: string; runsFolder?: string | undefined; programs?: Strings }
   warm_up: { name: string; options: Strings }
   end_warm_up: { name: string }
   select_state: { target: string; paths: Strings; wholeFolders: Strings }
@@ -106,6 +106,7 @@ export const RESULTS = {
       rsyncPath: PlainPath,
       unfetched: Type.Array(JobId),
       notices: Texts,
+      missingPrograms: Texts,
     }),
   ]),
   warm_up: Type.Null(),
@@ -133,6 +134,7 @@ export const RESULTS = {
         requested: Type.Object({ cpus: Type.Number(), memoryMiB: Type.Number() }),
       }),
     ),
+    hasUnusedGpu: Type.Boolean(),
     failed: Type.Array(Type.Object({ index: Count, name: Text, state: Text, code: orNull(Count) })),
     failedChildren: Type.Array(Type.Object({ job: Text, state: Text })),
     log: Type.Object({ text: Text, task: Text }),

@@ -20,14 +20,20 @@ const SHORT_OPTIONS = new Map(
 /** With these, Muster could not follow the job, or it would run outside its folder. */
 const IGNORED = /^(chdir|workdir|input|open-mode|quiet|test-only|verbose|wait|wrap|help|usage|version)$/
 
+/** Returns the text of a script's `#SBATCH` lines. sbatch ignores the `late` ones, which follow its first command. */
+export function splitDirectives(script: string): Readonly<Record<'applied' | 'late', readonly string[]>> {
+  const lines = script.split(/\r?\n/)
+  const command = lines.findIndex((line) => !/^\s*(#|$)/.test(line))
+  const end = command < 0 ? lines.length : command
+  const select = (part: readonly string[]) => part.flatMap((line) => /^#SBATCH\s(.*)/.exec(line)?.[1] ?? [])
+  return { applied: select(lines.slice(0, end)), late: select(lines.slice(end)) }
+}
+
 /** Reads the `#SBATCH` lines that precede a script's first command, as sbatch does. @param given - the values of --sbatch, which override them */
 export function readDirectives(script: string, given: readonly string[] = []): Directives {
-  const lines = script.split(/\r?\n/)
-  const end = lines.findIndex((line) => !/^\s*(#|$)/.test(line))
   const options = new Map<string, string | undefined>()
   const ignored: string[] = []
-  const written = lines.slice(0, end < 0 ? undefined : end).flatMap((line) => /^#SBATCH\s(.*)/.exec(line)?.[1] ?? [])
-  for (const line of [...written, ...given.map((text) => text.replace(/^(?=\w)/, '--'))]) {
+  for (const line of [...splitDirectives(script).applied, ...given.map((text) => text.replace(/^(?=\w)/, '--'))]) {
     const tokens = splitLine(line)
     for (let token = tokens.shift(); token !== undefined; token = tokens.shift()) {
       const [, long, assigned, short = '', attached] = /^(?:--([\w-]+)(?:=(.*))?|-(\w)(.+)?)$/.exec(token) ?? []

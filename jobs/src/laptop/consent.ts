@@ -42,7 +42,7 @@ export function isRedirected(root: string, path: string): boolean {
  * Identifies a folder and its repository, so that consent moves with them, and another clone at the same path has none.
  * Disks reuse inodes at once, so the birth time counts too. Where a disk records none, the path takes its place.
  */
-function identifyFolder(root: string): string {
+export function identifyFolder(root: string): string {
   return shortHash(
     [root, join(root, '.git')].map((path) => {
       const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false })

@@ -13,6 +13,7 @@ import {
 import type { JobsDeps } from '../deps.ts'
 import { type Consent, isRedirected, openConsent } from './consent.ts'
 import { openCredentialFinder } from './credential-files.ts'
+import { openEnvFiles } from './env-files.ts'
 import { type ListOptions, listProjectFiles, type ProjectFiles, readIgnoreRules } from './project-files.ts'
 
 /*
@@ -31,6 +32,8 @@ export interface UploadGate {
   readonly consent: Consent
   /** Lists what may be sent of a folder. @throws {CliError} bad-file */
   list(folder: string, options?: ListOptions): ProjectFiles
+  /** Asks once about each `.env` that a listing of the project has left out. @returns whether a new one would have more */
+  offerEnvFiles(files: ProjectFiles): Promise<boolean>
   /** Whether a text that is in no file, such as an earlier version of one, must stay here. */
   isCredential(text: string): boolean
   /**
@@ -62,7 +65,7 @@ const MAX_INSTALLED_BYTES = 64 * 2 ** 20
 const SITE = String.raw`/lib(64)?/(python|pypy)[\d.]*t?/(site|dist)-packages`
 /** The files in which tools describe an environment. */
 const RECORD = new RegExp(
-  String.raw`(/(pyvenv\.cfg|\.python-version|runtime\.txt|environments\.txt|conda-meta/(history|[^/]+\.json))|${SITE}/[^/]+(\.pth|\.(dist|egg)-info(/[^/]+)?))$`,
+  String.raw`(/(pyvenv\.cfg|\.python-version|runtime\.txt|environments\.txt|DESCRIPTION|conda-meta/(history|[^/]+\.json))|${SITE}/[^/]+(\.pth|\.(dist|egg)-info(/[^/]+)?))$`,
 )
 
 /** Opens the gate for one job. @throws {CliError} usage */
@@ -76,7 +79,15 @@ export async function openGate(
   const credentials = await openCredentialFinder(deps)
   const copiedSecrets = copySecret.map((path) => resolve(start, path))
   const withheld = new Set<string>()
-  const list: UploadGate['list'] = (folder, options) => listProjectFiles(folder, credentials, copiedSecrets, options)
+  const consent = await openConsent(deps, root, allow)
+  const envFiles = await openEnvFiles(
+    deps,
+    root,
+    credentials,
+    allow.map((path) => resolve(start, path)),
+  )
+  const list: UploadGate['list'] = (folder, options) =>
+    listProjectFiles(folder, credentials, [...copiedSecrets, ...envFiles.listAllowed()], options)
 
   function selectInstalled(folder: string, paths: readonly string[]): ListOptions {
     const real = followLinks(folder)
@@ -95,8 +106,9 @@ export async function openGate(
   return {
     host,
     root,
-    consent: await openConsent(deps, root, allow),
+    consent,
     list,
+    offerEnvFiles: (files) => envFiles.offer(host, files.credentials),
     isCredential: credentials.isContent,
     allowNamed(name) {
       const path = resolve(start, name)

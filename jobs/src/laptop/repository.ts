@@ -1,13 +1,21 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, lstatSync, readFileSync } from 'node:fs'
+import { existsSync, lstatSync, readFileSync, readlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { deflateSync } from 'node:zlib'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Environment } from '@muster/runtime/workstation/environment.ts'
-import { followLinks, pathBelow, pathsIn, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import {
+  followLinks,
+  ifAccessible,
+  pathBelow,
+  pathsIn,
+  readStart,
+  withParents,
+} from '@muster/runtime/workstation/inspect-file.ts'
 import type { UploadGate } from './gate.ts'
-import type { ProjectFiles } from './project-files.ts'
+import { formatIndex, type IndexEntry, parseIndexListing } from './git-index.ts'
+import { isEnvironment, type ProjectFiles } from './project-files.ts'
 import { findRepositoryTop } from './project-root.ts'
 
 /** The commit that a project is at. */
@@ -19,8 +27,11 @@ export interface Repository {
   readonly isClone: boolean
   /** The uploaded files that are as they were committed, relative to the project. */
   readonly unmodified: ReadonlySet<string>
-  /** A minimal `.git` for the job, relative to the project. It has no remotes, hooks or earlier versions of files. */
-  readonly files: ReadonlyMap<string, Buffer>
+  /**
+   * Returns a minimal `.git` for the job, relative to the project. It has no remotes, hooks or earlier versions of files.
+   * @param isRewritten - selects the files that Muster changes in the job's copy, which git must not count as edited
+   */
+  renderFiles(isRewritten: (path: string) => boolean): ReadonlyMap<string, Buffer>
 }
 
 interface TreeEntry {
@@ -41,11 +52,19 @@ type Git = (args: readonly string[], input?: readonly string[]) => Buffer
 const GIT_TIMEOUT_MS = 20_000
 /** Bounds on what every submission carries. Beyond them, only `git rev-parse` and `git log -1` work in the job. */
 const MAX = { commits: 2000, parents: 8, trees: 3000, comparedBytes: 2 ** 19, outputBytes: 2 ** 26 } as const
+const SUBMODULE_MODE = 0o160000
+const NOT_SENT_TEXT = Buffer.from('This version of the file was not sent to the cluster.\n')
+/** Stands for the version of a deleted, large or withheld file. Without any, `git diff` would fail. */
+const NOT_SENT: GitObject = {
+  id: blobId(NOT_SENT_TEXT),
+  header: `blob ${NOT_SENT_TEXT.length}`,
+  content: NOT_SENT_TEXT,
+}
 
 /**
  * Reads what a job needs for `git rev-parse`, `describe`, `log -1`, `status` and `diff`. Undefined outside a repository.
  *
- * The repository's configuration may be a stranger's, so git only reads references and objects. Comparing files would
+ * The repository's configuration may be a stranger's, so git only reads references, objects and the index. Comparing files would
  * run its filters, and fetching a missing object would run its transports.
  */
 export function readRepository(
@@ -59,17 +78,34 @@ export function readRepository(
   if (top === undefined || folders === undefined) return undefined
   const git = openGit(environment, folders.own)
   const [commit = '', branch = ''] = linesOf(git(['rev-parse', 'HEAD', '--symbolic-full-name', 'HEAD']))
+  const [abbreviated = ''] = linesOf(git(['rev-parse', '--short', 'HEAD']))
   if (!/^[0-9a-f]{40}$/.test(commit)) return undefined
 
   const history = readHistory(git, commit)
   const listed = listTree(git)
   const tree = listed.filter(({ type }) => type === 'tree').length > MAX.trees ? [] : listed
-  const inProject = ({ path }: TreeEntry) => relative(root, join(top, path))
-  const compared = tree.filter((entry) => (uploaded.stats.get(inProject(entry))?.size ?? Infinity) <= MAX.comparedBytes)
-  const { same = [], edited = [] } = Object.groupBy(compared, ({ id, path }) =>
-    blobId(readFileSync(join(top, path))) === id ? 'same' : 'edited',
+  const committed = new Map(tree.map(({ path, id }) => [path, id]))
+  const inProject = ({ path }: Pick<TreeEntry, 'path'>) => relative(root, join(top, path))
+  const staged = tree.length === 0 ? [] : readIndex(git, folders.own, top, tree)
+  const same = new Set(
+    staged.filter((entry) => matchesUpload(entry, join(top, entry.path), uploaded, inProject(entry))),
   )
-  const ids = [...tree.filter(({ type }) => type === 'tree'), ...edited].map(({ id }) => id)
+  // The job lacks these files, and git must not take them for deleted. But an edit must leave the folder dirty.
+  const isWithheld = (entry: IndexEntry) => {
+    if (uploaded.stamps.has(inProject(entry))) return uploaded.outsideLinks.includes(inProject(entry))
+    const stats = ifAccessible(() => lstatSync(join(top, entry.path), { bigint: true, throwIfNoEntry: false }))
+    return stats !== undefined && (!stats.isFile() || !entry.size || entry.size === stats.size)
+  }
+  // Both versions of a file that differs are needed for `git diff`, but only those of an uploaded file are sent.
+  const stagedIds = new Map(staged.map(({ path, id }) => [path, id]))
+  const differing = [
+    ...staged.filter((entry) => !(same.has(entry) || isWithheld(entry)) || committed.get(entry.path) !== entry.id),
+    ...tree.filter(({ type, path, id }) => type === 'blob' && stagedIds.get(path) !== id),
+  ].filter(({ mode }) => mode !== SUBMODULE_MODE)
+  const sent = differing.filter(
+    (entry) => (uploaded.stats.get(inProject(entry))?.size ?? Infinity) <= MAX.comparedBytes,
+  )
+  const ids = [...tree.filter(({ type }) => type === 'tree'), ...sent].map(({ id }) => id)
   const earlierTrees = history.shallow.includes(commit) ? [] : listParentTrees(git)
   const objects = readObjects(git, [...history.objects, 'HEAD^{tree}', ...ids, ...earlierTrees]).filter(
     ({ header, content }) =>
@@ -77,21 +113,31 @@ export function readRepository(
   )
 
   const isOnBranch = branch.startsWith('refs/heads/')
-  const references = [...(isOnBranch ? [`${commit} ${branch}`] : []), ...history.tags]
-  const isWithheld = (entry: TreeEntry) =>
-    uploaded.outsideLinks.includes(inProject(entry)) ||
-    (!uploaded.stamps.has(inProject(entry)) && existsSync(join(top, entry.path)))
+  const present = new Set(objects.map(({ id }) => id))
+  const lacking = new Set(differing.map(({ id }) => id).filter((id) => !present.has(id)))
+  const references = [
+    ...(isOnBranch ? [`${commit} ${branch}`] : []),
+    ...history.tags,
+    ...Array.from(lacking, (id) => `${NOT_SENT.id} refs/replace/${id}`),
+  ]
+  const index = (isRewritten: (path: string) => boolean) =>
+    formatIndex(staged, (entry) => {
+      const stats = same.has(entry) ? uploaded.stats.get(inProject(entry)) : undefined
+      // A link gets a new time in the job.
+      const isAssumed = isWithheld(entry) || (same.has(entry) && (!stats || isRewritten(inProject(entry))))
+      return { stats, isAssumed }
+    })
+  const configuration = readStart(join(folders.common, 'config'))
   const files = new Map<string, string | Buffer>([
     ['HEAD', isOnBranch ? `ref: ${branch}\n` : `${commit}\n`],
-    // Detecting renames would need earlier versions of files.
-    ['config', '[core]\n\tfilemode = false\n[diff]\n\trenames = false\n'],
+    ['config', formatConfiguration(!/^\s*filemode\s*=\s*false/im.test(configuration), abbreviated.length)],
     ['packed-refs', references.map((line) => `${line}\n`).join('')],
     // git requires this folder.
     ['refs/.keep', ''],
-    ['index', formatIndex(tree, isWithheld)],
+    ['info/exclude', listIgnored(git, top, (path) => uploaded.stamps.has(inProject({ path })))],
   ])
   if (history.shallow.length > 0) files.set('shallow', `${history.shallow.join('\n')}\n`)
-  for (const { id, header, content } of objects)
+  for (const { id, header, content } of [...objects, ...(lacking.size > 0 ? [NOT_SENT] : [])])
     files.set(
       `objects/${id.slice(0, 2)}/${id.slice(2)}`,
       deflateSync(Buffer.concat([Buffer.from(`${header}\0`), content])),
@@ -102,12 +148,62 @@ export function readRepository(
     top,
     commit,
     date: seconds && isoTime(Number(seconds) * 1000).slice(0, 10),
-    isClone: /^\[remote /m.test(readStart(join(folders.common, 'config'))),
-    unmodified: new Set(same.map(inProject)),
-    files: new Map(
-      Array.from(files, ([name, content]) => [relative(root, join(top, '.git', name)), Buffer.from(content)]),
-    ),
+    isClone: /^\[remote /m.test(configuration),
+    unmodified: new Set([...same].filter(({ path, id }) => committed.get(path) === id).map(inProject)),
+    renderFiles: (isRewritten) =>
+      new Map(
+        [...files, ['index', index(isRewritten)] as const].map(([name, content]) => [
+          relative(root, join(top, '.git', name)),
+          Buffer.from(content),
+        ]),
+      ),
   }
+}
+
+/**
+ * A file keeps only its size and its time in the job, so git must compare nothing else. The length of an abbreviation
+ * would depend on the number of objects, and detecting renames between commits would need earlier versions of files.
+ */
+function formatConfiguration(hasModes: boolean, abbreviation: number): string {
+  const core = [
+    `filemode = ${hasModes}`,
+    'checkStat = minimal',
+    'trustctime = false',
+    `abbrev = ${abbreviation || 'auto'}`,
+  ]
+  return `[core]\n\t${core.join('\n\t')}\n[diff]\n\trenames = false\n[status]\n\trenames = true\n`
+}
+
+/** Returns patterns for what git ignores on this computer, without sending the user's own lists of patterns. */
+function listIgnored(git: Git, top: string, isUploaded: (path: string) => boolean): string {
+  const options = ['-z', '--others', '--ignored', '--exclude-standard', '--directory']
+  const paths = git([`--work-tree=${top}`, 'ls-files', ...options])
+    .toString()
+    .split('\0')
+  return paths
+    .filter((path) => /^[^\r\n]+$/.test(path) && (isUploaded(path) || isEnvironment(join(top, path))))
+    .slice(0, MAX.trees)
+    .map((path) => `/${path.replaceAll(/[\\*?[ ]/g, '\\$&')}\n`)
+    .join('')
+}
+
+/** Reads what is staged. An index that is a link could be another repository's, so the commit then stands for it. */
+function readIndex(git: Git, folder: string, top: string, tree: readonly TreeEntry[]): readonly IndexEntry[] {
+  const stats = lstatSync(join(folder, 'index'), { bigint: true, throwIfNoEntry: false })
+  const listing = stats?.isFile() ? git([`--work-tree=${top}`, 'ls-files', '-z', '--stage', '--debug']).toString() : ''
+  const entries = parseIndexListing(listing, stats?.mtimeNs ?? 0n)
+  return entries.length > 0
+    ? entries
+    : tree.filter(({ type }) => type !== 'tree').map((entry) => ({ ...entry, flags: 0 }))
+}
+
+/** Whether an uploaded file is as it was staged. Like git, this trusts a file's times and size. @param name - in the upload */
+function matchesUpload(entry: IndexEntry, file: string, uploaded: ProjectFiles, name: string): boolean {
+  const stats = uploaded.stats.get(name)
+  if (stats === undefined) return uploaded.links.has(name) && blobId(Buffer.from(readlinkSync(file))) === entry.id
+  if (entry.changedAt === stats.ctimeNs && entry.size === stats.size) return true
+  const isWorthReading = stats.size <= MAX.comparedBytes || (entry.size === stats.size && stats.size <= MAX.outputBytes)
+  return isWorthReading && blobId(readFileSync(file)) === entry.id
 }
 
 /** Undefined if the folder borrows another repository's objects, which could be any of the user's. */
@@ -223,27 +319,4 @@ function readObjects(git: Git, names: readonly string[]): readonly GitObject[] {
 
 function blobId(content: Buffer): string {
   return createHash('sha1').update(`blob ${content.length}\0`).update(content).digest('hex')
-}
-
-/**
- * Writes the index of a commit. git itself would run the repository's hooks for that.
- *
- * @param isWithheld - selects the files that git must assume unchanged, because the job does not get them
- * @see gitformat-index(5), version 2
- */
-function formatIndex(tree: readonly TreeEntry[], isWithheld: (entry: TreeEntry) => boolean): Buffer {
-  const entries = tree
-    .filter(({ type }) => type !== 'tree')
-    .map((entry) => {
-      const name = Buffer.from(entry.path)
-      const bytes = Buffer.alloc((62 + name.length + 8) & ~7)
-      bytes.writeUInt32BE(entry.mode, 24)
-      bytes.write(entry.id, 40, 'hex')
-      bytes.writeUInt16BE((isWithheld(entry) ? 0x8000 : 0) | Math.min(name.length, 0xfff), 60)
-      name.copy(bytes, 62)
-      return bytes
-    })
-  const content = Buffer.concat([Buffer.from('DIRC\0\0\0\u0002\0\0\0\0'), ...entries])
-  content.writeUInt32BE(entries.length, 8)
-  return Buffer.concat([content, createHash('sha1').update(content).digest()])
 }

@@ -1,7 +1,12 @@
-import { dirname, join, relative, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { followLinks, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import { readAdmittedStart } from './gate.ts'
 import type { ProjectFiles } from './project-files.ts'
+
+/*
+ * The one scan of a job's command. It cannot be complete, so whatever can be observed on the worker is left to the worker.
+ */
 
 /** An uploaded script that a command is seen to run. */
 export interface Script {
@@ -10,6 +15,32 @@ export interface Script {
   readonly text: string
   /** Whether it consists of shell commands, as a Makefile does too. */
   readonly isShell: boolean
+  /** Whether it is only given to `sbatch`, and so runs as a job of its own. */
+  readonly isSubmitted?: boolean
+}
+
+/** All that the text of a command and its scripts shows. */
+export interface CommandScan {
+  /** The scripts that the command names, and those that its shell scripts name in turn. */
+  readonly scripts: readonly Script[]
+  /** The script that the command starts with, as in `./job.sh` or `bash job.sh`. Its #SBATCH lines apply. */
+  readonly entry: Script | undefined
+  /** The scripts, and the project's modules that they load. */
+  readonly sources: readonly Script[]
+  /** The command, and then the shell commands of each script, without comments. */
+  readonly commands: readonly string[]
+  readonly words: ReadonlySet<string>
+  /** The words of this job's commands that stand where a program's name does. */
+  readonly programs: ReadonlySet<string>
+}
+
+/** Where a command starts, and what may be read there. */
+export interface ScanScope {
+  readonly folder: string
+  readonly subfolder: string
+  readonly files: ProjectFiles
+  /** Whether a script outside the upload may be read, if the command itself names it. */
+  readonly isAllowed?: (real: string, name: string) => boolean
 }
 
 const SHELL_NAME = /\.(sh|bash|zsh|slurm|sbatch|job)$|(^|\/)(GNUm|[Mm])akefile$/
@@ -19,8 +50,12 @@ const IMPLIED: Readonly<Record<string, readonly string[]>> = {
   make: ['GNUmakefile', 'makefile', 'Makefile'],
   snakemake: ['Snakefile', 'workflow/Snakefile'],
 }
+const INTERPRETER = /^((ba|da|k|z|t?c)?sh|python[\d.]*|Rscript|julia|perl)$/
+/** The words of a shell that a program's name follows. */
+const BEFORE_PROGRAM = ['if', 'then', 'else', 'do', 'time', 'exec', 'env', 'nice', 'nohup']
+/** Also matches inside the JSON of a notebook, and in `python -c`. */
 const PYTHON_IMPORT =
-  /\b(?:from (\.{0,9})([\w.]{0,200}) )?import (?:\(\s*)?((?:[\w.* ]|,\s{0,80}){1,500})|\s-m\s([\w.]{1,200})/g
+  /(?:^|[;"':]|-c)[ \t]{0,80}(?:from +(\.{0,9})([\w.]{0,200}) +)?import\b *(?:\(\s*)?((?:[\w.* ]|,\s{0,80}){1,500})|(?:\s-m\s+|import_module\(["'])([\w.]{1,200})/gm
 /** How R, Julia and Snakemake load another file. */
 const INCLUDED_FILE = /(?<=\b(?:source\(|include\(|include: |script: )["'])[\w./-]{1,200}/g
 const MAX_SCRIPTS = 50
@@ -32,36 +67,78 @@ export function withoutComments(text: string): string {
   return text.replaceAll(/^[ \t]*#(?!!).*/gm, '')
 }
 
-/** Lists the scripts that a command names, and those that its shell scripts name in turn. */
-export function findScripts(root: string, subfolder: string, files: ProjectFiles, argv: readonly string[]): Script[] {
+/** Scans a command. @param scope - undefined if the job gets no files */
+export function scanCommand(argv: readonly string[], scope?: ScanScope): CommandScan {
+  const { scripts, entry } = scope ? findScripts(scope, argv) : { scripts: [], entry: undefined }
+  const commands = [argv.join(' '), ...scripts.map(commandsOf)]
+  const isShellCommand = (at: number) => /^-[a-z]*c$/.test(argv[at - 1] ?? '') && argv[0]?.endsWith('sh')
+  const own = [
+    ...argv.filter((_, at) => isShellCommand(at)),
+    ...scripts.filter(({ isSubmitted }) => !isSubmitted).map(commandsOf),
+  ]
+  const simpleCommands = [argv, ...own.flatMap((text) => text.split(/(?<!\\)\n|[;&|(`]/)).map(splitAtSpaces)]
+  return {
+    scripts,
+    entry,
+    sources: scope ? [...scripts, ...findModules(scope, argv, scripts)] : [],
+    commands,
+    words: new Set(commands.flatMap(wordsOf)),
+    programs: new Set(simpleCommands.flatMap((words) => words.find(isProgramWord) ?? [])),
+  }
+}
+
+const wordsOf = (text: string) => text.split(/[\s;&|()<>"'`=]+/)
+const splitAtSpaces = (text: string) => text.trim().split(/\s+/)
+const isAssignment = (word: string) => /^\w+=/.test(word)
+const isProgramWord = (word: string) => !isAssignment(word) && !BEFORE_PROGRAM.includes(word)
+const commandsOf = ({ text, isShell }: Script) => (isShell ? withoutComments(text) : (/^#!.*/.exec(text)?.[0] ?? ''))
+
+function findScripts(scope: ScanScope, argv: readonly string[]): Pick<CommandScan, 'scripts' | 'entry'> {
+  const { folder: root, subfolder, files } = scope
   const scripts = new Map<string, Script>()
-  const tokensOf = (text: string) => withoutComments(text).split(/[\s;&|()<>"'`=]+/)
-  function add(token: string, folder: string): void {
-    if (token.length > 1000 || token.includes('\0') || !files.stamps.has(relative(root, resolve(root, folder, token))))
-      return
-    const path = relative(root, followLinks(resolve(root, folder, token)))
-    if (scripts.has(path) || scripts.size >= MAX_SCRIPTS || (files.stats.get(path)?.size ?? Infinity) > MAX_BYTES)
-      return
-    const text = readAdmittedStart({ folder: root, paths: files.stats }, path)
+  const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !isAssignment(arg)))
+  const first = INTERPRETER.test(basename(program)) ? args.find((arg) => !arg.startsWith('-')) : program
+
+  function read(name: string, folder: string, isTyped: boolean): Script | undefined {
+    if (name.length > 1000 || name.includes('\0')) return undefined
+    const file = resolve(root, folder, name)
+    const isAllowed = (real: string) => isTyped && scope.isAllowed?.(real, name) === true
+    if (!files.stamps.has(relative(root, file)) && !(isTyped && existsSync(file))) return undefined
+    const path = relative(root, followLinks(file))
+    const isFirst = isTyped && name === first
+    if (scripts.has(path) || (!isFirst && (files.stats.get(path)?.size ?? 0) > MAX_BYTES)) return scripts.get(path)
+    const text = readAdmittedStart({ folder: root, paths: files.stats, isAllowed }, path)
+    if (text === '' || text.includes('\0')) return undefined
     const isShell = SHELL_NAME.test(path) || SHELL_START.test(text)
-    if (isShell || OTHER_NAME.test(path) || text.startsWith('#!')) scripts.set(path, { path, text, isShell })
+    const isScript = isShell || isFirst || OTHER_NAME.test(path) || /^#(!|SBATCH)/.test(text)
+    return isScript ? { path, text, isShell, isSubmitted: true } : undefined
   }
-  function addAll(tokens: readonly string[], folders: readonly string[]): void {
-    const names = tokens.flatMap((token) => (Object.hasOwn(IMPLIED, token) ? (IMPLIED[token] ?? []) : token))
-    // A leading variable usually stands for the script's own folder.
-    for (const name of new Set(names)) for (const folder of folders) add(name.replace(/^\$\{?\w+\}?\//, ''), folder)
+
+  function addLine(words: readonly string[], folders: readonly string[], parent?: Script): void {
+    const isSubmitted = parent?.isSubmitted === true || words.includes('sbatch')
+    const names = words.flatMap((word) => (Object.hasOwn(IMPLIED, word) ? (IMPLIED[word] ?? []) : word))
+    for (const name of new Set(names)) {
+      for (const folder of scripts.size < MAX_SCRIPTS ? folders : []) {
+        // A leading variable usually stands for the script's own folder.
+        const script = read(name.replace(/^\$\{?\w+\}?\//, ''), folder, parent === undefined)
+        if (script?.isSubmitted) scripts.set(script.path, { ...script, isSubmitted })
+      }
+    }
   }
-  addAll([...argv, ...argv.flatMap(tokensOf)], [subfolder])
-  for (const { path, text, isShell } of scripts.values())
-    if (isShell) addAll(tokensOf(text), [subfolder, dirname(path)])
-  return [...scripts.values()]
+
+  const entry = first === undefined ? undefined : read(first, subfolder, true)
+  if (entry !== undefined) scripts.set(entry.path, { ...entry, isSubmitted: false })
+  addLine([...argv, ...argv.flatMap(wordsOf)], [subfolder])
+  for (const script of scripts.values()) {
+    for (const line of script.isShell ? commandsOf(script).split(/(?<!\\)\n/) : [])
+      addLine(wordsOf(line), [subfolder, dirname(script.path)], script)
+  }
+  return { scripts: [...scripts.values()], entry }
 }
 
 /** Lists the project's modules that the command and its scripts load, directly or not. */
-export function findModules(
-  root: string,
-  subfolder: string,
-  files: ProjectFiles,
+function findModules(
+  { folder: root, subfolder, files }: ScanScope,
   argv: readonly string[],
   scripts: readonly Script[],
 ): readonly Script[] {
@@ -83,17 +160,25 @@ export function findModules(
   return [...found.values()].slice(scripts.length + 1)
 }
 
-/** Returns the relative paths that a source's imports could stand for. */
-function listLoadedFiles(text: string): readonly string[] {
-  const modules = text
+/** Lists what Python code imports, as dotted names. A relative import keeps its leading dots. */
+export function listImports(text: string): readonly string[] {
+  return text
     .matchAll(PYTHON_IMPORT)
     .take(MAX_MODULES)
     .flatMap(([, dots = '', parent = '', names, run]) =>
-      (names ?? run ?? '').split(',').flatMap((entry) => {
-        const name = `${parent}.${entry.trim().split(' ')[0]}`.replaceAll('.', '/')
-        return withParents(join('.', name)).map((path) => join('../'.repeat(Math.max(0, dots.length - 1)), path))
-      }),
+      (names ?? run ?? '')
+        .split(',')
+        .map((entry) => dots + [parent, entry.trim().split(' ')[0]].filter(Boolean).join('.')),
     )
+    .toArray()
+}
+
+/** Returns the relative paths that a source's imports could stand for. */
+function listLoadedFiles(text: string): readonly string[] {
+  const modules = listImports(text).flatMap((name) => {
+    const levelsUp = Math.max(0, name.search(/[^.]/) - 1)
+    return withParents(join('.', name.replaceAll('.', '/'))).map((path) => join('../'.repeat(levelsUp), path))
+  })
   const paths = [...new Set(modules)].flatMap((path) => [`${path}.py`, `${path}/__init__.py`, `${path}/__main__.py`])
   return [...paths, ...(text.match(INCLUDED_FILE) ?? [])].slice(0, 10 * MAX_MODULES)
 }

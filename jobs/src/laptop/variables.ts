@@ -1,13 +1,16 @@
+import { existsSync } from 'node:fs'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { isSecretVariable, mayBeSecretVariable } from '@muster/runtime/workstation/credential-patterns.ts'
 import type { Environment } from '@muster/runtime/workstation/environment.ts'
+import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 
 /*
  * The gate for variables, whether they come from the shell, an environment or a project's file. A job gets those that the
- * user names, and otherwise only numbers and switches. No other value is recorded, because no name tells whether it is a secret.
+ * user names, and otherwise only numbers, switches, and the names of her locale and time zone. No other value is recorded,
+ * because no name tells whether it is a secret.
  */
 
 /** A job's variables, by name. */
@@ -39,18 +42,30 @@ export interface DeclaredVariable {
 const PYTHON_VARIABLES = [
   ...['PATH', 'VIRTUAL_ENV', 'PYTHONPATH', 'PYTHONNOUSERSITE', 'PYENV_VERSION'],
   ...['CONDA_PREFIX', 'CONDA_EXE', 'CONDA_ENVS_PATH', 'MAMBA_ROOT_PREFIX'],
+  ...['R_LIBS', 'R_LIBS_USER'],
 ] as const
-/** The variables that lead to the user's Python and its packages. Their values are not sent. */
+/** The variables that lead to the user's Python or R and its packages. Their values are not sent. */
 export type PythonVariables = Readonly<Record<(typeof PYTHON_VARIABLES)[number], string | undefined>>
 
 /** How shells, Python, R and Julia read a variable. */
 const READ_VARIABLE = /(?<=\$\{?|(?:environ(?:\.get)?|getenv|ENV)[[(,]\s{0,40}["'])[A-Z][A-Z\d_]{0,127}\b/g
 const SET_ON_WORKERS =
-  /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_)?PATH|SHELL|TERM|LANG|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
+  /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_)?PATH|SHELL|TERM|LANG|LC_.*|TZ|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
 /** Variables that change results, although no script mentions them. */
 const READ_BY_RUNTIMES = ['PYTHONHASHSEED', 'PYTHONOPTIMIZE', 'GSL_RNG_SEED', 'GSL_RNG_TYPE', 'JAX_ENABLE_X64']
 const NAME = /^[A-Za-z_]\w{0,127}$/
 const HARMLESS_VALUE = /^(-?\d{1,10}(\.\d{1,17})?(e-?\d{1,3})?|true|false|yes|no|on|off)$/i
+
+/** The parts of a locale that can change a result or a message. */
+const LOCALE_VARIABLES = [
+  'LANG',
+  ...'ALL COLLATE CTYPE MESSAGES MONETARY NUMERIC TIME'.split(' ').map((part) => `LC_${part}`),
+]
+/** @see setlocale(3). The parts are too narrow to carry a secret. */
+const LOCALE =
+  /^(C|POSIX|[a-z]{2,3}(_[A-Z]{2})?)(\.([Uu][Tt][Ff]-?8|(ISO|iso)-?8859-?\d{1,2}|KOI8-[RU]|(EUC-|euc)(JP|KR|TW)|GB(K|2312|18030)|CP125\d))?(@(euro|latin|cyrillic|valencia))?$/
+/** A fixed offset, or the rules of a zone, as in `CET-1CEST,M3.5.0,M10.5.0/3`. @see tzset(3) */
+const POSIX_ZONE = /^[A-Z]{3,4}[+-]?\d\d?(:\d\d)?([A-Z]{3,4}(,M\d\d?\.\d\.\d(\/\d\d?)?){0,2})?$/
 
 const isHarmless = (name: string, value: string) => HARMLESS_VALUE.test(value) && !mayBeSecretVariable(name, value)
 
@@ -207,6 +222,44 @@ export function inheritVariables(
     terminal.warn(`The job reads ${names}, but does not get your value. If it should, add: ${options.join(' ')}`)
   }
   return { plain: new Map([...inherited, ...plain]), secrets }
+}
+
+/**
+ * Returns and prints the user's locale and time zone, which decide how a job sorts text, and reads numbers and dates.
+ * A value that names neither is not sent. Without a locale, the job has none either.
+ */
+export function inheritLocale({ environment, terminal }: JobsDeps, named: NamedVariables): ReadonlyMap<string, string> {
+  const { variables } = environment
+  const values = new Map(LOCALE_VARIABLES.map((name) => [name, variables[name]]))
+  // macOS has a locale that is only an encoding.
+  if (values.get('LC_CTYPE') === 'UTF-8') values.set('LC_CTYPE', 'C.UTF-8')
+  values.set('TZ', findTimeZone(variables['TZ']))
+  const present = [...values].flatMap(([name, value]) => (value && !named.has(name) ? [[name, value] as const] : []))
+  const { valid = [], invalid = [] } = Object.groupBy(present, ([name, value]) =>
+    (name === 'TZ' ? isTimeZone(value) : LOCALE.test(value)) ? 'valid' : 'invalid',
+  )
+  if (valid.length > 0)
+    terminal.note(`Using your locale and time zone: ${valid.map((pair) => pair.join('=')).join(', ')}.`)
+  for (const [name] of invalid) {
+    const kind = name === 'TZ' ? 'time zone' : 'locale'
+    terminal.warn(`The job does not get your ${name}, which is not a known ${kind}. If it should, add: --env ${name}`)
+  }
+  return new Map(valid)
+}
+
+function findTimeZone(variable: string | undefined): string {
+  const setting = variable?.replace(/^:/, '') ?? '/etc/localtime'
+  // A zone's file is often a link to one of another name, so that is only the second choice.
+  const nameIn = (path: string) => /\/zoneinfo[\w.]*\/(?:posix\/)?(.+)/.exec(path)?.[1]
+  const name = setting.startsWith('/') ? (nameIn(setting) ?? nameIn(followLinks(setting))) : setting || 'UTC'
+  return (name ?? new Intl.DateTimeFormat().resolvedOptions().timeZone ?? setting).replace(/^Etc\/UTC$/, 'UTC')
+}
+
+function isTimeZone(name: string): boolean {
+  if (name === 'UTC' || POSIX_ZONE.test(name)) return true
+  if (!/^[A-Z][\w+-]*(\/[\w+-]+){0,2}$/.test(name)) return false
+  // Loading the list of Intl takes longer.
+  return existsSync(`/usr/share/zoneinfo/${name}`) || Intl.supportedValuesOf('timeZone').includes(name)
 }
 
 /** Of several values for one name, the last counts. */

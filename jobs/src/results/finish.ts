@@ -59,6 +59,11 @@ export async function finishJob(
   const results = isFetching ? await fetchResults(deps, connection, run, end !== undefined, options) : NO_RESULTS
   if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
   if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
+  if (summary?.hasUnusedGpu) {
+    terminal.warn(
+      `Job ${job} requested a GPU, but was never seen to use it. Check that your code selects the GPU, or request none.`,
+    )
+  }
   terminal.printJson({
     ...{ cluster: host, job, state, exitCode: end?.exitCode, ...results, usage: summary?.usage },
     ...(tasks && { tasks, failedTasks: summary?.failed }),

@@ -31,6 +31,8 @@ export interface FailedTask {
 /** What the cluster knows about a run that has ended. All but the usage is reported only after a failure. */
 export interface Summary {
   readonly usage: Usage | undefined
+  /** Whether it has requested a GPU, and none of its processes was seen to use one. */
+  readonly hasUnusedGpu: boolean
   readonly failed: readonly FailedTask[]
   /** The jobs that it has submitted and that have failed. */
   readonly failedChildren: readonly Readonly<Record<'job' | 'state', string>>[]

@@ -50,6 +50,9 @@ export function explainSoftwareFailure(failure: Failure): string | undefined {
   const { exitCode, output, source, folder } = failure
   // A failed installation has given its own advice.
   if (exitCode === 0 || exitCode === 125) return undefined
+  // The end of Open MPI's message, which may be all that the output has of it.
+  if (/not enough slots available|--(map-by :)?oversubscribe option/i.test(output))
+    return 'mpirun starts at most one process for each CPU of the job. Request as many with --cpus.'
   const last = (pattern: RegExp) => [...output.matchAll(pattern)].at(-1)?.[1]
   const module = last(/No module named '?(\w{1,60})'?\r?$/gm)
   const library = last(/there is no package called [‘'](\w[\w.]{0,60})[’']/g)
@@ -84,7 +87,17 @@ function explainModule({ source, isInstalled }: Failure, module: string): string
   return `The job has no module ${module}. ${remedy}`
 }
 
-function explainCommand({ source, isManaged, isSimulated, isInstalled, host }: Failure, command: string): string {
+/** Returns the next step for a program that the worker lacks. */
+export function explainCommand(
+  {
+    source,
+    isManaged,
+    isSimulated,
+    isInstalled,
+    host,
+  }: Pick<Failure, 'source' | 'isManaged' | 'isSimulated' | 'isInstalled' | 'host'>,
+  command: string,
+): string {
   if (/^(docker|podman|apptainer|singularity)$/.test(command))
     return 'To run in a container, use --container docker://NAME'
   if (/^(conda|mamba|module)$/.test(command))

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { basename, join, posix, relative, resolve, sep } from 'node:path'
+import { basename, posix, relative, resolve, sep } from 'node:path'
 import { micromambaUrls } from '@muster/contexts/distributions/pinned-tools.ts'
 import { TOOL_PINS } from '@muster/contexts/distributions/tool-pins.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -8,13 +8,10 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { readAdmittedStart } from '../laptop/gate.ts'
 import { isCondaList, readCondaFile, readCondaList } from './conda.ts'
-import {
-  findEnvironment,
-  listShellTexts,
-  type Redirections,
-  redirectEnvironment,
-} from './installed/find-environment.ts'
-import { reproduceEnvironment, reproduceImports } from './installed/reproduce.ts'
+import { addOwnR, type Choice, chooseInstalled, R_COMMAND } from './installed/choose.ts'
+import { type Redirections, redirectEnvironment } from './installed/find-environment.ts'
+import { isPythonPath } from './installed/imports.ts'
+import { listUnprovided } from './installed/programs.ts'
 import { readPixi } from './pixi.ts'
 import {
   hasDependencies,
@@ -40,7 +37,6 @@ import {
 } from './recipe.ts'
 import { renderRequirements } from './requirements.ts'
 
-const R_COMMAND = /(^|[\s/])(Rscript|R)(\s|$)/
 /** The files that are used if no more specific one is there, best first. */
 const PLAIN_SOURCES = ['Pipfile.lock', 'requirements.txt', 'setup.py']
 const R_SOURCES = ['renv.lock', 'DESCRIPTION']
@@ -69,6 +65,8 @@ export interface SoftwarePlan
   readonly source: string | undefined
   /** Whether it reproduces what she has installed. */
   readonly isInstalled: boolean
+  /** The programs that the command starts, and that the worker itself must have. */
+  readonly programs: readonly string[]
   readonly sentPackages: Recipe['sentPackages']
 }
 
@@ -77,7 +75,11 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
   const { folder, argv, paths, laptop, isNotebook, hasGpus } = request
   const image = checkImage(request)
   const recipe = emptyRecipe()
-  const { source = image, prefix } = image === undefined ? chooseSoftware(request, recipe) : {}
+  const {
+    source = image,
+    prefix,
+    isInstalled = false,
+  }: Choice = image === undefined ? chooseSoftware(request, recipe) : {}
   const { files, inputs, settings, outside, readOutside, sentPackages } = recipe
   for (const [name, lines] of Object.entries(source === image ? {} : renderRequirements(recipe)))
     files.set(name, lines.map((line) => `${line}\n`).join(''))
@@ -92,9 +94,7 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
     laptop && paths && source !== image
       ? redirectEnvironment(request, laptop, prefix)
       : { argv, aliases: [], rewrittenScripts: new Map() }
-  noteRepair(recipe, "Selecting this software, ahead of any module, in the job's copy of", [
-    ...redirections.rewrittenScripts.keys(),
-  ])
+  noteRepair(recipe, "Selecting this software in the job's copy of", [...redirections.rewrittenScripts.keys()])
   const plan = {
     ...settings,
     key,
@@ -113,10 +113,15 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
   const notes = recipe.notes.map((note) => printable(note))
   return {
     ...redirections,
+    // The worker's Python of that path would lack her packages.
+    argv: redirections.argv.map((word, at) =>
+      at === 0 && isInstalled && isPythonPath(word) && existsSync(word) ? basename(word) : word,
+    ),
     notes,
     files,
     source,
-    isInstalled: settings.platform !== '',
+    isInstalled,
+    programs: image === undefined && laptop ? listUnprovided({ ...request, laptop }, recipe, prefix) : [],
     outside,
     readOutside,
     storedVariables: recipe.storedVariables,
@@ -125,34 +130,28 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
   }
 }
 
-/** Fills in the recipe from the user's environment, or else the project's files, or else what the project imports. */
-function chooseSoftware(request: SoftwareRequest, recipe: Recipe): { source?: string | undefined; prefix?: string } {
+/** Fills in the recipe from what the command would use on this computer, if that has all that the project's file lists. */
+function chooseSoftware(request: SoftwareRequest, recipe: Recipe): Choice {
   const { laptop, paths, choice } = request
-  const commands = listShellTexts(request).join('\n')
+  const commands = request.scan.commands.join('\n')
   const [path, ...others] = findSources(request, commands)
   const job = laptop && paths && choice === undefined ? { ...request, laptop } : undefined
-  const found = job && !decidesByItself(job, path, commands) ? findEnvironment(job, job.laptop) : undefined
-  // A Python environment that happens to be active says nothing about a command for R.
-  const isUnrelated = (prefix: string) =>
-    path !== undefined && R_COMMAND.test(commands) && !/\bpython/.test(commands) && !existsSync(join(prefix, 'bin/R'))
-  if (job && typeof found === 'object' && !isUnrelated(found.prefix)) {
-    reproduceEnvironment(job, recipe, found)
-    return { source: found.label, prefix: found.prefix }
-  }
-  if (path !== undefined) {
-    const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
-    recipe.notes.push(`Using the software of ${path}.${alternatives}`)
-    readSource(request, recipe, path)
-    // A README then says `pip install -r requirements.txt` and `pip install -e .`.
-    const listsItself = recipe.requirements.some((line) => /(^| )\.\/($|\[)/.test(line))
-    recipe.settings.isPackage ||= path === 'requirements.txt' && paths?.has('setup.py') === true && !listsItself
-    if (recipe.settings.needsVersion)
-      recipe.notes.push('The project gets version 0.0.0, because it has no git repository.')
-    dateByCommit(request, recipe, path)
-    return { source: path }
-  }
-  const isForCluster = found === 'elsewhere' || /\b(module +(load|add)|ml) +\w|\/bin\/activate\b/.test(commands)
-  return job && !isForCluster ? { source: reproduceImports(job, recipe) } : {}
+  const isOwn = job !== undefined && !decidesByItself(job, path, commands)
+  const installed = isOwn
+    ? chooseInstalled(job, recipe, path, (scratch) => path && readSource(job, scratch, path))
+    : undefined
+  if (installed !== undefined || path === undefined) return installed ?? {}
+  const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
+  recipe.notes.push(`Using the software of ${path}.${alternatives}`)
+  readSource(request, recipe, path)
+  // A README then says `pip install -r requirements.txt` and `pip install -e .`.
+  const listsItself = recipe.requirements.some((line) => /(^| )\.\/($|\[)/.test(line))
+  recipe.settings.isPackage ||= path === 'requirements.txt' && paths?.has('setup.py') === true && !listsItself
+  if (recipe.settings.needsVersion)
+    recipe.notes.push('The project gets version 0.0.0, because it has no git repository.')
+  dateByCommit(request, recipe, path)
+  if (isOwn) addOwnR(job, recipe)
+  return { source: path }
 }
 
 /** Whether the command makes its environment match this file, whatever is installed or active. */

@@ -3,7 +3,7 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { badFile, type Recipe, stringsOf, tableAt } from './recipe.ts'
 
 /** The packages that are a part of R. @see `tools::standard_package_names()$base` */
-const BASE =
+export const BASE =
   'R base compiler datasets graphics grDevices grid methods parallel splines stats stats4 tcltk tools utils'.split(' ')
 
 /** Without this, the project's .Rprofile would download renv, and hide the installed packages. */
@@ -34,12 +34,7 @@ export function readRenvLock(recipe: Recipe, path: string, text: string): void {
 
 /** Reads the dependencies in a DESCRIPTION. */
 export function readDescription(recipe: Recipe, path: string, text: string): void {
-  const listOf = (fields: string) =>
-    Array.from(text.matchAll(new RegExp(`^(?:${fields}):(.*(?:\\n[ \\t].*)*)`, 'gm')), ([, list = '']) =>
-      list.split(','),
-    )
-      .flat()
-      .flatMap((entry) => /[^\s(]+/.exec(entry)?.[0] ?? [])
+  const listOf = (fields: string) => listFields(text, fields)
   const names = listOf('Depends|Imports|LinkingTo').filter((name) => !BASE.includes(name))
   const remotes = listOf('Remotes').flatMap((remote) => remote.split(/[/@=#]/))
   refuseOwnSources(
@@ -47,6 +42,15 @@ export function readDescription(recipe: Recipe, path: string, text: string): voi
     names.filter((name) => remotes.includes(name)),
   )
   addPackages(recipe, new Map([['r-base', ''], ...names.map((name) => [`r-${name.toLowerCase()}`, ''] as const)]))
+}
+
+/** Returns the names in these fields of a DESCRIPTION. @param fields - a pattern */
+export function listFields(text: string, fields: string): readonly string[] {
+  return Array.from(text.matchAll(new RegExp(`^(?:${fields}):(.*(?:\\n[ \\t].*)*)`, 'gm')), ([, list = '']) =>
+    list.split(','),
+  )
+    .flat()
+    .flatMap((entry) => /[^\s(]+/.exec(entry)?.[0] ?? [])
 }
 
 /** A public package of the same name may be other code. */
@@ -58,7 +62,8 @@ function refuseOwnSources(path: string, names: readonly string[]): void {
   )
 }
 
-function addPackages({ settings, files }: Recipe, versions: ReadonlyMap<string, string>): void {
+/** Makes the recipe install R's packages from conda. @param versions - by conda's names; empty for any */
+export function addPackages({ settings, files }: Recipe, versions: ReadonlyMap<string, string>): void {
   const names = [...versions.keys()]
   settings.channels = ['conda-forge', ...(names.some((name) => name.startsWith('bioconductor-')) ? ['bioconda'] : [])]
   settings.condaAttempts = [

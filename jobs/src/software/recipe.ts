@@ -10,8 +10,9 @@ import { parse as parseToml } from 'smol-toml'
 import { parse as parseYaml } from 'yaml'
 import type { OutsidePath } from '../laptop/consent.ts'
 import { type Admitted, readAdmitted, type UploadGate } from '../laptop/gate.ts'
+import { isEnvironment } from '../laptop/project-files.ts'
 import type { Repository } from '../laptop/repository.ts'
-import type { Script } from '../laptop/scripts.ts'
+import type { CommandScan } from '../laptop/scripts.ts'
 import {
   type DeclaredVariable,
   maySendDeclared,
@@ -34,7 +35,7 @@ export interface Project extends Admitted {
   readonly argv: readonly string[]
   /** Where the command starts, relative to `folder`. */
   readonly subfolder?: string
-  readonly scripts?: readonly Script[]
+  readonly scan: CommandScan
   readonly repository?: Repository | undefined
   /** Without it, only the project's files count. */
   readonly laptop?: Laptop
@@ -59,7 +60,7 @@ export interface Recipe {
   /** Requirements and index options that uv reads from the folder itself. */
   readonly declared: string[]
   /** Sources of packages that are not among the uploaded files, with their paths in the job. */
-  readonly outside: (OutsidePath & { readonly name: string })[]
+  readonly outside: PackageSource[]
   /** What else the recipe takes from outside the project. */
   readonly readOutside: OutsidePath[]
   /** What activating the user's environment would set. The gate for variables decides which of them the job gets. */
@@ -69,6 +70,13 @@ export interface Recipe {
   /** The files in a site-packages folder that the job gets as they are. */
   sentPackages?: { readonly real: string; readonly only: string[] }
   readonly settings: RecipeSettings
+}
+
+/** The source of a package, with its path in the job. */
+export interface PackageSource extends OutsidePath {
+  readonly name: string
+  /** Whether pip has checked it out into an environment inside the project, so that it needs no consent. */
+  readonly isCheckout: boolean
 }
 
 /** One of the user's installed packages, which the worker takes from an index or from its `url`. */
@@ -121,6 +129,8 @@ export interface RecipeSettings {
   /** Conda's name for the platform of her installed environment. Empty if the software comes from a file. */
   platform: string
   packages: readonly PinnedPackage[]
+  /** Those of her packages that the job does not get, although others may require them. */
+  omitted: readonly string[]
   condaName: string
   /** Her own packages, which each run installs. `requirement` has pip's arguments, or none if `runFiles` has them. */
   projects: { readonly name: string; readonly version: string; readonly requirement: readonly string[] }[]
@@ -149,6 +159,7 @@ export function emptyRecipe(): Recipe {
     versions: {},
     platform: '',
     packages: [],
+    omitted: [],
     condaName: '',
     projects: [],
     runFiles: {},
@@ -176,7 +187,9 @@ export function includeSource({ folder, paths }: Project, recipe: Recipe, source
   // What is in the project but not uploaded may be inside the environment, which the job replaces.
   const inJob = inner === undefined ? relative(folder, source) : join('../.muster-packages', name)
   const isThroughLink = !inJob.startsWith('..') && !paths?.has(inJob)
-  recipe.outside.push({ real, name: isThroughLink ? relative(folder, real) : inJob, reason: `the source of ${name}` })
+  const isCheckout = /.\/src\/[^/]+$/.test(inner ?? '') && isEnvironment(join(real, '../..'))
+  const reason = `the source of ${name}${inner === undefined ? '' : ', which is left out of the upload'}`
+  recipe.outside.push({ real, name: isThroughLink ? relative(folder, real) : inJob, reason, isCheckout })
   // Only times are read, because the user has not consented yet.
   for (const file of ['pyproject.toml', 'setup.py', 'setup.cfg'].map((one) => join(real, one)))
     recipe.inputs.push(`${existsSync(file) && statSync(file).mtimeMs}`)
@@ -281,11 +294,9 @@ export function admitVariables(
 }
 
 /** Returns the options of `PROGRAM run` in a command, as `--name` or `--name=value`. */
-export function runOptions({ argv, scripts = [] }: Project, program: string, takesValue: RegExp): readonly string[] {
+export function runOptions({ argv, scan }: Project, program: string, takesValue: RegExp): readonly string[] {
   const pattern = new RegExp(`^[^#\\n]*\\b${program} +run +(.*)`, 'm')
-  const inScript = pattern.exec(
-    [argv.join(' '), ...scripts.flatMap(({ text, isShell }) => (isShell ? text : []))].join('\n'),
-  )
+  const inScript = pattern.exec(scan.commands.join('\n'))
   const rest = argv[0] === program && argv[1] === 'run' ? argv.slice(2) : (inScript?.[1]?.split(/\s+/) ?? [])
   const options: string[] = []
   for (let option = rest.shift(); option?.startsWith('-'); option = rest.shift())

@@ -8,7 +8,7 @@ export const NOT_FOR_LINUX =
   /^(appnope|appscript|applaunchservices|pyobjc(-.*)?|python-app|tensorflow-(metal|deps|intel|directml.*)|mlx-metal|(pypi|py)win32|pywinpty|winpty|wincertstore|win-inet-pton|win32-setctime|windows-curses|pyreadline3?|comtypes|wmi|twisted-iocpsupport|menuinst)$/
 /** What `pip freeze` lists in Anaconda or in a distribution's Python, although no index has it. */
 export const NOT_IN_AN_INDEX =
-  /^(pkg-resources|conda(-.*)?|anaconda-.*|navigator-updater|libmambapy|mkl-(fft|random|service)|python-apt)$/
+  /^(pkg-resources|conda(-(anaconda-.*|build|content-trust|env|index|libmamba-solver|package-handling|repo-cli|token|verify))?|anaconda-.*|navigator-updater|libmambapy|mkl-(fft|random|service)|python-apt)$/
 /** The package that a worker gets instead. */
 export const RENAMED = new Map([
   ['tensorflow-macos', 'tensorflow'],

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join, relative, resolve } from 'node:path'
+import { isAbsolute, join, relative, resolve } from 'node:path'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
@@ -9,7 +9,7 @@ import { openGate, type UploadGate } from '../laptop/gate.ts'
 import { projectOnCluster } from '../laptop/local-state.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
 import { readRepository } from '../laptop/repository.ts'
-import { findModules, findScripts, type Script } from '../laptop/scripts.ts'
+import { type CommandScan, scanCommand } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { attach, type JobInput, listInput, pathInJob } from './data.ts'
@@ -22,8 +22,7 @@ export interface InputPlan {
   /** Undefined with --no-copy. */
   readonly input: JobInput | undefined
   readonly software: SoftwarePlan
-  /** What the command runs, and the modules which that loads. */
-  readonly sources: readonly Script[]
+  readonly scan: CommandScan
   /** The command, with the job's paths instead of this computer's. */
   readonly argv: readonly string[]
   /** Files that the job gets beside or instead of the uploaded ones, relative to the project. */
@@ -50,17 +49,20 @@ export async function planInput(
   const start = followLinks(environment.workingFolder)
   const gate = await openGate(deps, host, root, flags)
   const { listed, image } = await listWithImage(deps, gate, flags)
-  const scripts = listed ? findScripts(root, listed.subfolder, listed.files, request.argv) : []
+  const scan = scanCommand(request.argv, listed)
   const repository = listed && readRepository(environment, gate, listed.files)
   const isNamed = flags.software === undefined ? undefined : gate.allowNamed(flags.software)
-  const batchOptions = [...(flags.sbatch ?? []), ...scripts.flatMap(({ text }) => text.match(/^#SBATCH.*/gm) ?? [])]
+  const batchOptions = [
+    ...(flags.sbatch ?? []),
+    ...scan.scripts.flatMap(({ text }) => text.match(/^#SBATCH.*/gm) ?? []),
+  ]
   const software = planSoftware({
     folder: root,
     subfolder: relative(root, start),
     paths: listed && new Set(listed.files.stamps.keys()),
     isAllowed: (real) => (listed && pathInJob(listed, real)) !== undefined || isNamed?.(real) === true,
     argv: request.argv,
-    scripts,
+    scan,
     repository,
     laptop: { ...environment, variables: selectPythonVariables(environment), gate },
     namedVariables: listNamedVariables(environment, flags),
@@ -71,7 +73,7 @@ export async function planInput(
   })
   const commit = repository?.commit
   if (listed === undefined)
-    return { gate, input: undefined, software, sources: [], argv: request.argv, addedFiles: new Map(), commit }
+    return { gate, input: undefined, software, scan, argv: request.argv, addedFiles: new Map(), commit }
 
   // An example with its own requirements may be a part of the package that it imports.
   const outer = software.outside.find(({ real }) => real !== root && pathBelow(real, root) !== undefined)
@@ -79,14 +81,17 @@ export async function planInput(
     if (pathBelow(findRepositoryTop(environment) ?? root, outer.real) === undefined) await gate.consent.require([outer])
     return await planInput(deps, request, outer.real)
   }
-  const sources = [...scripts, ...findModules(root, listed.subfolder, listed.files, request.argv, scripts)]
-  const found = findOutsidePaths(listed, software.argv, sources, followLinks(environment.home))
+  const found = findOutsidePaths(listed, software.argv, scan.sources, followLinks(environment.home))
   // On a login node, links and absolute paths lead to the same files in the job.
   const outside =
     host === LOCALHOST
       ? found.filter(({ name, real }) => name.startsWith('..') && !request.argv.join().includes(real))
       : found
-  await gate.consent.require([...outside, ...software.outside, ...software.readOutside])
+  await gate.consent.require([
+    ...outside,
+    ...software.outside.filter(({ isCheckout }) => !isCheckout),
+    ...software.readOutside,
+  ])
   const attachments = [...outside, ...software.outside.map((one) => ({ ...one, kind: 'copy' as const }))]
   if (software.sentPackages) attachments.push({ ...software.sentPackages, name: '', reason: '', kind: 'packages' })
   const input = await attach(deps, gate, host === LOCALHOST ? withAbsoluteLinks(listed) : listed, attachments)
@@ -94,8 +99,20 @@ export async function planInput(
   const { entries } = await readCarriedState(deps, projectOnCluster(deps, host, root))
   requireNamedInputs(input, software.argv, (path) => entries.has(path))
   const rewritten = Array.from(software.rewrittenScripts, ([path, text]) => [path, Buffer.from(text)] as const)
-  const addedFiles = new Map([...(repository?.files ?? []), ...rewritten])
-  return { gate, input, software, sources, argv: translateArguments(input, software.argv), addedFiles, commit }
+  const addedFiles = new Map([
+    ...(repository?.renderFiles((path) => software.rewrittenScripts.has(path)) ?? []),
+    ...rewritten,
+  ])
+  const argv = translateArguments(input, software.argv)
+  return { gate, input, software, scan: withOutsideScripts(scan, gate, input, request.argv), argv, addedFiles, commit }
+}
+
+/** A script outside the project can be read only once the user has consented to it. Its #SBATCH lines go to the cluster. */
+function withOutsideScripts(scan: CommandScan, gate: UploadGate, input: JobInput, argv: readonly string[]) {
+  if (input.datasets.length === 0 && !argv.some(isAbsolute)) return scan
+  const isAllowed = (real: string, name: string) =>
+    pathInJob(input, real) !== undefined || (isAbsolute(name) && argv.includes(name) && gate.allowNamed(name)(real))
+  return scanCommand(argv, { ...input, isAllowed })
 }
 
 /** An image on this computer is uploaded like data. Any other name is for the cluster to resolve. */
@@ -106,7 +123,9 @@ async function listWithImage(deps: JobsDeps, gate: UploadGate, { copy, data = []
   }
   const path = image && resolve(deps.environment.workingFolder, image)
   const local = path && existsSync(path) ? path : undefined
-  const listed = await listInput(deps, gate, data.concat(local ?? []))
+  const list = () => listInput(deps, gate, data.concat(local ?? []))
+  const first = await list()
+  const listed = (await gate.offerEnvFiles(first.files)) ? await list() : first
   return { listed, image: local === undefined ? image : pathInJob(listed, local) }
 }
 

@@ -1,4 +1,4 @@
-import { basename, isAbsolute, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -6,12 +6,14 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import type { Directives } from '../cluster/batch-system.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
-import { readDirectives } from '../cluster/slurm.ts'
+import { readDirectives, splitDirectives } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
-import { readAdmittedStart, type UploadGate } from '../laptop/gate.ts'
+import type { UploadGate } from '../laptop/gate.ts'
 import { IGNORE_HINT } from '../laptop/project-files.ts'
 import { warnAboutHistory } from '../laptop/repository.ts'
+import type { CommandScan } from '../laptop/scripts.ts'
 import {
+  inheritLocale,
   inheritVariables,
   type JobVariables,
   listNamedVariables,
@@ -50,6 +52,8 @@ export interface JobPlan extends JobRequest, InputPlan {
   readonly directives: Directives
   readonly sweep: Sweep | undefined
   readonly variables: JobVariables
+  /** The variables of the user's locale and time zone. */
+  readonly locale: ReadonlyMap<string, string>
   /** Whether it starts processes through the batch system, which are not its children. */
   readonly hasSteps: boolean
   /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
@@ -58,7 +62,6 @@ export interface JobPlan extends JobRequest, InputPlan {
 
 /** Above either limit, uploading needs a confirmation. */
 const LARGE = { bytes: 1e9, fileCount: 20_000 } as const
-const INTERPRETER = /^((ba|da|k|z|t?c)?sh|python[\d.]*|Rscript|julia|perl)$/
 const MPI_LAUNCHER = /^[^#\n]*\b(mpirun|mpiexec)\b/m
 
 /** Checks a job before the cluster is contacted, and says what will differ from running it here. @throws {CliError} */
@@ -67,12 +70,12 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const folder = followLinks(deps.environment.workingFolder)
   const { flags, isNotebook = false } = request
   const planned = await planInput(deps, { host, argv: request.argv, flags, isNotebook })
-  const { gate, input, software } = planned
+  const { gate, input, software, scan } = planned
   const given = await readVariables(deps, flags, software.storedVariables, software.declaredVariables)
-  const script = input === undefined ? '' : readScript(gate, input, planned.argv)
-  const directives = readDirectives(script, flags.sbatch)
+  const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
-  const source = `${request.argv.join(' ')}\n${script}`
+  const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)
+  const source = [request.argv.join(' '), ...ownScripts.map(({ text }) => text)].join('\n')
   const lacksValue =
     (flags.each ?? flags.values ?? flags.valuesFrom) !== undefined &&
     !request.argv.some((arg) => arg.includes('{}')) &&
@@ -82,22 +85,24 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
   const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
 
-  const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
+  const texts = [source, software.files.get('variables.sh') ?? '', ...scan.sources.map(({ text }) => text)]
   // A retry has the values of its first attempt.
   const variables = request.retry ? given : inheritVariables(deps, given, texts, software.storedVariables)
-  reportDeclared(deps, listNamedVariables(deps.environment, flags), software.declaredVariables)
+  const named = listNamedVariables(deps.environment, flags)
+  const locale = inheritLocale(deps, named)
+  reportDeclared(deps, named, software.declaredVariables)
   if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
   if (hasRanks && !hasSrun && !MPI_LAUNCHER.test(source))
     terminal.note('The command starts once, on the first worker. To use all of them, it must call mpirun or srun.')
   for (const warning of [
     ...warnAboutDirectives(directives, sweep),
+    ...warnAboutUnapplied(scan),
     ...warnAboutAssignments(argv),
     ...warnAboutHistory(texts),
   ])
     terminal.warn(warning)
   if (host !== LOCALHOST)
-    for (const warning of warnAboutAbsolutePaths(gate.root, planned.sources, deps.environment.home))
-      terminal.warn(warning)
+    for (const warning of warnAboutAbsolutePaths(gate.root, scan.sources, deps.environment.home)) terminal.warn(warning)
   if (input !== undefined) await reviewInput(deps, gate, input, request)
   for (const note of software.notes) terminal.note(note)
   const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
@@ -113,6 +118,7 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
     directives,
     sweep,
     variables,
+    locale,
     hasSteps,
     needsOwnJob: usesJobId(texts, directives),
   }
@@ -138,20 +144,21 @@ function usesJobId(texts: readonly string[], { outputFile = '', errorFile = '' }
   )
 }
 
-/** Reads the script of `./job.sh` or `bash job.sh`, or the file of `make`. Empty for any other command. */
-function readScript(gate: UploadGate, input: JobInput, argv: readonly string[]): string {
-  const folder = join(input.folder, input.subfolder)
-  // Its #SBATCH lines go to the cluster.
-  const read = (name: string) => {
-    const isAllowed = (real: string) =>
-      pathInJob(input, real) !== undefined || (isAbsolute(name) && gate.allowNamed(name)(real))
-    return readAdmittedStart({ folder, paths: undefined, isAllowed }, name)
-  }
-  const [program = '', ...args] = argv.slice(argv.findIndex((arg) => !/^\w+=/.test(arg)))
-  if (program === 'make') return read('Makefile')
-  const path = INTERPRETER.test(basename(program)) ? args.find((arg) => !arg.startsWith('-')) : program
-  const text = path === undefined ? '' : read(path)
-  return text.includes('\0') ? '' : text
+/** Names the scripts whose #SBATCH lines neither this job nor a call of `sbatch` applies. */
+function warnAboutUnapplied({ scripts, entry }: CommandScan): readonly string[] {
+  return scripts.flatMap(({ path, text, isSubmitted }) => {
+    if (isSubmitted) return []
+    const { applied, late } = splitDirectives(text)
+    if (path !== entry?.path && applied.length > 0) {
+      return printable(
+        `The #SBATCH lines of ${path} do not apply to this job, because the command does not start with that script. Run it directly, or give its options with --sbatch.`,
+      )
+    }
+    // A script that calls sbatch may contain the text of another one.
+    return late.length > 0 && !text.includes('sbatch')
+      ? printable(`"#SBATCH ${late[0]}" in ${path} does not apply, because it follows the first command. Move it up.`)
+      : []
+  })
 }
 
 function warnAboutDirectives({ ignored, outputFile, errorFile }: Directives, sweep: Sweep | undefined): string[] {

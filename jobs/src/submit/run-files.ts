@@ -12,7 +12,10 @@ export interface RunSettings extends JobStreams {
   readonly project: string
   readonly command: readonly string[]
   readonly variables: Readonly<Record<string, string>>
+  readonly locale: Readonly<Record<string, string>>
   readonly hasSecrets: boolean
+  /** Whether this job itself, and not only one that it submits, has requested a GPU. */
+  readonly requestsGpus: boolean
   /** The project's path in the run's tree. Undefined with --no-copy. */
   readonly projectPath: string | undefined
   readonly subfolder: string | undefined
@@ -46,7 +49,9 @@ export function renderRunFiles(
     ...streams,
     command: sweep === undefined ? argv : protectValues(argv, sweep),
     variables: Object.fromEntries(plain),
+    locale: Object.fromEntries(plan.locale),
     hasSecrets: secrets.size > 0,
+    requestsGpus: requestsGpus(plan),
     projectPath: projectPathOf(plan),
     subfolder: input?.subfolder,
     buckets: (input?.buckets ?? []).map((bucket) => ({ ...bucket, id: shortHash([endpoint, bucket.location]) })),
@@ -70,6 +75,12 @@ export function renderRunFiles(
   if (sweep !== undefined)
     files.set('values', sweep.tasks.map(({ index, name, value }) => `${index} ${name} ${value}\0`).join(''))
   return Object.fromEntries(files)
+}
+
+function requestsGpus({ flags, directives }: JobPlan): boolean {
+  const isForGpus = ([name, value]: readonly [string, string | undefined]) =>
+    /^(gpus|gres=.*gpu)/.test(`${name}=${value}`)
+  return flags.gpus !== undefined || directives.options.entries().some(isForGpus)
 }
 
 /** The project keeps its name, and as many folders above it as the paths that start with `..` need. */

@@ -15,6 +15,7 @@ import { slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
 import { recordVariables } from '../laptop/variables.ts'
+import { explainCommand } from '../software/explain-failure.ts'
 import type { JobStreams } from './job-streams.ts'
 import type { JobPlan } from './plan-job.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
@@ -119,10 +120,11 @@ async function withSiteOptions(deps: JobsDeps, host: string, plan: JobPlan): Pro
 }
 
 /** Finds what would fail anyway before anything is uploaded. */
-async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: JobPlan): Promise<Site> {
+async function prepare(deps: JobsDeps, connection: Connection, { flags, gate, software }: JobPlan): Promise<Site> {
   const { host } = connection
   const project = projectTarget(projectOnCluster(deps, host, gate.root))
-  const found = await connection.call('prepare', { project, runsFolder: flags.runsFolder }, deps.signal)
+  const { programs } = software
+  const found = await connection.call('prepare', { project, runsFolder: flags.runsFolder, programs }, deps.signal)
   if (found.batch === 'none') {
     throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
       hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. With another batch system, submit jobs there.`,
@@ -145,6 +147,11 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
     throw new CliError('job-rejected', `Cannot keep runs on ${host}: ${printable(found.storeProblem)}`, {
       hint: 'Choose a folder that only you can write to and that all workers share with --runs-folder, or your home with "--runs-folder ."',
     })
+  }
+  // Workers may have more than the login node, and a script may never reach that line, so the job is still submitted.
+  for (const name of programs.filter((one) => found.missingPrograms.includes(one))) {
+    const advice = explainCommand({ ...software, isManaged, host }, name).replace(`The worker has no ${name}. `, '')
+    deps.terminal.warn(`The job runs ${name}, which is neither on ${host} nor in the job's software. ${advice}`)
   }
   await saveStore(deps, host, found.isDefaultStore ? undefined : found.store)
   if (unfetched.length > 0 && flags.copy !== false) {

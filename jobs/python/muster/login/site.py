@@ -2,17 +2,18 @@
 
 import os
 import re
+import shutil
 import threading
 from contextlib import suppress
 from pathlib import Path
 from string import Template
-from typing import Callable, List, NamedTuple, Optional
+from typing import Callable, List, NamedTuple, Optional, Sequence
 
 from muster.batch.detect import detect_batch
 from muster.batch.system import BatchSystem
 from muster.encoding import Json, digest
 from muster.errors import Failure
-from muster.files import list_folder, real_path, remove, write_file, write_link
+from muster.files import list_folder, read_text, real_path, remove, write_file, write_link
 from muster.private_folder import claim_private_folder, find_exposure, user_name
 from muster.programs import read_login_variables
 from muster.run import Run
@@ -71,10 +72,34 @@ class Site:
                 return problem
         except OSError as error:
             return f"you cannot write to {error.filename} ({error.strerror})"
-        problem = claim_private_folder(self.store)
+        problem = claim_private_folder(self.store, trusts_group=True)
         if problem is None:
+            self._warn_once_about_group()
             self.add_to_index(".store", self.store)
         return problem
+
+    def _warn_once_about_group(self) -> None:
+        exposure, record = find_exposure(self.store), self.store / ".group-warning"
+        if exposure is not None and not record.exists():
+            self.notices.append(
+                f"Your runs are on shared storage: {exposure}. Whoever can write there could replace {self.store}, "
+                "and make your jobs run other programs. If you do not trust them, choose another --runs-folder."
+            )
+            with suppress(OSError):
+                record.touch()
+
+    def find_missing(self, programs: Sequence[str]) -> List[str]:
+        """Returns the programs that a job would not find here. A login shell is slow, so its PATH is remembered."""
+        record = self.store / ".login-path"
+        missing = [name for name in programs if not shutil.which(name)]
+        if all(shutil.which(name, path=read_text(record)) for name in missing):
+            return []
+        path = read_login_variables().get("PATH")
+        if path is None:
+            return []
+        with suppress(OSError):
+            write_file(record, path)
+        return [name for name in missing if not shutil.which(name, path=path)]
 
     def add_to_index(self, name: str, target: Path) -> None:
         if self.store != self.index and _find_store_problem(self.index) is None:
@@ -126,7 +151,8 @@ def _find_store_problem(store: Path) -> Optional[str]:
     if store == real_path(Path.home()) / "muster-runs":
         return None
     try:
-        return find_exposure(store)
+        # Only --runs-folder leads to a store of this name.
+        return find_exposure(store, trusts_group=store.name == f"muster-runs-{user_name()}")
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

@@ -7,7 +7,7 @@ import subprocess
 import threading
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Sequence
 
 from muster.encoding import Json, snake_case
 from muster.errors import ProgramFailure
@@ -23,7 +23,7 @@ from muster.run import Run
 SLOW_SECONDS = 10
 
 
-def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
+def prepare(request: Request, project: str, runs_folder: str = "", programs: Sequence[str] = ()) -> Json:
     """Describes the cluster, so that the CLI can refuse a job before it uploads anything."""
     site = request.site
     batch = site.detected_batch
@@ -44,6 +44,7 @@ def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
         "storeProblem": problem,
         "rsyncPath": "." if problem else site.rsync_path(site.store),
         "unfetched": [run.job for run in ended if run.settings.project == project and site.is_ours(run)],
+        "missingPrograms": [] if problem else site.find_missing(programs),
         # Only an interactive login shows the cluster's warnings by itself.
         "notices": site.notices + re.findall("(?m)^Muster: (.*)", read_text(Path("/run/motd.d/muster"))),
     }

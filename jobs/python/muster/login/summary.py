@@ -11,6 +11,7 @@ from muster.login.site import Request
 from muster.login.status import recorded_children
 from muster.run import Run
 from muster.sweep import claimed_tasks, find_owners
+from muster.worker.gpu_use import has_unused_gpu
 
 LOG_BYTES = 2000
 # Only this many failed tasks are shown with their reason.
@@ -36,6 +37,7 @@ def summarize(request: Request, name: str) -> Json:
         logs = [f"runners/{log.name}" for log in list_folder(run.folder / "runners") if log.stat().st_size][:1]
     return {
         "usage": _read_usage(run),
+        "hasUnusedGpu": has_unused_gpu(run),
         "failed": failed_tasks,
         "failedChildren": failed_children,
         "log": {

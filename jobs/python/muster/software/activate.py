@@ -1,19 +1,15 @@
 """Gives a job its software. Every job runs this, so installers are imported only when they are needed."""
 
 import os
-import re
-from contextlib import suppress
 from pathlib import Path
 from typing import List, Optional
 
 from muster.files import read_text
-from muster.programs import ARCHITECTURE, Variables, query
+from muster.programs import ARCHITECTURE, Variables
+from muster.software.gpu import find_gpu
 from muster.software.mirrors import mirror_variables
 from muster.software.prefix import activate_prefix, source_scripts
 from muster.software.tools import Tools
-
-# For a login node, which has no driver. Builds for 12.x run on every driver since 12.0.
-DEFAULT_CUDA = "12.9"
 
 
 def activate_software(tools: Tools, root: Path, env: Variables, given: Variables) -> List[str]:
@@ -42,31 +38,33 @@ def activate_software(tools: Tools, root: Path, env: Variables, given: Variables
     env["PATH"] = f"{software}/first:{env['PATH']}:{software}/last"
     if prefix is not None:
         env["MUSTER_PATH"] = f"{software}/first:{software}/python/bin:{prefix}/bin"
+        if tools.run.settings.command:
+            _keep_first(tools, env)
     if plan.python_path:
         env["PYTHONPATH"] = ":".join(os.path.normpath(root / path) for path in plan.python_path)
     return []
 
 
+def _keep_first(tools: Tools, env: Variables) -> None:
+    """Makes every bash of the job read keep-first.sh, which reads the site's own BASH_ENV first."""
+    hook = tools.run.folder / "program/shell/keep-first.sh"
+    if not env.get("BASH_ENV", "").endswith(hook.name):
+        env["MUSTER_SITE_BASH_ENV"] = env.get("BASH_ENV", "")
+    env["BASH_ENV"] = str(hook)
+    # Where sh is bash, it reads no BASH_ENV, but inherits the wrapped function.
+    if "BASH_FUNC_module%%" in env:
+        source_scripts([hook], env)
+
+
 def _ensure_environment(tools: Tools, root: Path) -> Path:
-    cuda = _find_cuda(tools) if tools.plan.has_gpus else ""
-    tools.assume_cuda(cuda)
+    tools.assume_gpu(find_gpu(tools.run, tools.env) if tools.plan.has_gpus else None)
 
     def build(prefix: Path) -> None:
         from muster.software.build import build_environment
 
         build_environment(tools, prefix, root)
 
-    return tools.cache.ensure(f"env-{tools.plan.key}-{ARCHITECTURE}" + (f"-cuda{cuda}" if cuda else ""), build)
-
-
-def _find_cuda(tools: Tools) -> str:
-    """Returns the driver's CUDA version. The first worker's counts for the run, so all tasks get the same builds."""
-    link = tools.run.software / "cuda"
-    if not link.is_symlink():
-        match = re.search(r"CUDA[A-Z ]*Version: ([\d.]+)", query(["nvidia-smi"], timeout=120))
-        with suppress(FileExistsError):
-            link.symlink_to(tools.env.get("CONDA_OVERRIDE_CUDA") or (match[1] if match else DEFAULT_CUDA))
-    return os.readlink(link)
+    return tools.cache.ensure(f"env-{tools.plan.key}-{ARCHITECTURE}" + (tools.gpu.suffix if tools.gpu else ""), build)
 
 
 def _enter(tools: Tools, prefix: Optional[Path], root: Path, env: Variables) -> None:

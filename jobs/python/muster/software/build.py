@@ -50,6 +50,7 @@ def build_environment(tools: Tools, prefix: Path, root: Path) -> None:
         *(line.partition("#")[0] for line in resolution.conda),
         *(f"{name}=={versions[name]}" for name in resolution.reproduced),
         *(line.partition(" --hash")[0] for line in resolution.cpu_builds + resolution.pip + resolution.projects),
+        *resolution.cuda_builds,
     ]
     write_json(prefix / ".resolution", vars(resolution))
     write_file(prefix / ".packages", "".join(line + "\n" for line in packages))
@@ -124,5 +125,6 @@ def _replay(pip: Pip, resolution: Resolution) -> None:
     remove(pip.prefix)
     pip.tools.create_explicit(pip.prefix, resolution.conda)
     install_from_torch_index(pip, resolution.cpu_builds)
+    install_from_torch_index(pip, resolution.cuda_builds, resolution.torch_backend)
     installed.reproduce(pip, resolution.reproduced)
     declared.install_pins(pip, resolution.pip)

@@ -9,6 +9,7 @@ from muster.errors import ProgramFailure
 from muster.files import read_text
 from muster.programs import Argument, say
 from muster.software.cpu_builds import find_torch_versions, install_cpu_torch, is_cuda_library
+from muster.software.cuda_builds import install_cuda_torch
 from muster.software.explain import is_unreachable
 from muster.software.pip import Pip, package_name
 from muster.software.resolution import Resolution
@@ -62,7 +63,7 @@ def install_lock(pip: Pip, resolution: Resolution) -> None:
     if versions:
         pins = pip.tools.write_list("lock.txt", resolution.pip)
         planned = _dry_run(pip, ["--no-deps", "-r", pip.tools.run.software / "replay.txt", "-r", pins])
-        if _use_cpu_torch(pip, resolution, planned, may_be_older=False):
+        if _use_other_torch(pip, resolution, planned, may_be_older=False):
             resolution.pip = [
                 pin for pin in resolution.pip if package_name(pin) not in versions and not is_cuda_library(pin)
             ]
@@ -85,10 +86,9 @@ def resolve_requirements(pip: Pip, resolution: Resolution) -> None:
     if "UV_EXCLUDE_NEWER" in pip.variables and "--hash" not in requirements:
         # Every environment used to have pkg_resources, which old packages import without declaring it.
         inputs += ["setuptools<81"]
-    if not plan.has_gpus:
-        declared = read_text(software / "probe.txt") + read_text(software / "constraints.txt")
-        is_pinned = re.search(r"(?m)^torch\w* *[=>~]", declared) is not None
-        _use_cpu_torch(pip, resolution, _dry_run(pip, inputs), may_be_older=not is_pinned)
+    declared = read_text(software / "probe.txt") + read_text(software / "constraints.txt")
+    is_pinned = re.search(r"(?m)^torch\w* *[=>~]", declared) is not None
+    _use_other_torch(pip, resolution, _dry_run(pip, inputs), may_be_older=not is_pinned)
     before = set(pip.freeze())
     pip.run("install", *inputs)
     for line in pip.freeze():
@@ -109,7 +109,10 @@ def _dry_run(pip: Pip, inputs: List[Argument]) -> List[str]:
     return re.findall(r"(?m)^ \+ (.*)", pip.run("install", "--dry-run", *inputs)) if pip.has_uv else []
 
 
-def _use_cpu_torch(pip: Pip, resolution: Resolution, planned: List[str], may_be_older: bool) -> bool:
+def _use_other_torch(pip: Pip, resolution: Resolution, planned: List[str], may_be_older: bool) -> bool:
+    """Installs the build of PyTorch that suits the job, unless that is the planned one. Returns whether it has."""
+    if pip.tools.plan.has_gpus:
+        return install_cuda_torch(pip, resolution, planned, may_be_older)
     versions = find_torch_versions(planned)
     origin = install_cpu_torch(pip, versions, may_be_older) if any(map(is_cuda_library, planned)) else ""
     if origin == "index":

@@ -19,6 +19,7 @@ from muster.errors import ProgramFailure
 from muster.files import copy_tree, read_text, real_path
 from muster.software.conda import PLATFORM
 from muster.software.cpu_builds import TORCH_PACKAGES, install_cpu_torch, install_from_torch_index, is_cuda_library
+from muster.software.cuda_builds import install_cuda_torch
 from muster.software.declared import CPU_NOTE
 from muster.software.explain import abridge, is_unreachable, is_unsolvable, raise_if_fatal
 from muster.software.mirrors import download
@@ -48,6 +49,8 @@ def resolve_installed(pip: Pip, resolution: Resolution) -> None:
         replaced = set(filter(is_cuda_library, packages))
         if replaced:
             resolution.notes.append("The CUDA libraries are left out, because this job has no --gpus.")
+    elif "torch" in torch and install_cuda_torch(pip, resolution, [_pin(one) for one in plan.packages]):
+        replaced = {*torch, *filter(is_cuda_library, packages)}
     elif torch.get("torch", "").endswith("+cpu"):
         replaced = set(torch)
         resolution.pip = [f"{name}=={version}" for name, version in public.items()]
@@ -210,6 +213,6 @@ def _check(pip: Pip) -> List[str]:
         raise_if_fatal(failure)
         problems = re.findall(r"(?m)^(The package `([^`]+)` requires `([^`]+)`.*)", failure.output)
     pinned = {package["name"] for package in plan.packages}
-    # Each run adds the project's own packages.
-    own = {project["name"] for project in plan.projects}
+    # Each run adds the project's own packages, and the user does have those that are omitted.
+    own = {*(project["name"] for project in plan.projects), *plan.omitted}
     return [line for line, name, needed in problems if name in pinned and package_name(needed) not in own]

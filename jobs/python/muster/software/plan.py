@@ -39,6 +39,7 @@ class Plan(NamedTuple):
 
     platform: str
     packages: List[Json]
+    omitted: List[str]
     conda_name: str
     aliases: List[str]
     python_path: List[str]

@@ -15,8 +15,15 @@ from muster.programs import Argument, query, say
 from muster.software.explain import abridge, raise_if_fatal
 from muster.software.pip import Pip
 from muster.software.prefix import python_version
+from muster.software.python_check import install_python_check
 from muster.software.resolution import Resolution
 from muster.software.tools import Tools
+
+# Only a diff needs the stand-in, which takes much longer to start than git.
+GIT_SHORTCUT = """[[ $* == *diff* ]] || while read -r -u 9 git; do
+  [[ $git == */software/first/git ]] || exec "$git" "$@" 9<&-
+done 9<<<"$(type -ap git)"
+"""
 
 
 def prepare_run(tools: Tools, prefix: Optional[Path], root: Path) -> None:
@@ -38,6 +45,8 @@ def prepare_run(tools: Tools, prefix: Optional[Path], root: Path) -> None:
             say(f"This folder is not {plan.project}, so the project's own packages are not installed.")
     else:
         _install_projects(Pip(tools, prefix, root), root, resolution.projects)
+    if not is_shell:
+        install_python_check(run, prefix)
     aliases = plan.aliases if run.settings.project_path else []
     for folder in [run.software / "venv", *(Path(os.path.normpath(root / alias)) for alias in aliases)]:
         if plan.platform or aliases or "conda" in plan.commands:
@@ -50,13 +59,16 @@ def prepare_run(tools: Tools, prefix: Optional[Path], root: Path) -> None:
 def _write_stand_ins(tools: Tools) -> None:
     run, plan = tools.run, tools.plan
     commands = {
-        "first": plan.commands + (["sbatch"] if shutil.which("sbatch") else []),
-        "last": ["micromamba", "uv", "pixi"] + (["git"] if plan.has_repository else []),
+        "first": plan.commands
+        + (["sbatch"] if shutil.which("sbatch") else [])
+        + (["git"] if plan.has_repository else []),
+        "last": ["micromamba", "uv", "pixi"],
     }
     for position, names in commands.items():
         for name in names:
             start = " ".join(shlex.quote(part) for part in [*run.command_for("stand-in"), position, name])
-            write_file(run.software / position / name, f'#!/bin/bash\nexec {start} "$@"\n', 0o700)
+            shortcut = GIT_SHORTCUT if name == "git" else ""
+            write_file(run.software / position / name, f'#!/bin/bash\n{shortcut}exec {start} "$@"\n', 0o700)
     if "conda" in plan.commands:
         # For the older `source activate NAME`.
         write_file(run.software / "first/activate", 'conda activate "$@"\n', 0o700)

@@ -11,6 +11,7 @@ from muster.programs import ARCHITECTURE, Argument, Variables, capture, query, s
 from muster.run import Run
 from muster.software.cache import Cache
 from muster.software.explain import explain_failure
+from muster.software.gpu import Gpu
 from muster.software.mirrors import download, mirror_variables, read_mirrors
 from muster.software.plan import Plan
 
@@ -21,6 +22,7 @@ class Tools:
     def __init__(self, run: Run, plan: Plan, cache: Path, env: Variables, job: str) -> None:
         self.run = run
         self.plan = plan
+        self.gpu: Optional[Gpu] = None
         self.mirrors = read_mirrors()
         self.cache = Cache(
             cache,
@@ -55,9 +57,10 @@ class Tools:
     def env(self) -> Variables:
         return {**self._env, **({"TMPDIR": str(self.cache.temporary)} if self.cache.is_building else {})}
 
-    def assume_cuda(self, version: str) -> None:
-        """Makes conda choose builds for this version of CUDA, or for none."""
-        self._env["CONDA_OVERRIDE_CUDA"] = version or self._env.get("CONDA_OVERRIDE_CUDA", "")
+    def assume_gpu(self, gpu: Optional[Gpu]) -> None:
+        """Makes the installers choose builds for this GPU, or for none."""
+        self.gpu = gpu
+        self._env["CONDA_OVERRIDE_CUDA"] = gpu.conda_cuda if gpu else self._env.get("CONDA_OVERRIDE_CUDA", "")
 
     def program(self, name: str) -> Path:
         """Installs a tool, and returns its path."""

@@ -11,6 +11,7 @@ from muster.batch.detect import batch_of
 from muster.files import remove
 from muster.programs import say
 from muster.run import Run
+from muster.software.python_check import apply_refusal
 from muster.worker.setup import Prepared, set_up, set_up_job
 from muster.worker.supervise import Command, Outcome, run_supervised
 
@@ -27,6 +28,7 @@ def run_job(run: Run) -> int:
     settings = run.settings
     command = build_command(run, set_up_job(run), settings.command)
     outcome = _await_session(run) if settings.input == "session" else run_supervised(run, command, run.folder / "usage")
+    outcome = outcome._replace(code=apply_refusal(run, outcome.code, say))
     if settings.error_file in ("", settings.output_file):
         save_log(run, command.folder, settings.output_file, ["stdout", "stderr"])
     else:

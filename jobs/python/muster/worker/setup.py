@@ -18,6 +18,7 @@ from muster.software.activate import activate_software
 from muster.software.plan import read_plan
 from muster.software.tools import Tools
 from muster.sweep import is_fully_claimed
+from muster.worker.locales import apply_locale
 from muster.worker.s3 import download_buckets
 
 SHARED_FILE_SYSTEMS = "nfs|lustre|gpfs|fhgfs|beegfs|ceph|panfs|afs|wekafs|cifs|glusterfs"
@@ -96,6 +97,7 @@ def set_up(run: Run) -> Prepared:
     tools = open_tools(run, env)
     wrapper = activate_software(tools, root, env, given)
     download_buckets(tools, root)
+    apply_locale(run, env, given, is_container=bool(wrapper))
     return Prepared(root, {**env, **given}, wrapper)
 
 

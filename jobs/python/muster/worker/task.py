@@ -10,6 +10,7 @@ from typing import List, NamedTuple, Set
 from muster.batch.detect import batch_of
 from muster.files import copy_entry, is_below, read_tail, read_text, remove, walk, write_link
 from muster.run import Run, Task
+from muster.software.python_check import apply_refusal
 from muster.worker.job import build_command, save_log
 from muster.worker.setup import Prepared
 from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, stamp_of
@@ -70,6 +71,8 @@ class TaskExecutor:
                     with suppress(OSError):
                         log.write(os.fsencode(message))
                 delete_task_folder(folder)
+            code = apply_refusal(run, end.code, lambda text: log.write(os.fsencode(text + "\n")), task.name)
+            end = end._replace(code=code)
         self._clear_temporary_folders()
         return TaskResult(end, meter.peak_kib)
 

@@ -11,6 +11,7 @@ from typing import Dict, List, Optional
 from muster.batch.system import Allocation
 from muster.files import read_text
 from muster.run import Run
+from muster.worker.gpu_use import GpuWatch
 
 SAVE_SECONDS = 60
 
@@ -30,6 +31,7 @@ class UsageMeter:
         self._saved_at = 0.0
         self._saved_kib = 0
         self._lock = threading.Lock()
+        self._gpu = GpuWatch(run) if run.settings.requests_gpus else None
         self.peak_kib = 0
         # The memory in the last sample that no file backs, and that the kernel therefore cannot drop.
         self.anonymous_kib = 0
@@ -48,6 +50,8 @@ class UsageMeter:
         self.peak_kib = max(self.peak_kib, _sum_field("Pss:", sizes))
         self.anonymous_kib = _sum_field("Pss_Anon:", sizes)
         self._due_at = now + max(1, 100 * (time.monotonic() - now))
+        if self._gpu:
+            self._gpu.sample_if_due(tree)
         if any(_read(pid, "comm") == "srun\n" for pid in tree):
             (self._run.folder / "has-steps").touch()
         if self.peak_kib > 1.2 * self._saved_kib or now > self._saved_at + SAVE_SECONDS:

@@ -2,7 +2,6 @@ import { basename } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { maySend, readActivation, readAdmittedStart } from '../../laptop/gate.ts'
 import { noteRepair, type Project, type Recipe, tableAt } from '../recipe.ts'
-import { listShellTexts } from './find-environment.ts'
 
 /* What a job needs from the user's environment besides its packages. */
 
@@ -15,7 +14,7 @@ export function addStoredVariables(job: Project, { storedVariables }: Recipe, pr
   const ofConda = tableAt(parseJson(readActivation(prefix, 'conda-meta/state')), 'env_vars')
   for (const [name, value] of Object.entries(ofConda))
     if (value !== '***unset***') storedVariables.set(name, `${value}`)
-  const isActivatedByJob = listShellTexts(job).some((text) => text.includes('/bin/activate'))
+  const isActivatedByJob = job.scan.commands.some((text) => text.includes('/bin/activate'))
   for (const [, name = '', , value] of readActivation(prefix, 'bin/activate').matchAll(EXPORT))
     storedVariables.set(name, isActivatedByJob ? value : undefined)
 }
@@ -25,7 +24,7 @@ export function addStoredVariables(job: Project, { storedVariables }: Recipe, pr
  * LD_LIBRARY_PATH also affects the system's programs, so it is set only for a job that may use such a binary.
  */
 export function addLibraryPath(job: Project, recipe: Recipe, prefix: string): void {
-  const texts = [...listShellTexts(job), ...(job.scripts ?? []).map(({ text }) => text)]
+  const texts = [...job.scan.commands, ...job.scan.scripts.map(({ text }) => text)]
   const tokens = new Set(texts.flatMap((text) => text.split(/[^\w.+-]+/)))
   const linked = [...(job.paths ?? [])]
     .filter((path) => (path.endsWith('.so') || tokens.has(basename(path))) && maySend(job, path))

@@ -38,6 +38,8 @@ export interface PythonPackage {
   readonly installer: string
   /** Names, without those of extras. */
   readonly requires: readonly string[]
+  /** The names that each of its extras requires. */
+  readonly extras: readonly (readonly [extra: string, name: string])[]
   /** Those of its wheel, sorted. */
   readonly tags: readonly string[]
   /** The SHA-256 of each file as it was installed, by its path relative to site-packages. Empty if unknown. */
@@ -138,6 +140,12 @@ function readPythonPackage(location: string): readonly PythonPackage[] {
       location,
       installer: read('INSTALLER').trim(),
       requires: requirements.filter((line) => !/\bextra\s*==/.test(line)).map(packageName),
+      extras: requirements.flatMap((line) =>
+        Array.from(
+          line.matchAll(/\bextra\s*==\s*["']([\w.-]+)/g),
+          ([, extra = '']) => [packageName(extra), packageName(line)] as const,
+        ),
+      ),
       tags: valuesOf('Tag', read('WHEEL')).toSorted(),
       files,
       modules: [

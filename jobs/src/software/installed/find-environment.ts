@@ -6,9 +6,7 @@ import { followLinks, pathBelow, pathsIn } from '@muster/runtime/workstation/ins
 import { readRecord } from '../../laptop/gate.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
 import { findProjectRoot, listCandidateRoots } from '../../laptop/project-root.ts'
-import { withoutComments } from '../../laptop/scripts.ts'
 import type { Laptop, Project } from '../recipe.ts'
-import { keepSoftwareFirst } from '../site-modules.ts'
 
 /** The environment that a command would use on this computer. */
 export interface FoundEnvironment {
@@ -38,14 +36,6 @@ const CONDA_HOMES = [
 /** Where the job has a view of its environment. The braces make it valid in a Makefile too. */
 const IN_JOB = `\${MUSTER_RUN}/software/venv`
 
-/** Lists the shell commands of a job, as far as they can be seen. */
-export function listShellTexts({ argv, scripts = [] }: Project): readonly string[] {
-  return [
-    argv.join(' '),
-    ...scripts.map(({ text, isShell }) => (isShell ? withoutComments(text) : (/^#!.*/.exec(text)?.[0] ?? ''))),
-  ]
-}
-
 /** Whether a conda prefix is the installation itself, which has hundreds of packages that no project needs. */
 export const isCondaBase = (prefix: string) =>
   existsSync(join(prefix, 'condabin')) && basename(dirname(prefix)) !== 'envs'
@@ -57,7 +47,7 @@ export const isCondaBase = (prefix: string) =>
  * @throws {CliError} usage - the command names several
  */
 export function findEnvironment(project: Project, laptop: Laptop): FoundEnvironment | 'elsewhere' | undefined {
-  const [command = '', ...others] = listShellTexts(project)
+  const [command = '', ...others] = project.scan.commands
   const locate = (text: string) => Array.from(text.matchAll(PREFIX_IN_TEXT), ([path]) => expand(laptop, path))
   const names = [command, ...others].flatMap((text) => Array.from(text.matchAll(CONDA_NAME), ([, name = '']) => name))
   const { paths = [], plain = [] } = Object.groupBy(names, (name) => (name.includes('/') ? 'paths' : 'plain'))
@@ -147,16 +137,16 @@ export interface Redirections {
   readonly argv: readonly string[]
   /** The paths, relative to the project, at which the job gets a view of it. */
   readonly aliases: readonly string[]
-  /** The new text of the scripts that name it or conda by an absolute path, or that load a site's modules. */
+  /** The new text of the scripts that name it or conda by an absolute path. */
   readonly rewrittenScripts: ReadonlyMap<string, string>
 }
 
 /** @param prefix - undefined if the software comes from a file, which then stands for any environment */
 export function redirectEnvironment(project: Project, laptop: Laptop, prefix: string | undefined): Redirections {
-  const { folder, argv, scripts = [] } = project
+  const { folder, argv, scan } = project
   const isMeant = (path: string) =>
     isEnvironment(path) && (prefix === undefined || followLinks(path) === prefix || isCondaBase(path))
-  const mentioned = listShellTexts(project).flatMap((text) => text.match(PREFIX_IN_TEXT) ?? [])
+  const mentioned = scan.commands.flatMap((text) => text.match(PREFIX_IN_TEXT) ?? [])
   const isFixed = (text: string) => /^[/~$]/.test(text)
   const nearby = [
     ...listProjectEnvironments(laptop),
@@ -165,11 +155,9 @@ export function redirectEnvironment(project: Project, laptop: Laptop, prefix: st
   const aliases = [...new Set(nearby.filter((path) => isMeant(path) && pathBelow(path, folder) === undefined))]
 
   const rewriteCommands = (text: string) =>
-    keepSoftwareFirst(text).replaceAll(PREFIX_IN_TEXT, (path) =>
-      isFixed(path) && isMeant(expand(laptop, path)) ? IN_JOB : path,
-    )
+    text.replaceAll(PREFIX_IN_TEXT, (path) => (isFixed(path) && isMeant(expand(laptop, path)) ? IN_JOB : path))
   const isProgram = (token: string) => isAbsolute(token) && isMeant(prefixOf(laptop, token) ?? '/')
-  const rewritten = scripts.flatMap(({ path, text, isShell }) => {
+  const rewritten = scan.scripts.flatMap(({ path, text, isShell }) => {
     const portable = text.replace(/^#! *(\S+)( ?)/, (line, program: string, space: string) =>
       isProgram(program) ? `#!/usr/bin/env ${space && '-S '}${basename(program)}${space}` : line,
     )

@@ -1,19 +1,18 @@
 import { spawnSync } from 'node:child_process'
-import { basename, dirname, isAbsolute, join } from 'node:path'
+import { basename, isAbsolute, join } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
+import { isRedirected } from '../../laptop/consent.ts'
 import { readAdmittedStart, readPythonName, readRecord } from '../../laptop/gate.ts'
+import { listImports } from '../../laptop/scripts.ts'
 import { type Laptop, type Project, stringsOf } from '../recipe.ts'
 import { findCondaOwner, type InstalledEnvironment, readEnvironment } from './environment.ts'
-import { findOnPath, listShellTexts } from './find-environment.ts'
+import { findOnPath } from './find-environment.ts'
 
 const DESCRIBE_PYTHON =
   'import json, sys; print(json.dumps([sys.prefix, "%d.%d.%d" % sys.version_info[:3]] + sys.path))'
 const TIMEOUT_MS = 20_000
 const MAX_SCANNED_FILES = 2000
-/** Also matches inside the JSON of a notebook, and in `python -c`. */
-const IMPORT =
-  /(?:^|[;"':]|-c) *\t*(?:from +(\w+)[\w.]* +import\b|import +([\w., ]+))|(?: -m +|import_module\(["'])(\w+)/gm
 /** Packages that others import only when a certain function is called. */
 const IMPLIED: readonly (readonly [use: RegExp, modules: readonly string[]])[] = [
   [/\.(read|to)_excel\(/, ['openpyxl', 'xlrd']],
@@ -26,6 +25,9 @@ const IMPLIED: readonly (readonly [use: RegExp, modules: readonly string[]])[] =
   [/"kernelspec"/, ['ipykernel']],
 ]
 
+/** Whether a word of a command names a Python by its absolute path. */
+export const isPythonPath = (word: string) => /^\/.*\/python[\d.]*$/.test(word)
+
 /** Reads the Python that the command would start outside any environment. Undefined if it starts none. */
 export function readDefaultPython(
   project: Project,
@@ -34,10 +36,10 @@ export function readDefaultPython(
 ): InstalledEnvironment | undefined {
   const [program = ''] = project.argv
   const shebang = readPythonName(findOnPath(laptop, basename(program)) ?? '')
-  const texts = [...listShellTexts(project), shebang, isNotebook ? 'python3' : '']
+  const texts = [...project.scan.commands, shebang, isNotebook ? 'python3' : '']
   const name = /(?<![\w.-])python(3[\d.]*)?(?![\w-])/.exec(texts.join('\n'))?.[0]
-  const python = name && (findOnPath(laptop, name) ?? findOnPath(laptop, 'python3'))
-  if (!python || pathBelow(project.folder, followLinks(dirname(python))) !== undefined) return undefined
+  const python = isPythonPath(program) ? program : name && (findOnPath(laptop, name) ?? findOnPath(laptop, 'python3'))
+  if (!python || !isOutsideProject(project, python)) return undefined
   // It starts outside the project, so pyenv does not see this file by itself. A path in it would choose a program.
   const version =
     laptop.variables.PYENV_VERSION ?? /^\w[\w.-]*$/m.exec(readRecord('/', join(project.folder, '.python-version')))?.[0]
@@ -53,19 +55,24 @@ export function readDefaultPython(
   return prefix === undefined ? undefined : readEnvironment(followLinks(prefix), { python: release, sites })
 }
 
+/** Whether a program may be run on this computer: the project has neither supplied it, nor chosen it with a link. */
+export function isOutsideProject({ folder }: Project, program: string): boolean {
+  return !isRedirected(folder, program) && pathBelow(folder, followLinks(program)) === undefined
+}
+
 /** Keeps the packages that the project imports or runs, and those that they need. @param also - more names to keep */
 export function selectImported(
   project: Project,
   environment: InstalledEnvironment,
   also: readonly string[] = [],
 ): InstalledEnvironment {
-  const modules = listImports(project)
-  const tokens = new Set(listShellTexts(project).flatMap((text) => text.split(/[\s;&|()]+/)))
+  const modules = listImportedModules(project)
+  const { words } = project.scan
   const isUsed = environment.packages.filter(
     (one) =>
       one.modules.some((name) => modules.has(name)) ||
       modules.has(one.name.replaceAll('-', '_')) ||
-      one.files.keys().some((path) => path.startsWith('..') && path.includes('/bin/') && tokens.has(basename(path))),
+      one.files.keys().some((path) => path.startsWith('..') && path.includes('/bin/') && words.has(basename(path))),
   )
   const packages = withDependencies(
     environment.packages,
@@ -76,7 +83,7 @@ export function selectImported(
   return {
     ...environment,
     packages,
-    conda: withDependencies(environment.conda, ['python', 'pip', ...owners], (one) => one.depends),
+    conda: withDependencies(environment.conda, ['python', 'pip', ...also, ...owners], (one) => one.depends),
   }
 }
 
@@ -95,18 +102,16 @@ export function withDependencies<T extends { readonly name: string }>(
   return names.flatMap(visit)
 }
 
-function listImports(project: Project): ReadonlySet<string> {
-  const { subfolder = '', paths = new Set(), scripts = [] } = project
+function listImportedModules(project: Project): ReadonlySet<string> {
+  const { subfolder = '', paths = new Set(), scan } = project
   const sources = [...paths].filter((path) => /\.(py|ipynb|smk)$/.test(path)).slice(0, MAX_SCANNED_FILES)
   const texts = [
-    ...listShellTexts(project),
-    ...scripts.map(({ text }) => text),
+    ...scan.commands,
+    ...scan.scripts.map(({ text }) => text),
     ...sources.map((path) => readAdmittedStart(project, path)),
   ]
   const names = texts.flatMap((text) => [
-    ...text
-      .matchAll(IMPORT)
-      .flatMap(([, from, list, run]) => (from ?? list ?? run ?? '').match(/(?<=^|, *)\w+/g) ?? []),
+    ...listImports(text).map((name) => name.split('.')[0] ?? ''),
     ...IMPLIED.flatMap(([use, modules]) => (use.test(text) ? modules : [])),
   ])
   return new Set(names.filter((name) => !paths.has(join(subfolder, `${name}.py`))))

@@ -37,6 +37,7 @@ const isOutsideSite = (path: string) => path.includes('../') || isAbsolute(path)
 /** Adds the packages that pip or uv has installed, and her edits to conda's, so that the job gets the same code. */
 export function addPythonPackages(project: ProjectOnLaptop, recipe: Recipe, environment: InstalledEnvironment): void {
   const target = { project, recipe, environment }
+  recipe.settings.omitted = environment.packages.filter(isNeedless).map(({ name }) => name)
   const notes = environment.packages
     .filter((one) => !isNeedless(one))
     .map((one) => {

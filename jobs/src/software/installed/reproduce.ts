@@ -14,7 +14,7 @@ import {
   readVenvSetting,
 } from './environment.ts'
 import type { FoundEnvironment } from './find-environment.ts'
-import { readDefaultPython, selectImported } from './imports.ts'
+import { selectImported } from './imports.ts'
 import { addLooseModules, addPathFiles, addPythonPackages } from './python-packages.ts'
 
 /** A job, as far as reproducing the user's packages depends on it. */
@@ -28,8 +28,9 @@ export function reproduceEnvironment(
   job: Reproduction,
   recipe: Recipe,
   { prefix, label, isChosenByFolder }: FoundEnvironment,
+  environment: InstalledEnvironment,
+  listed: readonly string[],
 ): void {
-  const environment = readEnvironment(prefix)
   const isConda = existsSync(join(prefix, 'conda-meta'))
   if (environment.sites.length === 0 && (!isConda || environment.python !== undefined))
     throw badFile(
@@ -38,31 +39,44 @@ export function reproduceEnvironment(
     )
   if (isChosenByFolder) recipe.readOutside.push({ real: prefix, reason: 'the project uses this environment' })
   if (isConda) recipe.settings.condaName = basename(prefix)
-  addEnvironment(job, recipe, withInherited(job, environment), `Using ${label}`)
+  addEnvironment(job, recipe, withInherited(job, environment, listed), `Using ${label}`)
   addLooseModules(job, recipe, environment)
   addPathFiles(job, recipe, environment)
   if (isConda) addLibraryPath(job, recipe, prefix)
   addStoredVariables(job, recipe, prefix)
 }
 
-/** Makes the recipe install what the project imports from conda's base or the system's Python. @returns its label */
-export function reproduceImports(job: Reproduction, recipe: Recipe): string | undefined {
-  const whole = readDefaultPython(job, job.laptop, job.isNotebook)
-  if (whole?.python === undefined) return undefined
+/** Makes the recipe install what the project imports or lists from conda's base or the system's Python. @returns its label */
+export function reproduceImports(
+  job: Reproduction,
+  recipe: Recipe,
+  whole: InstalledEnvironment,
+  listed: readonly string[] = [],
+): string | undefined {
+  if (whole.python === undefined) return undefined
   // pyenv hides a virtual environment behind its shims.
-  const imported = existsSync(join(whole.prefix, 'pyvenv.cfg')) ? whole : selectImported(job, whole)
+  const imported = existsSync(join(whole.prefix, 'pyvenv.cfg')) ? whole : selectImported(job, whole, listed)
   if (imported.packages.every(({ name }) => name === 'pip')) {
     // The worker's own Python needs no download. The job says so if that is another version.
     recipe.settings.versions = { python: whole.python }
     return undefined
   }
   const label = `your Python in ${whole.prefix}`
-  addEnvironment(job, recipe, imported, `Using what this project imports from ${label}`)
+  addEnvironment(
+    job,
+    recipe,
+    imported,
+    `Using what this project ${listed.length > 0 ? 'lists or ' : ''}imports from ${label}`,
+  )
   return label
 }
 
-/** Adds what the project imports from outside the environment: from the system's Python, or from `pip install --user`. */
-function withInherited(job: Reproduction, environment: InstalledEnvironment): InstalledEnvironment {
+/** Adds what the project imports or lists from outside the environment: from the system's Python, or from `pip install --user`. */
+export function withInherited(
+  job: Reproduction,
+  environment: InstalledEnvironment,
+  listed: readonly string[],
+): InstalledEnvironment {
   const { prefix, python, packages, conda } = environment
   const isOpen = readVenvSetting(prefix, 'include-system-site-packages') === 'true'
   if (!isOpen && conda.length === 0) return environment
@@ -74,11 +88,10 @@ function withInherited(job: Reproduction, environment: InstalledEnvironment): In
   const user = job.laptop.variables.PYTHONNOUSERSITE ? [] : [join(job.laptop.home, '.local', library, 'site-packages')]
   const sites = [...user, ...(isOpen ? system : [])].filter((site) => pathsIn(site).length > 0)
   if (sites.length === 0) return environment
-  const inherited = selectImported(
-    job,
-    readEnvironment(base, { python, sites }),
-    packages.flatMap(({ requires }) => requires),
-  ).packages
+  const inherited = selectImported(job, readEnvironment(base, { python, sites }), [
+    ...listed,
+    ...packages.flatMap(({ requires }) => requires),
+  ]).packages
   // The user's own folder comes before a conda environment's, but after a virtual environment's.
   const ordered = isOpen ? [...inherited.map(asFromIndex), ...packages] : [...packages, ...inherited]
   return { ...environment, packages: [...new Map(ordered.map((one) => [one.name, one])).values()] }

@@ -1,0 +1,66 @@
+import { lstatSync } from 'node:fs'
+import { basename, join, relative } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { followLinks, pathBelow, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { Type } from 'typebox'
+import type { JobsDeps } from '../deps.ts'
+import { identifyFolder } from './consent.ts'
+import type { CredentialFinder } from './credential-files.ts'
+import { statePath } from './local-state.ts'
+
+/** The user's answers about a project's `.env` files, which often have both settings and secrets. */
+export interface EnvFiles {
+  /** Returns the absolute paths of those that may be sent. */
+  listAllowed(): readonly string[]
+  /** Asks about those of the withheld files that have no answer yet. @returns whether she has allowed one */
+  offer(host: string, withheld: readonly string[]): Promise<boolean>
+}
+
+const Answers = Type.Array(Type.Tuple([Type.String(), Type.Boolean()]))
+
+/** Loads the answers for a project. @param allow - the absolute paths of --allow, each of which is a yes */
+export async function openEnvFiles(
+  deps: JobsDeps,
+  root: string,
+  credentials: CredentialFinder,
+  allow: readonly string[],
+): Promise<EnvFiles> {
+  const { terminal, environment, signal } = deps
+  const file = statePath(deps, `${identifyFolder(root)}.env-files`)
+  const answers = new Map(decodeJson(Answers, await readIfPresent(file)))
+  async function remember(paths: readonly string[], isAllowed: boolean): Promise<void> {
+    for (const path of paths) answers.set(path, isAllowed)
+    if (paths.length > 0) await replaceFile(file, JSON.stringify([...answers]))
+  }
+  /** A link could lead to any file. One with a cloud's key needs --copy-secret each time, even after a yes. */
+  function mayBeSent(path: string): boolean {
+    const full = join(root, path)
+    const isOwn = basename(path) === '.env' && followLinks(full) === full
+    const isFile = isOwn && lstatSync(full, { throwIfNoEntry: false })?.isFile() === true
+    return isFile && !credentials.isLocation(full) && !credentials.isContent(readStart(full))
+  }
+
+  await remember(allow.flatMap((path) => pathBelow(root, path) ?? []).filter(mayBeSent), true)
+  return {
+    listAllowed: () => [...answers].flatMap(([path, yes]) => (yes && mayBeSent(path) ? join(root, path) : [])),
+    async offer(host, withheld) {
+      const paths = withheld.filter((path) => !answers.has(path) && mayBeSent(path))
+      if (paths.length === 0) return false
+      const names = paths.map((path) => printable(relative(followLinks(environment.workingFolder), join(root, path))))
+      const risk = `Without ${names.join(', ')}, the job may compute something else`
+      if (!terminal.isInteractive) {
+        const options = names.map((name) => `--allow ${quoteForDisplay(name)}`).join(' ')
+        terminal.warn(`${risk}. To send it, add this once: ${options}. Otherwise list it in .musterignore.`)
+        return false
+      }
+      const question = `${risk}. But it may have secrets, which the administrators of ${host} could read. Send it with this project's jobs, now and later?`
+      const isAllowed = await terminal.confirm(question, signal)
+      await remember(paths, isAllowed)
+      return isAllowed
+    },
+  }
+}

@@ -1,0 +1,120 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { formatFirst } from '@muster/protocol/format/count.ts'
+import { isEnvironment } from '../../laptop/project-files.ts'
+import type { Recipe } from '../recipe.ts'
+import { type InstalledEnvironment, readEnvironment } from './environment.ts'
+import { type FoundEnvironment, findEnvironment } from './find-environment.ts'
+import { isPythonPath, readDefaultPython } from './imports.ts'
+import { findLacking, type Listed, listNames, type ReadSource, readListed } from './listed.ts'
+import { readRLibrary, reproduceRLibrary } from './r-library.ts'
+import { type Reproduction, reproduceEnvironment, reproduceImports, withInherited } from './reproduce.ts'
+
+/** What a job's software is taken from. */
+export interface Choice {
+  readonly source?: string | undefined
+  /** The user's virtual or conda environment. */
+  readonly prefix?: string
+  /** Whether it reproduces what she has installed. */
+  readonly isInstalled?: boolean
+}
+
+/** The project's file, and what it lists. */
+interface ListingFile extends Listed {
+  readonly path: string | undefined
+}
+
+/** Matches a command that starts R. */
+export const R_COMMAND = /(^|[\s/])(Rscript|R)(\s|$)/
+const R_FILE = /(^|\/)(renv\.lock|DESCRIPTION)$/
+const NO_FILE: ListingFile = { path: undefined, requirements: [], hasUnnamed: false }
+
+const runsR = ({ scan }: Reproduction) => scan.commands.some((text) => R_COMMAND.test(text))
+
+/** Whether the command selects software that is on the cluster. */
+export function selectsSiteSoftware({ scan }: Pick<Reproduction, 'scan'>): boolean {
+  return scan.commands.some((text) => /\b(module +(load|add)|ml) +\w|\/bin\/activate\b/.test(text))
+}
+
+/**
+ * Fills in the recipe from the Python and the R that the command would run on this computer.
+ *
+ * @returns undefined if there is none, or if it lacks a package that the file at `path` lists
+ */
+export function chooseInstalled(
+  job: Reproduction,
+  recipe: Recipe,
+  path: string | undefined,
+  read: ReadSource,
+): Choice | undefined {
+  const [program = ''] = job.argv
+  const namesOther = isPythonPath(program) && existsSync(program) && !isEnvironment(join(program, '../..'))
+  const found = namesOther ? undefined : findEnvironment(job, job.laptop)
+  if (found === 'elsewhere') return undefined
+  const file = path === undefined ? NO_FILE : { path, ...readListed(job, path, read) }
+  const isForR = R_FILE.test(path ?? '')
+  const isOnlyR = runsR(job) && ((isForR && !found) || !job.scan.commands.some((text) => /\bpython/.test(text)))
+  // A file for Python says nothing about a command for R, and neither does an environment that happens to be active.
+  const forR = isForR || /\.ya?ml$|pixi\.toml$/.test(path ?? '') ? file : NO_FILE
+  if (found !== undefined && existsSync(join(found.prefix, 'bin/R')))
+    return chooseEnvironment(job, recipe, found, isOnlyR ? forR : file)
+  const own = isOnlyR ? chooseR(job, recipe, forR) : undefined
+  if (own !== undefined || (isOnlyR && path !== undefined)) return own
+
+  const forPython = isForR ? NO_FILE : file
+  const python = found ? chooseEnvironment(job, recipe, found, forPython) : chooseDefaultPython(job, recipe, forPython)
+  if (python === undefined && path !== undefined) return undefined
+  const label = isOnlyR ? undefined : addOwnR(job, recipe)
+  return python ?? (label === undefined ? undefined : { source: label, isInstalled: true })
+}
+
+function chooseEnvironment(job: Reproduction, recipe: Recipe, found: FoundEnvironment, file: ListingFile) {
+  const environment = readEnvironment(found.prefix)
+  const names = listNames(file, environment)
+  const own = [...environment.conda, ...environment.packages]
+  const isShort = findLacking(file, own).length > 0
+  const all = isShort ? [...own, ...withInherited(job, environment, names).packages] : own
+  if (environment.python !== undefined && !hasAll(recipe, found.label, file, all)) return undefined
+  reproduceEnvironment(job, recipe, found, environment, names)
+  return { source: found.label, prefix: found.prefix, isInstalled: true }
+}
+
+function chooseDefaultPython(job: Reproduction, recipe: Recipe, file: ListingFile): Choice | undefined {
+  // These tools keep the project's environment elsewhere.
+  const isManaged = ['poetry', 'pipenv'].some((name) => job.scan.programs.has(name))
+  if (file.path === undefined ? selectsSiteSoftware(job) : isManaged) return undefined
+  const whole = readDefaultPython(job, job.laptop, job.isNotebook)
+  if (whole === undefined || (file.hasUnnamed && !hasProject(job, whole))) return undefined
+  const installed = [...whole.conda, ...whole.packages]
+  if (!hasAll(recipe, `your Python in ${whole.prefix}`, file, installed)) return undefined
+  const source = reproduceImports(job, recipe, whole, listNames(file, whole))
+  return source === undefined ? undefined : { source, isInstalled: true }
+}
+
+/** Whether the project itself is installed, and so has what it needs. */
+function hasProject({ folder }: Reproduction, { packages }: InstalledEnvironment): boolean {
+  return packages.some(({ origin }) => `${origin['url']}/`.startsWith(`${pathToFileURL(folder)}/`))
+}
+
+function chooseR(job: Reproduction, recipe: Recipe, file: ListingFile): Choice | undefined {
+  if (file.path === undefined ? selectsSiteSoftware(job) : file.hasUnnamed) return undefined
+  const library = readRLibrary(job)
+  if (library === undefined) return undefined
+  if (!hasAll(recipe, 'your R library', file, [{ name: 'r-base' }, ...library.packages])) return undefined
+  return { source: reproduceRLibrary(job, recipe, library, file.requirements), isInstalled: true }
+}
+
+/** Adds the user's R to a recipe for Python, if the command runs both. @returns its label */
+export function addOwnR(job: Reproduction, recipe: Recipe): string | undefined {
+  const hasConda = recipe.settings.condaAttempts.length > 0 || recipe.files.has('pixi.toml')
+  const library = runsR(job) && !hasConda && !selectsSiteSoftware(job) ? readRLibrary(job) : undefined
+  return library && reproduceRLibrary(job, recipe, library, [])
+}
+
+function hasAll(recipe: Recipe, label: string, file: ListingFile, installed: readonly { readonly name: string }[]) {
+  const lacking = findLacking(file, installed)
+  if (lacking.length > 0)
+    recipe.notes.push(`Not using ${label}, which lacks ${formatFirst(lacking, 6)} of ${file.path}.`)
+  return lacking.length === 0
+}
