@@ -50,8 +50,10 @@ def find_script(arguments):
 
 def is_chosen():
     # type: () -> bool
-    """Whether this is the Python of a container, or of an environment that the job has activated on the cluster."""
+    """Whether this is the Python of a container, or of an environment that the job has made or activated."""
     if "APPTAINER_CONTAINER" in os.environ or "SINGULARITY_CONTAINER" in os.environ:
+        return True
+    if os.path.realpath(sys.prefix).startswith(os.path.realpath(os.environ["MUSTER_PROJECT"]) + "/"):
         return True
     is_active = os.path.realpath(os.environ.get("CONDA_PREFIX", "/")) == os.path.realpath(sys.prefix)
     is_base = os.path.exists(sys.prefix + "/condabin")
@@ -84,6 +86,9 @@ def find_lines(script, program):
 def check():
     # type: () -> None
     if "MUSTER_PROJECT" not in os.environ or "MUSTER_RUN" not in os.environ or is_chosen():
+        return
+    # A program that only embeds Python, such as gdb, has other arguments.
+    if not os.path.basename(os.path.realpath("/proc/self/exe")).startswith(("python", "platform-python")):
         return
     command = read("/proc/self/cmdline").split("\0")[:-1]
     script = find_script(command[1:])

@@ -330,6 +330,17 @@ describe('without an environment', () => {
     expect((await plan('Rscript main.R')).software.source).toBe('DESCRIPTION')
   })
 
+  test('a command that runs R and a tool of her environment gets both', async () => {
+    const { root, write, install, plan, variables } = withProgram('Rscript', () => '4.2.2')
+    install('local/.venv', 'six')
+    write({ 'local/.venv/bin/fit': '#!/a/python3', 'local/run.sh': 'fit && Rscript plot.R' })
+    variables['PATH'] += `:${root}/local/.venv/bin`
+    expect(await plan('sh run.sh')).toMatchObject({
+      names: ['six'],
+      condaAttempts: [{ specs: ['r-base=4.2.2', 'python=@PYTHON@', 'pip'] }],
+    })
+  })
+
   test.each(['python3', 'Rscript'])("the project's own %s is never run", async (name) => {
     const { root, plan } = withProgram(name, describePython, 'local/tools')
     await plan(`${name} main`)

@@ -35,6 +35,8 @@ test.each([
   ['module load missing || echo $?', '3'],
   ['echo false >~/a; . ~/a || echo $?', '1'],
   ["echo 'PATH=~/own:$PATH' >~/a; . ~/a; tool", 'own'],
+  ['mkdir -p ~/rule/conda-meta; CONDA_PREFIX=~/rule; . ~/.profile; python', 'site /opt/site-packages:src'],
+  ['mkdir -p ~/base/conda{-meta,bin}; CONDA_PREFIX=~/base; . ~/.profile; python', 'job src'],
   ['VIRTUAL_ENV=~/site; module load cuda; python', 'site /opt/site-packages:src'],
 ])('%j prints %j', (commands, expected) => {
   expect(run(`#!/bin/bash -eu\n${commands}`)).toBe(expected)

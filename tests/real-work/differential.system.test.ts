@@ -91,6 +91,33 @@ describe('a job gives the result that the laptop gives', { tags: ['slurm', 'cond
     compare(join(import.meta.dirname, 'trials'), name, trial),
   )
 
+  describe('trials-6: her environment', { tags: ['outside-data'] }, () => {
+    const parent = join(OUTSIDE_DATA, 'trials-6')
+    test('f23', () => compare(parent, 'f23-git-diff', { edit: 'echo >>laptop.sh' }))
+
+    test("f14: the job gets the versions of the system's Python", async () => {
+      copy(parent, 'f14-no-environment')
+      const script = `cd there/f14-*; export PATH=~/tools/bin:$PATH; mkdir -p ~/tools/condabin
+        source laptop.sh >&2; muster run -- "\${COMMAND[@]}"; rm -r ~/.local/lib ~/tools/condabin`
+      expect(await shell(script)).toBe('seconds in a day: 86400')
+    })
+
+    test('f19: the job gets the packages of an R that is in no active environment', async () => {
+      copy(parent, 'f19-system-r')
+      const script = `micromamba create -qy -c conda-forge -p ~/system-r r-r6 >&2; ln -s ~/system-r/bin/Rscript ~/bin
+        cd there/f19-*; PATH=~/bin:$PATH muster run -- Rscript main.R; rm ~/bin/Rscript`
+      expect(await shell(script)).toBe('loaded')
+    })
+
+    // The laptop of this test may lack the locale, so its own run shows nothing.
+    test('f20: R sorts as in her locale', async () => {
+      copy(parent, 'f20-sort-order')
+      expect(await shell('cd there/f20-*; source laptop.sh >&2; muster run -- Rscript main.R')).toMatch(
+        /^effect: 4\s*$/,
+      )
+    })
+  })
+
   describe('trials-5', { tags: ['outside-data'] }, () => {
     const parent = join(OUTSIDE_DATA, 'trials-5')
     test.each(Object.entries(TRIALS))('%s', (name, trial) => compare(parent, name, trial))

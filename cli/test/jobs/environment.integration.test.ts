@@ -65,15 +65,15 @@ describe('a .env file', { tags: ['rsync', 'python3'] }, () => {
     expect((await run('cat password.txt || echo none')).stdout).toBe('none\n')
   })
 
-  test.each([true, false])('is asked about once, if the answer is %s', async (answer) => {
+  test.each([true, false])('is asked about once, if the answer is %s', async (isYes) => {
     const { write, deps } = createLaptop()
     write({ 'local/.env': 'RATE=0.1\n' })
-    const answers = [answer, !answer]
-    const terminal = { ...deps.terminal, confirm: async () => answers.shift() === true }
+    const responses = [isYes, !isYes]
+    const terminal = { ...deps.terminal, confirm: async () => responses.shift() === true }
     for (const _ of [1, 2]) {
       const { input } = await planJob({ ...deps, terminal }, 'lab', { argv: ['true'], flags: {} })
-      expect(input?.files.stamps.has('.env')).toBe(answer)
+      expect(input?.files.stamps.has('.env')).toBe(isYes)
     }
-    expect(answers).toHaveLength(1)
+    expect(responses).toHaveLength(1)
   })
 })

@@ -13,7 +13,7 @@ muster_wrap() {
       muster_site_$definition
       local muster_status=0
       muster_site_$name \"\$@\" || muster_status=\$?
-      . \"\$MUSTER_RUN/program/shell/reactivate.sh\"
+      { . \"\$MUSTER_RUN/program/shell/reactivate.sh\"; } 2>/dev/null
       return \$muster_status
     }"
     export -f "${name?}"
@@ -37,7 +37,7 @@ muster_keep_first() {
   muster_wrap
   if [[ $PATH != "$muster_checked_path" ]] && muster_is_hidden; then
     . "$MUSTER_RUN/program/shell/reactivate.sh"
-  elif [[ -e $MUSTER_RUN/software/first/conda && ${CONDA_PREFIX-} != */envs/* ]]; then
+  elif [[ -e $MUSTER_RUN/software/first/conda && ${CONDA_PREFIX-}/bin == "${MUSTER_PATH##*:}" ]]; then
     # The functions that `conda init` defines would hide the stand-ins.
     unset -f conda mamba micromamba
   fi

@@ -17,10 +17,10 @@ export interface EnvFiles {
   /** Returns the absolute paths of those that may be sent. */
   listAllowed(): readonly string[]
   /** Asks about those of the withheld files that have no answer yet. @returns whether she has allowed one */
-  offer(host: string, withheld: readonly string[]): Promise<boolean>
+  confirm(host: string, withheld: readonly string[]): Promise<boolean>
 }
 
-const Answers = Type.Array(Type.Tuple([Type.String(), Type.Boolean()]))
+const Decisions = Type.Array(Type.Tuple([Type.String(), Type.Boolean()]))
 
 /** Loads the answers for a project. @param allow - the absolute paths of --allow, each of which is a yes */
 export async function openEnvFiles(
@@ -31,10 +31,10 @@ export async function openEnvFiles(
 ): Promise<EnvFiles> {
   const { terminal, environment, signal } = deps
   const file = statePath(deps, `${identifyFolder(root)}.env-files`)
-  const answers = new Map(decodeJson(Answers, await readIfPresent(file)))
+  const decisions = new Map(decodeJson(Decisions, await readIfPresent(file)))
   async function remember(paths: readonly string[], isAllowed: boolean): Promise<void> {
-    for (const path of paths) answers.set(path, isAllowed)
-    if (paths.length > 0) await replaceFile(file, JSON.stringify([...answers]))
+    for (const path of paths) decisions.set(path, isAllowed)
+    if (paths.length > 0) await replaceFile(file, JSON.stringify([...decisions]))
   }
   /** A link could lead to any file. One with a cloud's key needs --copy-secret each time, even after a yes. */
   function mayBeSent(path: string): boolean {
@@ -46,9 +46,9 @@ export async function openEnvFiles(
 
   await remember(allow.flatMap((path) => pathBelow(root, path) ?? []).filter(mayBeSent), true)
   return {
-    listAllowed: () => [...answers].flatMap(([path, yes]) => (yes && mayBeSent(path) ? join(root, path) : [])),
-    async offer(host, withheld) {
-      const paths = withheld.filter((path) => !answers.has(path) && mayBeSent(path))
+    listAllowed: () => [...decisions].flatMap(([path, yes]) => (yes && mayBeSent(path) ? join(root, path) : [])),
+    async confirm(host, withheld) {
+      const paths = withheld.filter((path) => !decisions.has(path) && mayBeSent(path))
       if (paths.length === 0) return false
       const names = paths.map((path) => printable(relative(followLinks(environment.workingFolder), join(root, path))))
       const risk = `Without ${names.join(', ')}, the job may compute something else`
@@ -57,8 +57,8 @@ export async function openEnvFiles(
         terminal.warn(`${risk}. To send it, add this once: ${options}. Otherwise list it in .musterignore.`)
         return false
       }
-      const question = `${risk}. But it may have secrets, which the administrators of ${host} could read. Send it with this project's jobs, now and later?`
-      const isAllowed = await terminal.confirm(question, signal)
+      const prompt = `${risk}. But it may have secrets, which the administrators of ${host} could read. Send it with this project's jobs, now and later?`
+      const isAllowed = await terminal.confirm(prompt, signal)
       await remember(paths, isAllowed)
       return isAllowed
     },

@@ -33,7 +33,7 @@ export interface UploadGate {
   /** Lists what may be sent of a folder. @throws {CliError} bad-file */
   list(folder: string, options?: ListOptions): ProjectFiles
   /** Asks once about each `.env` that a listing of the project has left out. @returns whether a new one would have more */
-  offerEnvFiles(files: ProjectFiles): Promise<boolean>
+  confirmEnvFiles(files: ProjectFiles): Promise<boolean>
   /** Whether a text that is in no file, such as an earlier version of one, must stay here. */
   isCredential(text: string): boolean
   /**
@@ -108,7 +108,7 @@ export async function openGate(
     root,
     consent,
     list,
-    offerEnvFiles: (files) => envFiles.offer(host, files.credentials),
+    confirmEnvFiles: (files) => envFiles.confirm(host, files.credentials),
     isCredential: credentials.isContent,
     allowNamed(name) {
       const path = resolve(start, name)

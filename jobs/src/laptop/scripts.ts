@@ -29,7 +29,7 @@ export interface CommandScan {
   readonly sources: readonly Script[]
   /** The command, and then the shell commands of each script, without comments. */
   readonly commands: readonly string[]
-  readonly words: ReadonlySet<string>
+  readonly tokens: ReadonlySet<string>
   /** The words of this job's commands that stand where a program's name does. */
   readonly programs: ReadonlySet<string>
 }
@@ -82,15 +82,15 @@ export function scanCommand(argv: readonly string[], scope?: ScanScope): Command
     entry,
     sources: scope ? [...scripts, ...findModules(scope, argv, scripts)] : [],
     commands,
-    words: new Set(commands.flatMap(wordsOf)),
-    programs: new Set(simpleCommands.flatMap((words) => words.find(isProgramWord) ?? [])),
+    tokens: new Set(commands.flatMap(tokensOf)),
+    programs: new Set(simpleCommands.flatMap((tokens) => tokens.find(isProgramName) ?? [])),
   }
 }
 
-const wordsOf = (text: string) => text.split(/[\s;&|()<>"'`=]+/)
+const tokensOf = (text: string) => text.split(/[\s;&|()<>"'`=]+/)
 const splitAtSpaces = (text: string) => text.trim().split(/\s+/)
-const isAssignment = (word: string) => /^\w+=/.test(word)
-const isProgramWord = (word: string) => !isAssignment(word) && !BEFORE_PROGRAM.includes(word)
+const isAssignment = (token: string) => /^\w+=/.test(token)
+const isProgramName = (token: string) => !isAssignment(token) && !BEFORE_PROGRAM.includes(token)
 const commandsOf = ({ text, isShell }: Script) => (isShell ? withoutComments(text) : (/^#!.*/.exec(text)?.[0] ?? ''))
 
 function findScripts(scope: ScanScope, argv: readonly string[]): Pick<CommandScan, 'scripts' | 'entry'> {
@@ -114,9 +114,9 @@ function findScripts(scope: ScanScope, argv: readonly string[]): Pick<CommandSca
     return isScript ? { path, text, isShell, isSubmitted: true } : undefined
   }
 
-  function addLine(words: readonly string[], folders: readonly string[], parent?: Script): void {
-    const isSubmitted = parent?.isSubmitted === true || words.includes('sbatch')
-    const names = words.flatMap((word) => (Object.hasOwn(IMPLIED, word) ? (IMPLIED[word] ?? []) : word))
+  function addLine(tokens: readonly string[], folders: readonly string[], parent?: Script): void {
+    const isSubmitted = parent?.isSubmitted === true || tokens.includes('sbatch')
+    const names = tokens.flatMap((token) => (Object.hasOwn(IMPLIED, token) ? (IMPLIED[token] ?? []) : token))
     for (const name of new Set(names)) {
       for (const folder of scripts.size < MAX_SCRIPTS ? folders : []) {
         // A leading variable usually stands for the script's own folder.
@@ -128,10 +128,10 @@ function findScripts(scope: ScanScope, argv: readonly string[]): Pick<CommandSca
 
   const entry = first === undefined ? undefined : read(first, subfolder, true)
   if (entry !== undefined) scripts.set(entry.path, { ...entry, isSubmitted: false })
-  addLine([...argv, ...argv.flatMap(wordsOf)], [subfolder])
+  addLine([...argv, ...argv.flatMap(tokensOf)], [subfolder])
   for (const script of scripts.values()) {
     for (const line of script.isShell ? commandsOf(script).split(/(?<!\\)\n/) : [])
-      addLine(wordsOf(line), [subfolder, dirname(script.path)], script)
+      addLine(tokensOf(line), [subfolder, dirname(script.path)], script)
   }
   return { scripts: [...scripts.values()], entry }
 }

@@ -114,8 +114,8 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
   return {
     ...redirections,
     // The worker's Python of that path would lack her packages.
-    argv: redirections.argv.map((word, at) =>
-      at === 0 && isInstalled && isPythonPath(word) && existsSync(word) ? basename(word) : word,
+    argv: redirections.argv.map((token, at) =>
+      at === 0 && isInstalled && isPythonPath(token) && existsSync(token) ? basename(token) : token,
     ),
     notes,
     files,

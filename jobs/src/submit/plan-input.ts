@@ -125,7 +125,7 @@ async function listWithImage(deps: JobsDeps, gate: UploadGate, { copy, data = []
   const local = path && existsSync(path) ? path : undefined
   const list = () => listInput(deps, gate, data.concat(local ?? []))
   const first = await list()
-  const listed = (await gate.offerEnvFiles(first.files)) ? await list() : first
+  const listed = (await gate.confirmEnvFiles(first.files)) ? await list() : first
   return { listed, image: local === undefined ? image : pathInJob(listed, local) }
 }
 

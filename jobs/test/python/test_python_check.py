@@ -61,6 +61,7 @@ def test_a_script_does_not_run_under_another_python(tmp_path: Path, script: str,
         f"{OTHER} ../tool.py plain.py",
         f"{OTHER} -c 'print(\"ran\")' plain.py",
         f"CONDA_PREFIX={sys.base_prefix} {OTHER} plain.py",
+        f"cp {OTHER} ../debugger; PYTHONHOME={sys.base_prefix} ../debugger plain.py",
         f"APPTAINER_CONTAINER=image.sif {OTHER} plain.py",
     ],
 )

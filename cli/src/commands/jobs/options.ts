@@ -38,7 +38,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
     .option(
       '--allow <path>',
-      'Let this project send a package or data from outside it (repeatable, remembered)',
+      'Let this project send its .env, or a package or data from outside it (repeatable, remembered)',
       repeated,
     )
     .option('--clean', 'Start from your files alone, without what earlier jobs left')

@@ -6,7 +6,7 @@ import { isEnvironment } from '../../laptop/project-files.ts'
 import type { Recipe } from '../recipe.ts'
 import { type InstalledEnvironment, readEnvironment } from './environment.ts'
 import { type FoundEnvironment, findEnvironment } from './find-environment.ts'
-import { isPythonPath, readDefaultPython } from './imports.ts'
+import { findPythonName, isPythonPath, readDefaultPython } from './imports.ts'
 import { findLacking, type Listed, listNames, type ReadSource, readListed } from './listed.ts'
 import { readRLibrary, reproduceRLibrary } from './r-library.ts'
 import { type Reproduction, reproduceEnvironment, reproduceImports, withInherited } from './reproduce.ts'
@@ -54,7 +54,7 @@ export function chooseInstalled(
   if (found === 'elsewhere') return undefined
   const file = path === undefined ? NO_FILE : { path, ...readListed(job, path, read) }
   const isForR = R_FILE.test(path ?? '')
-  const isOnlyR = runsR(job) && ((isForR && !found) || !job.scan.commands.some((text) => /\bpython/.test(text)))
+  const isOnlyR = runsR(job) && ((isForR && !found) || findPythonName(job, job.laptop) === undefined)
   // A file for Python says nothing about a command for R, and neither does an environment that happens to be active.
   const forR = isForR || /\.ya?ml$|pixi\.toml$/.test(path ?? '') ? file : NO_FILE
   if (found !== undefined && existsSync(join(found.prefix, 'bin/R')))

@@ -12,6 +12,7 @@ import { findOnPath } from './find-environment.ts'
 const DESCRIBE_PYTHON =
   'import json, sys; print(json.dumps([sys.prefix, "%d.%d.%d" % sys.version_info[:3]] + sys.path))'
 const TIMEOUT_MS = 20_000
+const MAX_PROGRAMS = 200
 const MAX_SCANNED_FILES = 2000
 /** Packages that others import only when a certain function is called. */
 const IMPLIED: readonly (readonly [use: RegExp, modules: readonly string[]])[] = [
@@ -26,7 +27,14 @@ const IMPLIED: readonly (readonly [use: RegExp, modules: readonly string[]])[] =
 ]
 
 /** Whether a word of a command names a Python by its absolute path. */
-export const isPythonPath = (word: string) => /^\/.*\/python[\d.]*$/.test(word)
+export const isPythonPath = (token: string) => /^\/.*\/python[\d.]*$/.test(token)
+
+/** Returns the name of the Python that the command starts, by itself or through a program such as `snakemake`. */
+export function findPythonName({ scan }: Project, laptop: Laptop): string | undefined {
+  const named = /(?<![\w.-])python(3[\d.]*)?(?![\w-])/.exec(scan.commands.join('\n'))?.[0]
+  const programs = scan.programs.values().take(MAX_PROGRAMS)
+  return named ?? programs.map((name) => readPythonName(findOnPath(laptop, basename(name)) ?? '')).find(Boolean)
+}
 
 /** Reads the Python that the command would start outside any environment. Undefined if it starts none. */
 export function readDefaultPython(
@@ -35,9 +43,7 @@ export function readDefaultPython(
   isNotebook: boolean,
 ): InstalledEnvironment | undefined {
   const [program = ''] = project.argv
-  const shebang = readPythonName(findOnPath(laptop, basename(program)) ?? '')
-  const texts = [...project.scan.commands, shebang, isNotebook ? 'python3' : '']
-  const name = /(?<![\w.-])python(3[\d.]*)?(?![\w-])/.exec(texts.join('\n'))?.[0]
+  const name = findPythonName(project, laptop) ?? (isNotebook ? 'python3' : undefined)
   const python = isPythonPath(program) ? program : name && (findOnPath(laptop, name) ?? findOnPath(laptop, 'python3'))
   if (!python || !isOutsideProject(project, python)) return undefined
   // It starts outside the project, so pyenv does not see this file by itself. A path in it would choose a program.
@@ -67,12 +73,12 @@ export function selectImported(
   also: readonly string[] = [],
 ): InstalledEnvironment {
   const modules = listImportedModules(project)
-  const { words } = project.scan
+  const { tokens } = project.scan
   const isUsed = environment.packages.filter(
     (one) =>
       one.modules.some((name) => modules.has(name)) ||
       modules.has(one.name.replaceAll('-', '_')) ||
-      one.files.keys().some((path) => path.startsWith('..') && path.includes('/bin/') && words.has(basename(path))),
+      one.files.keys().some((path) => path.startsWith('..') && path.includes('/bin/') && tokens.has(basename(path))),
   )
   const packages = withDependencies(
     environment.packages,

@@ -97,9 +97,9 @@ export function reproduceRLibrary(
 ): string {
   const { settings } = recipe
   const listed = new Set(requirements.map(packageName))
-  const words = listWords(project)
+  const tokens = listTokens(project)
   const used = packages.filter(
-    ({ name, title }) => listed.has(packageName(name)) || (words.has(title) && title !== 'renv'),
+    ({ name, title }) => listed.has(packageName(name)) || (tokens.has(title) && title !== 'renv'),
   )
   const byTitle = packages.map((one) => ({ name: one.title, one }))
   const needed = withDependencies(
@@ -120,10 +120,14 @@ export function reproduceRLibrary(
 
   addPackages(recipe, versions)
   const python = settings.pythons.length > 0 ? ['python=@PYTHON@', 'pip'] : []
-  settings.condaAttempts = settings.condaAttempts.map((attempt) => ({
-    ...attempt,
-    specs: [...attempt.specs, ...python],
-  }))
+  const exact = settings.condaAttempts[0]?.specs ?? []
+  const direct = exact.filter((spec) => ['r-base', ...used.map(({ name }) => name)].includes(spec.replace(/=.*/, '')))
+  // Conda builds each version only for some releases of R, and its solver names only a few conflicts at a time.
+  const message = 'Not all of your versions are available. Trying any version of the packages that yours depend on.'
+  settings.condaAttempts = [
+    { message: '', specs: [...exact, ...python] },
+    ...(direct.length < exact.length ? [{ message, specs: [...direct, ...python] }] : []),
+  ]
   settings.versions = { ...settings.versions, ...Object.fromEntries(versions) }
   // A mention may be an ordinary word, so conda need not have that package. The job lists what it lacks.
   settings.essential = [...versions.keys()].filter((name) => name === 'r-base' || listed.has(packageName(name)))
@@ -131,7 +135,7 @@ export function reproduceRLibrary(
 }
 
 /** R has many ways to load a package, and all of them have its name. */
-function listWords(project: ProjectOnLaptop): ReadonlySet<string> {
+function listTokens(project: ProjectOnLaptop): ReadonlySet<string> {
   const { scan, paths = new Set() } = project
   const sources = [...paths].filter((path) => /\.(r|rmd|qmd|rnw|rprofile)$/i.test(path)).slice(0, MAX_SCANNED_FILES)
   const texts = [
