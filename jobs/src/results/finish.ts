@@ -66,6 +66,11 @@ export async function finishJob(
     terminal.note(`${name} has the job's path on ${host} in it. To run jobs at this computer's path, add --same-path.`)
   }
   if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
+  if (summary?.hasUnusedGpu) {
+    terminal.warn(
+      `Job ${job} requested a GPU, but was never seen to use it. Check that your code selects the GPU, or request none.`,
+    )
+  }
   terminal.printJson({
     ...{ cluster: host, job, state, exitCode: end?.exitCode, ...results, usage: summary?.usage },
     ...(tasks && { tasks, failedTasks: summary?.failed }),

@@ -55,7 +55,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
     .option(
       '--allow <path>',
-      'Let this project send a package or data from outside it (repeatable, remembered)',
+      'Let this project send its .env, or a package or data from outside it (repeatable, remembered)',
       repeated,
     )
     .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")

@@ -7,7 +7,7 @@ import subprocess
 import threading
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Sequence
 
 from muster.encoding import Json, snake_case
 from muster.errors import ProgramFailure
@@ -24,7 +24,7 @@ SLOW_SECONDS = 10
 MESSAGE_OF_THE_DAY = Path("/run/motd.d/muster")
 
 
-def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
+def prepare(request: Request, project: str, runs_folder: str = "", programs: Sequence[str] = ()) -> Json:
     """Describes the cluster, so that the CLI can refuse a job before it uploads anything."""
     site = request.site
     batch = site.detected_batch
@@ -45,6 +45,7 @@ def prepare(request: Request, project: str, runs_folder: str = "") -> Json:
         "storeProblem": problem,
         "rsyncPath": "." if problem else site.rsync_path(site.store),
         "unfetched": [run.job for run in ended if run.settings.project == project and site.is_ours(run)],
+        "missingPrograms": [] if problem else site.find_missing(programs),
         # Only an interactive login shows the cluster's warnings by itself.
         "notices": [*site.notices, *batch.warnings(), *re.findall("(?m)^Muster: (.*)", read_text(MESSAGE_OF_THE_DAY))],
     }

@@ -13,6 +13,7 @@ from muster.manifest import record_exit, record_start
 from muster.programs import say
 from muster.run import Run
 from muster.worker.same_path import at_laptop_path
+from muster.software.python_check import apply_refusal
 from muster.worker.setup import Prepared, set_up, set_up_job
 from muster.worker.supervise import Command, Outcome, run_supervised
 
@@ -30,6 +31,7 @@ def run_job(run: Run) -> int:
     command = build_command(run, set_up_job(run), settings.command)
     record_start(run)
     outcome = _await_session(run) if settings.input == "session" else run_supervised(run, command, run.folder / "usage")
+    outcome = outcome._replace(code=apply_refusal(run, outcome.code, say))
     if settings.error_file in ("", settings.output_file):
         save_log(run, command.folder, settings.output_file, ["stdout", "stderr"])
     else:
