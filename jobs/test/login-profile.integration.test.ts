@@ -33,6 +33,17 @@ describe('the batch script', { tags: ['python3'] }, () => {
     )
   })
 
+  test('a job or a task fails if one of its scripts was refused, although its command succeeds', () => {
+    const refuse = 'echo Refused. >"$MUSTER_RUN/refused-python-$MUSTER_TASK"'
+    expect(createRun(refuse).shell(START.slurm())).toMatchObject({
+      status: 125,
+      stderr: expect.stringContaining('Refused.'),
+    })
+    const { addTasks, shell } = createRun(refuse)
+    addTasks(['a'])
+    expect(shell(`${START.slurm(1)}; ls ended`).stdout).toBe('1.125\n')
+  })
+
   test('the command gets SIGTERM if Slurm has signaled only the batch script, and leaves no exit code', () => {
     const { shell } = createRun('trap "exit 0" TERM; kill $FIRST; while :; do sleep 0.1; done')
     expect(shell(`export FIRST=$$; exec ${START.slurm()}`).status).toBe(0)

@@ -187,6 +187,7 @@ describe('a failed job', () => {
 
   test.each<[string, Partial<Failure>, string]>([
     [missing, {}, 'Activate an environment'],
+    ['There are not enough slots available in the system to satisfy the 2', {}, '--cpus'],
     [missing, { source: 'your .venv', isInstalled: true }, 'works on this computer with your .venv'],
     [missing, { source: 'docker://python' }, 'The image has no sklearn'],
     ['there is no package called ‘Rcpp’', { source: 'pixi.toml' }, 'list that in pixi.toml'],
