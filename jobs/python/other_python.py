@@ -28,8 +28,11 @@ def read(path):
 def in_project(path):
     # type: (str) -> Optional[str]
     """Returns the path relative to the project, if it is a file there."""
+    # This comes first, because realpath fails for the descriptors of another user's process.
+    if not os.path.isfile(path):
+        return None
     root, real = os.path.realpath(os.environ["MUSTER_PROJECT"]) + "/", os.path.realpath(path)
-    return real[len(root) :] if real.startswith(root) and os.path.isfile(real) else None
+    return real[len(root) :] if real.startswith(root) else None
 
 
 def find_script(arguments):

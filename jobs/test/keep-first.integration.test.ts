@@ -7,6 +7,8 @@ import { createLaptop } from './laptop.ts'
 const MODULE = `module() { export PATH=$HOME/site:$PATH PYTHONPATH=/opt/site-packages:src; [ "$2" != missing ] || return 3; }
 ml() { eval module load "$@"; }
 export -f module ml`
+/** This computer's own Lmod replaces BASH_ENV in the first login shell, which a job has behind it. */
+const KEEP_HOOK = 'BASH_ENV=~/program/shell/keep-first.sh'
 
 /** Like Lmod, the site defines its functions again in every bash. */
 function run(script: string): string {
@@ -14,7 +16,7 @@ function run(script: string): string {
   symlinkSync(join(import.meta.dirname, '../python'), join(root, 'program'))
   for (const name of ['site', 'job']) write({ [`${name}/python`]: `#!/bin/sh\necho ${name} $PYTHONPATH` }, 0o755)
   write({ 'job/tool': 'echo job', 'own/tool': 'echo own', 'job.sh': script }, 0o755)
-  write({ 'init.sh': MODULE, '.profile': `${MODULE}\nmodule load default`, 'site/pyvenv.cfg': '' })
+  write({ 'init.sh': MODULE, '.profile': `${MODULE}\nmodule load default\n${KEEP_HOOK}`, 'site/pyvenv.cfg': '' })
   const env = {
     ...{ HOME: root, MUSTER_RUN: root, MUSTER_PATH: `${root}/job`, PATH: `${root}/job:/usr/bin:/bin` },
     ...{ BASH_ENV: `${root}/program/shell/keep-first.sh`, MUSTER_SITE_BASH_ENV: `${root}/init.sh` },

@@ -42,7 +42,11 @@ def run_job(home: Path, script: str, is_own: bool = False) -> Tuple[int, str]:
 @pytest.mark.parametrize(
     "script, expected",
     [
-        (f"date >/dev/null\n{OTHER} -u -X dev plain.py", f"job.sh:2: {OTHER} -u -X dev plain.py\n  next: Write python3"),
+        (
+            f"date >/dev/null\n{OTHER} -u -X dev plain.py",
+            f"job.sh:2: {OTHER} -u -X dev plain.py\n  next: Write python3",
+        ),
+        (f"exec {OTHER} plain.py", f"  {OTHER} plain.py\n  next: Write python3"),
         ("./main.py", f"main.py:1: #!{OTHER}\n  next: Change that line"),
         (f"PATH={os.path.dirname(OTHER)}\nPYTHONPATH=src {os.path.basename(OTHER)} -m plain", "job.sh:1: PATH="),
         (f"{OTHER} plain.py 2>/dev/null\ntrue", "exited with 0, but has failed"),
