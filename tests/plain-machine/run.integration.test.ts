@@ -36,7 +36,7 @@ async function setUp() {
     start,
     cli: (...args: readonly string[]) => machine.muster(folder, ...args).ended,
     /** Resolves once the job has printed "started". */
-    async hold(script: string, ...options: readonly string[]) {
+    async begin(script: string, ...options: readonly string[]) {
       const program = start(script, ...options)
       await printed(program, /^started/m)
       return program
@@ -92,9 +92,9 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('jobs wait for CPUs, and a small one does not overtake a large one', async ({ skip }) => {
-    const { start, hold, open, run, cpus } = await setUp()
+    const { start, begin, open, run, cpus } = await setUp()
     if (cpus < 2) skip('needs two CPUs')
-    await hold(`echo started; ${awaitGate('go')}; echo first >>~/order`)
+    await begin(`echo started; ${awaitGate('go')}; echo first >>~/order`)
     const large = start('echo large >>~/order', '--cpus', `${cpus}`)
     await printed(large, /waiting for CPUs/)
     const small = start('echo small >>~/order')
@@ -105,11 +105,11 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test("two users share the GPUs, and anybody's compute process makes one busy", async () => {
-    const { start, hold, install, open, cpus } = await setUp()
+    const { start, begin, install, open, cpus } = await setUp()
     install('nvidia-smi', NVIDIA_SMI)
     install('nvidia-smi.processes', 'GPU-aaaa-0, 1, /opt/bin/train\n')
     const show = 'echo "started [$CUDA_VISIBLE_DEVICES]"'
-    const bob = await hold(`${show}; ${awaitGate('go')}`, '--gpus', '1', '--cluster', 'bob@gpubox')
+    const bob = await begin(`${show}; ${awaitGate('go')}`, '--gpus', '1', '--cluster', 'bob@gpubox')
     const emmy = start(show, '--gpus', '1', '--env', 'CUDA_VISIBLE_DEVICES=0')
     await printed(emmy, /waiting for a GPU: GPU 0 is used by train \(process 1 of root\), GPU 1 is used by another job/)
     if (cpus > 1) {
@@ -127,12 +127,12 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('no process outlives its job, whether that ends, is canceled, or exceeds its memory', async () => {
-    const { start, hold, cli, find, cpus } = await setUp()
+    const { start, begin, cli, find, cpus } = await setUp()
     const daemon = '(setsid sleep 9876 &)'
     await outputOf(start(daemon))
     await until('the end of a leftover', async () => (await find('sleep 9876')) === '' || undefined)
 
-    const job = await hold(`${daemon}; trap 'exit 0' TERM; echo started; sleep 9876 & wait`, '--cpus', `${cpus}`)
+    const job = await begin(`${daemon}; trap 'exit 0' TERM; echo started; sleep 9876 & wait`, '--cpus', `${cpus}`)
     const waiting = start('echo ran')
     await printed(waiting, /waiting for CPUs/)
     await cli('cancel', '3', '2')
@@ -166,8 +166,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('a dropped connection changes nothing', async () => {
-    const { hold, run, open, read } = await setUp()
-    const job = await hold(`echo started; ${awaitGate('go')}; echo ended | tee result`)
+    const { begin, run, open, read } = await setUp()
+    const job = await begin(`echo started; ${awaitGate('go')}; echo ended | tee result`)
     await run('kill $(pgrep -u emmy ^sshd)', 'root')
     await printed(job, /Lost the connection/)
     open('go')
@@ -176,8 +176,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('after a reboot, jobs are lost, their files come back, and their CPUs are free', async () => {
-    const { start, hold, reboot, read, cli, cpus } = await setUp()
-    const job = await hold('echo half >partial; echo started; sleep 9876', '--cpus', `${cpus}`)
+    const { start, begin, reboot, read, cli, cpus } = await setUp()
+    const job = await begin('echo half >partial; echo started; sleep 9876', '--cpus', `${cpus}`)
     const sweep = start('true', '--array', '1-3')
     await printed(sweep, /waiting for CPUs/)
     await reboot()
@@ -191,8 +191,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('a job that exits with 0 at a shutdown is lost too', async () => {
-    const { hold, run } = await setUp()
-    const job = await hold(`trap 'exit 0' TERM; echo started; sleep 9876 & wait`)
+    const { begin, run } = await setUp()
+    const job = await begin(`trap 'exit 0' TERM; echo started; sleep 9876 & wait`)
     await run('kill $(pgrep -u emmy)', 'root')
     expect((await job.ended).stderr).toContain('was lost')
   })

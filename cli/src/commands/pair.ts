@@ -1,5 +1,6 @@
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { isSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 import { type Command, Option } from 'commander'
 import { openLinkedClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
@@ -13,7 +14,6 @@ import { applyToMachine, reportApply } from '../machines/apply-to-machine.ts'
 import { pairMachine, readPin } from '../machines/pair-machine.ts'
 import { readProposal } from '../machines/proposal.ts'
 import { readPinOverSsh } from '../own/pair-over-ssh.ts'
-import { isSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 
 interface PairOptions extends ParameterOptions {
   readonly context?: string

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { isActive } from '@muster/gateway/access/gateway-records.ts'
-import { isPlainMachine } from '@muster/jobs/submit/plain-machine.ts'
+import { isPlainMachine } from '@muster/jobs/laptop/local-state.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'

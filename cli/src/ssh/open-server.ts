@@ -15,10 +15,10 @@ import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { executableDigest } from '@muster/runtime/files/executable-delta.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 import type { CliDeps } from '../deps.ts'
 import { findShipped, programFinder } from '../platform/linux-programs.ts'
 import { openRootShell, type RootShell } from './root-shell.ts'
-import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
 import { resolveSshHost } from './ssh-host.ts'
 
 /** A login to the machine of `muster up --cloud ssh://`. It ends with this process. */

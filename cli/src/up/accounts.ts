@@ -5,8 +5,8 @@ import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
-import type { CliDeps } from '../deps.ts'
 import { isSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
+import type { CliDeps } from '../deps.ts'
 
 /** A cloud account on this computer. */
 export interface NamedAccount {

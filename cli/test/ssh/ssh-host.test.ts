@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest'
 import { parseSshUrl } from '@muster/runtime/workstation/ssh-address.ts'
+import { expect, test } from 'vitest'
 
 test.each([
   ['ssh://ws3', { host: 'ws3' }],

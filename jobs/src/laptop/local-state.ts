@@ -94,3 +94,23 @@ export async function readStore(deps: Deps, host: string): Promise<string | unde
 export async function saveStore(deps: Deps, host: string, store: string | undefined): Promise<void> {
   if ((await readStore(deps, host)) !== store) await replaceFile(statePath(deps, `${host}.store`), store ?? '')
 }
+
+/** Whether the user has allowed jobs to run directly on a host. */
+export async function isPlainMachine(deps: Deps, host: string): Promise<boolean> {
+  return (await readIfPresent(statePath(deps, `${host}.direct`))) === 'true'
+}
+
+/** Records the consent for {@link isPlainMachine}. */
+export async function savePlainMachine(deps: Deps, host: string): Promise<void> {
+  await replaceFile(statePath(deps, `${host}.direct`), 'true')
+}
+
+/** Whether a project's jobs use --same-path on a cluster. @param id - see {@link projectOnCluster} */
+export async function usesSamePath(deps: Deps, id: string): Promise<boolean> {
+  return (await readIfPresent(statePath(deps, `${id}.same-path`))) === 'true'
+}
+
+/** Records the choice for {@link usesSamePath}. */
+export async function saveSamePath(deps: Deps, id: string, isUsed: boolean): Promise<void> {
+  await replaceFile(statePath(deps, `${id}.same-path`), String(isUsed))
+}

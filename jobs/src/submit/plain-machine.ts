@@ -1,18 +1,9 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { fits, formatWorkerSizes, type WorkerSize } from '../cluster/resources.ts'
 import type { JobsDeps } from '../deps.ts'
-import { statePath } from '../laptop/local-state.ts'
+import { isPlainMachine, savePlainMachine } from '../laptop/local-state.ts'
 import type { SubmitFlags } from './plan-job.ts'
-
-const consentFile = (deps: Pick<JobsDeps, 'environment'>, host: string) => statePath(deps, `${host}.direct`)
-
-/** Whether the user has allowed jobs to run directly on a host. */
-export async function isPlainMachine(deps: Pick<JobsDeps, 'environment'>, host: string): Promise<boolean> {
-  return (await readIfPresent(consentFile(deps, host))) !== ''
-}
 
 /** Checks that a job may run on a host without a batch system, and fits it. @throws {CliError} */
 export async function admitToMachine(
@@ -45,10 +36,10 @@ async function requireConsent(deps: JobsDeps, host: string, isGiven: boolean): P
   const otherwise = `If it is a cluster's login node, do not: check that "sbatch" or "condor_submit" works in a login shell there.`
   if (!isGiven && !terminal.isInteractive)
     throw new CliError('not-interactive', situation, { hint: `To allow that, add --allow-direct once. ${otherwise}` })
-  const question = `${situation}. On a cluster's login node, that is usually forbidden. Allow it, now and later?`
-  if (!isGiven && !(await terminal.confirm(question, signal)))
+  const prompt = `${situation}. On a cluster's login node, that is usually forbidden. Allow it, now and later?`
+  if (!isGiven && !(await terminal.confirm(prompt, signal)))
     throw new CliError('declined', 'No job was started', {
       hint: `If ${host} has one of them, check that "sbatch" or "condor_submit" works in a login shell there.`,
     })
-  await replaceFile(consentFile(deps, host), 'allowed\n')
+  await savePlainMachine(deps, host)
 }

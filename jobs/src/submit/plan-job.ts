@@ -84,7 +84,8 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const argv = withValue(planned.argv)
   const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
   const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
-  const samePath = await planSamePath(deps, host, gate.root, { ...flags, hasSteps: hasRanks || hasSrun })
+  const hasSteps = hasRanks || hasSrun
+  const samePath = await planSamePath(deps, host, gate.root, { ...flags, hasSteps })
 
   const texts = [source, software.files.get('variables.sh') ?? '', ...planned.sources.map(({ text }) => text)]
   // A retry has the values of its first attempt.
@@ -112,13 +113,12 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
   // mpirun starts one process for each of Slurm's tasks, and would refuse to use the CPUs of a single one.
   const ranks = MPI_LAUNCHER.test(source) && !hasShape ? { nodes: 1 } : {}
-  const hasSteps = hasRanks || hasSrun
   return {
     ...request,
     ...planned,
     argv,
     typedArgv: withValue(request.argv),
-    flags: { ...ranks, ...flags, ...(samePath && { samePath: true }) },
+    flags: { ...ranks, ...flags },
     directives,
     sweep,
     variables,

@@ -1,10 +1,8 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
-import { projectOnCluster, statePath } from '../laptop/local-state.ts'
+import { projectOnCluster, saveSamePath, usesSamePath } from '../laptop/local-state.ts'
 import type { JobOptions } from './run-record.ts'
 
 /** Where a job with `--same-path` finds its project. */
@@ -27,8 +25,8 @@ export async function planSamePath(
   root: string,
   { samePath, copy, container, hasSteps }: JobOptions & { readonly hasSteps: boolean },
 ): Promise<SamePath | undefined> {
-  const file = statePath(deps, `${projectOnCluster(deps, host, root)}.same-path`)
-  const wasChosen = (await readIfPresent(file)) === 'true'
+  const project = projectOnCluster(deps, host, root)
+  const wasChosen = await usesSamePath(deps, project)
   const isUsed = samePath ?? (wasChosen && copy !== false)
   const obstacles = { '--no-copy': copy === false, '--container': container, 'srun or several workers': hasSteps }
   const [obstacle] = Object.entries(obstacles).find(([, applies]) => applies) ?? []
@@ -38,7 +36,7 @@ export async function planSamePath(
       hint: `Use --no-same-path, or run the job without ${obstacle}.`,
     })
   }
-  if (samePath !== undefined && samePath !== wasChosen) await replaceFile(file, String(samePath))
+  if (samePath !== undefined && samePath !== wasChosen) await saveSamePath(deps, project, samePath)
   if (!isUsed) return undefined
   if (samePath === undefined) deps.terminal.note(printable(`The job runs at ${root}, as last time.`))
   return { laptopPath: root, pathInHome: pathBelow(followLinks(deps.environment.home), root) }

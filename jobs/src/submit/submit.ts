@@ -175,7 +175,10 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate }: 
   }
 }
 
-function recordOf(deps: JobsDeps, { typedArgv, flags, variables, software, sweep, commit, gate }: JobPlan): RunRecord {
+function recordOf(
+  deps: JobsDeps,
+  { typedArgv, flags, variables, software, sweep, commit, gate, samePath }: JobPlan,
+): RunRecord {
   const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
   const { env, unrecorded } = recordVariables(flags, variables)
   return {
@@ -183,7 +186,7 @@ function recordOf(deps: JobsDeps, { typedArgv, flags, variables, software, sweep
     folder: deps.environment.workingFolder,
     root: gate.root,
     command: typedArgv,
-    options: { ...options, env },
+    options: { ...options, env, ...(samePath && { samePath: true }) },
     unrecorded,
     ...(software.source !== undefined && { software: software.source, isInstalled: software.isInstalled }),
     ...(commit !== undefined && { commit }),
