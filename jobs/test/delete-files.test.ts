@@ -72,10 +72,10 @@ test.each([
   expect([readdirSync(join(root, 'local')).length, pending.length]).toEqual([count - expected, count - expected])
 })
 
-test('deleting .musterignore or a definition needs a yes', async () => {
+test('deleting .musterignore, a definition or a key needs a yes', async () => {
   const { write, upload, merge } = createLaptop()
-  write({ 'local/.musterignore': '', 'local/lab.yaml': 'services: {}' })
-  const deleted = ['.musterignore', 'lab.yaml']
+  write({ 'local/.musterignore': '', 'local/lab.yaml': 'services: {}', 'local/z.txt': 'ssh-rsa AAAA' })
+  const deleted = ['.musterignore', 'lab.yaml', 'z.txt']
   expect(await merge(await upload(), { deleted })).toMatchObject({ deleted: [], pending: deleted })
 })
 

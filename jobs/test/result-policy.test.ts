@@ -119,6 +119,14 @@ describe('a folder that a job has created', () => {
     },
   )
 
+  test('can be the next target of a link that a job has made', async () => {
+    const { link, fetch } = createProject()
+    for (const run of ['runs/1', 'runs/2']) {
+      link('job/latest', run)
+      expect((await fetch([`${run}/a.csv`])).fetched).toContain('latest')
+    }
+  })
+
   test('cannot become a package later', async () => {
     const { fetch } = createProject()
     await fetch(['numpy/a.csv'])
@@ -148,6 +156,7 @@ describe('a folder that a job has created', () => {
     ['out/up', '../src'],
     ['Makefile', 'out/b.csv'],
     ['numpy', 'out/pkg'],
+    ['disk', 'out'],
   ])('cannot make %s a link to %s unasked', async (path, target) => {
     const { link, fetch } = createProject()
     link('local/disk', '..')

@@ -129,7 +129,8 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     if (!isUnrestricted(target) && (isToFolder || !isToData)) return false
     if (isUnrestricted(path)) return true
     // Such as `latest`, unless it is in the place of one of her own.
-    const isReplaceable = isNew(path) || statsOf(join(folder, path))?.isSymbolicLink() === true
+    const former = pathBelow(folder, followLinks(join(folder, path)))
+    const isReplaceable = isNew(path) || (former !== undefined && former !== '' && isUnrestricted(former))
     return isToFolder ? /^[\w][\w-]*$/.test(nameOf(path)) && isReplaceable && !isPackage(target) : isData(path)
   }
 

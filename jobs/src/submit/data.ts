@@ -86,7 +86,6 @@ export async function listInput(deps: JobsDeps, gate: UploadGate, data: readonly
 
   const listedAt = deps.clock.now()
   const files = await listFiles(deps, gate, root, root, {
-    included: (await readProjectState(deps, root)).ignoredResults,
     // A link to the data, as in data -> /mnt/data, gives way to it too.
     isListed: (entry) => !named.some(({ name, real }) => name === entry && followLinks(join(root, name)) === real),
   })
@@ -163,7 +162,8 @@ function chooseKind(gate: UploadGate, real: string, { bytes, fileCount }: Projec
 
 async function listFiles(deps: JobsDeps, gate: UploadGate, key: string, folder: string, options?: ListOptions) {
   const synced = await readSynced(deps, projectOnCluster(deps, gate.host, key))
-  return gate.list(folder, { ...options, synced })
+  const { ignoredResults } = await readProjectState(deps, folder)
+  return gate.list(folder, { ...options, synced, included: ignoredResults })
 }
 
 function parseBucket(url: string): string {
