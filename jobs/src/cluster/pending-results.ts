@@ -1,8 +1,8 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatFirst } from '@muster/protocol/format/count.ts'
-import { formatJobCommand } from './select-cluster.ts'
 import type { JobsDeps } from '../deps.ts'
 import { listUnfetched, type Unfetched } from '../laptop/unfetched.ts'
+import { formatJobCommand } from './select-cluster.ts'
 
 const MAX_NAMED = 8
 const MAX_JOBS = 3

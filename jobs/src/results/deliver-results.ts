@@ -8,7 +8,7 @@ import { openWriteConsent } from '../laptop/consent.ts'
 import { type Destination, projectOf, statePath, type Upload } from '../laptop/local-state.ts'
 import { statsOf } from '../laptop/project-state.ts'
 import { type Accepted, type Approvals, acceptResults, confirm, type Delivery } from './accept-results.ts'
-import { deletedFolderOf, expireDeleted, startRetention, move } from './delete-files.ts'
+import { deletedFolderOf, expireDeleted, move, startRetention } from './delete-files.ts'
 
 /** A complete download of one run, in the project. */
 export interface Download {

@@ -12,8 +12,8 @@ from muster.files import remove
 from muster.manifest import record_exit, record_start
 from muster.programs import say
 from muster.run import Run
-from muster.worker.same_path import at_laptop_path
 from muster.software.python_check import apply_refusal
+from muster.worker.same_path import at_laptop_path
 from muster.worker.setup import Prepared, set_up, set_up_job
 from muster.worker.supervise import Command, Outcome, run_supervised
 

@@ -11,8 +11,8 @@ from muster.batch.detect import batch_of
 from muster.files import copy_entry, is_below, read_tail, read_text, remove, walk, write_link
 from muster.manifest import record_exit, record_start
 from muster.run import Run, Task
-from muster.sweep import is_fully_claimed
 from muster.software.python_check import apply_refusal
+from muster.sweep import is_fully_claimed
 from muster.worker.job import build_command, save_log
 from muster.worker.setup import Prepared
 from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, stamp_of
