@@ -48,9 +48,7 @@ export function chooseInstalled(
   path: string | undefined,
   read: ReadSource,
 ): Choice | undefined {
-  const [program = ''] = job.argv
-  const namesOther = isPythonPath(program) && existsSync(program) && !isEnvironment(join(program, '../..'))
-  const found = namesOther ? undefined : findEnvironment(job, job.laptop)
+  const found = findUsedEnvironment(job)
   if (found === 'elsewhere') return undefined
   const file = path === undefined ? NO_FILE : { path, ...readListed(job, path, read) }
   const isForR = R_FILE.test(path ?? '')
@@ -64,9 +62,20 @@ export function chooseInstalled(
 
   const forPython = isForR ? NO_FILE : file
   const python = found ? chooseEnvironment(job, recipe, found, forPython) : chooseDefaultPython(job, recipe, forPython)
-  if (python === undefined && path !== undefined) return undefined
-  const label = isOnlyR ? undefined : addOwnR(job, recipe)
+  return isOnlyR || (python === undefined && path !== undefined) ? python : withOwnR(job, recipe, python)
+}
+
+/** Adds her R to what was chosen for Python, if the command runs both. */
+function withOwnR(job: Reproduction, recipe: Recipe, python: Choice | undefined): Choice | undefined {
+  const label = addOwnR(job, recipe)
   return python ?? (label === undefined ? undefined : { source: label, isInstalled: true })
+}
+
+/** Returns the environment that the command would use, unless it names a Python outside of any. */
+function findUsedEnvironment(job: Reproduction): ReturnType<typeof findEnvironment> {
+  const [program = ''] = job.argv
+  const namesOther = isPythonPath(program) && existsSync(program) && !isEnvironment(join(program, '../..'))
+  return namesOther ? undefined : findEnvironment(job, job.laptop)
 }
 
 function chooseEnvironment(job: Reproduction, recipe: Recipe, found: FoundEnvironment, file: ListingFile) {
