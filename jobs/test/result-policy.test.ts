@@ -222,7 +222,12 @@ describe('never', () => {
   ])('is anything written to --data or inside a repository (%s, %s)', async (folder, path) => {
     const { root, deps, write } = createProject()
     write({ [`job/${path}`]: '' })
-    const input = { download: join(root, 'job'), stamps: new Map(), readOnly: [join(root, 'local/data')] }
+    const input = {
+      download: join(root, 'job'),
+      stamps: new Map(),
+      versions: new Map(),
+      readOnly: [join(root, 'local/data')],
+    }
     const policy = await openResultPolicy(deps, { ...input, folder: join(root, folder) })
     expect(policy.judge(path)).toEqual({ kind: 'never' })
   })

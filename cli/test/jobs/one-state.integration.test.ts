@@ -159,7 +159,7 @@ describe("a job's deletions", TAGS, () => {
     expect(list()).toEqual(['a.csv'])
   })
 
-  test.each(['*/files/new.csv', '*/manifest', '.projects/*/tree', '2*'])(
+  test.each(['*/files/new.csv', '*/files/a.csv', '*/manifest', '.projects/*/tree', '2*'])(
     'do not happen if the site has purged %s, and she is told',
     async (pattern) => {
       const { list, run, muster, purge } = createProject(FILES)

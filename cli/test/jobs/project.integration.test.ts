@@ -66,7 +66,10 @@ describe('the project', TAGS, () => {
       'local/analysis/setup.py': '',
     })
     const environment = { ...deps.environment, workingFolder: join(root, 'local/analysis') }
-    const { gate, software } = await planJob({ ...deps, environment }, 'lab', { argv: ['true'], flags: {} })
+    const { gate, software } = await planJob({ ...deps, environment }, 'lab', {
+      argv: ['true'],
+      flags: { project: '..' },
+    })
     expect([gate.root, software.source]).toEqual([join(root, 'local'), 'analysis/requirements.txt'])
     expect(JSON.parse(software.files.get('plan.json') ?? '')).toMatchObject({ root: 'analysis', isPackage: true })
   })

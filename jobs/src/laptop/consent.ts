@@ -50,7 +50,7 @@ export function isRedirected(root: string, path: string): boolean {
 
 /** Identifies a folder and its repository, so that consent moves with them, and another clone at the same path has none. */
 export function identifyFolder(root: string): string {
-  return shortHash([root, join(root, '.git')].map(identify))
+  return shortHash([root, join(root, '.git')].map((path) => identify(path)))
 }
 
 /** Loads a project's consent. @param allow - the values of --allow, which are added @throws {CliError} usage */

@@ -166,23 +166,31 @@ export function readIgnoreRules(folder?: string): Ignore {
   return rules.add(folder === undefined ? '' : readIgnoreFile(folder)).add([...NEVER_COPIED, ...R_LIBRARIES])
 }
 
+/** The rules for the paths that start with `prefix`. */
+interface IgnoreFile {
+  readonly prefix: string
+  readonly rules: Ignore
+}
+
 /**
  * Returns a test for whether the {@link IGNORE_FILE} of a folder, or of a subfolder above a path, lists that path. That of
  * a folder ends with a slash.
  */
 export function matchIgnored(folder: string): (path: string) => boolean {
-  const rules = new Map<string, Ignore | undefined>()
-  function rulesOf(parent: string): Ignore | undefined {
-    if (!rules.has(parent)) {
+  const known = new Map<string, readonly IgnoreFile[]>()
+  function rulesIn(parent: string): readonly IgnoreFile[] {
+    let all = known.get(parent)
+    if (all === undefined) {
       const text = existsSync(join(folder, parent, IGNORE_FILE)) ? readIgnoreFile(join(folder, parent)) : ''
-      rules.set(parent, text === '' ? undefined : ignore({ ignorecase: false, allowRelativePaths: true }).add(text))
+      const prefix = parent === '.' ? '' : `${parent}/`
+      const own =
+        text === '' ? [] : [{ prefix, rules: ignore({ ignorecase: false, allowRelativePaths: true }).add(text) }]
+      all = parent === '.' ? own : [...rulesIn(dirname(parent)), ...own]
+      known.set(parent, all)
     }
-    return rules.get(parent)
+    return all
   }
-  return (path) =>
-    withParents(dirname(path)).some((parent) =>
-      rulesOf(parent)?.ignores(parent === '.' ? path : path.slice(parent.length + 1)),
-    )
+  return (path) => rulesIn(dirname(path)).some(({ prefix, rules }) => rules.ignores(path.slice(prefix.length)))
 }
 
 function walk(

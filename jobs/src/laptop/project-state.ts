@@ -40,10 +40,12 @@ export function statsOf(path: string): BigIntStats | undefined {
 /**
  * Identifies a file or a folder, so that another one at the same path differs. Disks reuse inodes at once, so the birth
  * time counts too. Where a disk records none, the path takes its place.
+ *
+ * @param finalPath - where it is about to be moved
  */
-export function identify(path: string): string | undefined {
+export function identify(path: string, finalPath = path): string | undefined {
   const stats = statsOf(path)
-  return stats && `${stats.ino} ${stats.birthtimeNs || path}`
+  return stats && `${stats.ino} ${stats.birthtimeNs || finalPath}`
 }
 
 const fileOf = (deps: Deps, folder: string) => statePath(deps, `${shortHash([identify(folder)])}.project`)

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join, parse, relative } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -280,15 +280,22 @@ async function remember(deps: JobsDeps, { delivery, policy }: Review, change: Ch
   const created = change.paths.filter(
     (path) => isMissing(path) && policy.isJobFolder(path) && !isInJobFolder(dirname(path)),
   )
-  for (const path of created) mkdirSync(join(folder, path), { recursive: true })
+  // Each is recorded before it appears, or an interruption would leave a folder that counts as hers.
+  const draftOf = (at: number) => join(download, `.muster-results-draft-${at}`)
+  for (const at of created.keys()) mkdirSync(draftOf(at))
   const accepted = change.accepted.filter(({ reason }) => reason === undefined).map(({ path }) => path)
   await updateProjectState(deps, folder, (state) => ({
     jobFolders: [
       ...state.jobFolders.filter(([path, identity]) => identify(join(folder, path)) === identity),
-      ...created.map((path): [string, string] => [path, identify(join(folder, path)) ?? '']),
+      ...created.map((path, at): [string, string] => [path, identify(draftOf(at), join(folder, path)) ?? '']),
     ],
     formerlyOwn: [...new Set([...state.formerlyOwn, ...formerlyOwn])],
     accepted: [...new Set([...state.accepted, ...accepted])],
     ignoredResults: [...new Set([...state.ignoredResults, ...ignored])],
   }))
+  for (const [at, path] of created.entries()) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    if (isMissing(path)) renameSync(draftOf(at), join(folder, path))
+    else rmSync(draftOf(at), { recursive: true })
+  }
 }

@@ -43,8 +43,9 @@ export interface ResultPolicy {
 export interface PolicyInput {
   readonly download: string
   readonly folder: string
-  /** What the job was given. */
+  /** What the job was given, and the regular files among that. */
   readonly stamps: ReadonlyMap<string, string>
+  readonly versions: ReadonlyMap<string, string>
   /** Real paths that no result may change. */
   readonly readOnly: readonly string[]
 }
@@ -66,7 +67,7 @@ const stepsTo = (path: string) => withParents(path).slice(0, -1).toReversed()
 
 /** Returns the rules for one download. */
 export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Promise<ResultPolicy> {
-  const { download, stamps } = input
+  const { download, stamps, versions } = input
   const folder = followLinks(input.folder)
   const state = await readProjectState(deps, folder)
   const credentials = await openCredentialFinder(deps)
@@ -101,7 +102,9 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   })
 
   const nearby = [...withParents(folder), deps.environment.home].flatMap(pathsIn)
-  const given = [...stamps.keys()].filter((path) => !isUnrestricted(dirname(path))).map((path) => join(folder, path))
+  const given = [...stamps.keys()]
+    .filter((path) => (!versions.has(path) || mayBeDefinition(path)) && !isUnrestricted(dirname(path)))
+    .map((path) => join(folder, path))
   const paths = [...new Set([...given, ...nearby, ...pathsIn(join(folder, '.git', 'hooks'))])]
   const isInDefinition = matchLocations(await findDefinitionFiles(deps, folder, paths))
   const isLinked = matchLinkTargets(folder, paths)

@@ -45,7 +45,7 @@ class Changes:
         for path, stamp in current.items():
             if manifest.get(path) == stamp or not self._is_own(path):
                 continue
-            if stamp != FOLDER or is_below(path, self._project):
+            if stamp != FOLDER or path.startswith(f"{self._project}/"):
                 self._add(self._name_of(path), tree / path)
         at_exit = read_json(run.folder / "at-exit") if has_ended else None
         if at_exit is not None:
@@ -71,7 +71,7 @@ class Changes:
         if is_purged:
             self.lost = [escape_path(self._name_of(path)) for path in vanished]
         has_exited = len(run.task_codes()) == run.settings.task_count if run.is_sweep else run.has("exit")
-        if is_purged or not has_exited or run.has("canceled"):
+        if not has_exited or run.has("canceled"):
             return
         for path in sorted(set(gone).intersection(at_exit["gone"]).difference(at_exit["purged"])):
             name = self._name_of(path)
@@ -81,6 +81,9 @@ class Changes:
                     self._add(name, run.tree / path)
             elif self._is_own(path) and not is_below(self._project, path):
                 self.deleted.append(escape_path(name))
+        # The laptop deletes nothing for a run that has lost something.
+        if is_purged and self.deleted and not self.lost:
+            self.lost = ["its deletions"]
 
     def _escape_names(self, sources: Dict[str, Path]) -> None:
         for name in sorted(name for name in sources if escape_path(name) != name):
