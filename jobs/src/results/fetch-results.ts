@@ -145,17 +145,28 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
     await saveUpload(deps, run.name, withArrived(origin, delivered))
     if (isReleased) await updateUnfetched(deps, run.name, { pending: { paths, options } })
   }
-  if (!isComplete) {
-    const out = origin === undefined ? [`--out ${quoteForDisplay(folder)}`] : []
-    const all = [...(hasEnded ? [] : ['--fetch']), ...out, ...options]
-    const next = await explainPending(deps, { host: fetch.connection.host, job: run.job }, all)
-    deps.terminal.warn(`These changes stay on the cluster: ${formatPaths(results.unfetched)}. ${next}`)
-  }
+  if (!isComplete) await warnAboutPending(fetch, results, options, { folder, isOwn: origin !== undefined })
   if (!isIntact) return await reportLost(deps, run.name, run.job, formatPaths(collected.lost))
   if (missing === undefined) return results
   return new CliError('job-failed', `Cannot fetch all results: ${missing}`, {
     hint: `They are still on the cluster, in ${collected.folder}. Copy them from there under other names, or fetch them to another disk: ${command} --out FOLDER`,
   })
+}
+
+/** @param target - the folder that the results go to, and whether the job came from it */
+async function warnAboutPending(
+  { deps, connection, run, hasEnded }: Fetch,
+  { unfetched }: Results,
+  options: readonly string[],
+  target: { readonly folder: string; readonly isOwn: boolean },
+): Promise<void> {
+  const all = [
+    ...(hasEnded ? [] : ['--fetch']),
+    ...(target.isOwn ? [] : [`--out ${quoteForDisplay(target.folder)}`]),
+    ...options,
+  ]
+  const next = await explainPending(deps, { host: connection.host, job: run.job }, all)
+  deps.terminal.warn(`These changes stay on the cluster: ${formatPaths(unfetched)}. ${next}`)
 }
 
 async function forget(deps: JobsDeps, { name }: Run): Promise<void> {

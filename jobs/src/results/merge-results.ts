@@ -71,17 +71,20 @@ export async function mergeResults({ download, folder, stamps, backup, job }: Me
       if (isOwnName) arrived.set(target, stampOf(statsOf(local) ?? ours))
       return true
     }
-    if (ours !== undefined && (!isOwnName || ours.isDirectory() || stamps.get(target) !== stampOf(ours))) return false
-    // Of several fetches from a running job, the first replaces the user's own version.
-    if (ours?.isFile() && statsOf(join(backup, target)) === undefined) {
-      mkdirSync(dirname(join(backup, target)), { recursive: true, mode: 0o700 })
-      linkOrCopy(local, join(backup, target))
-    }
+    const isReplaceable = isOwnName && !ours?.isDirectory() && stamps.get(target) === (ours && stampOf(ours))
+    if (ours !== undefined && !isReplaceable) return false
+    await moveIn(source, target, isOwnName)
+    return true
+  }
+
+  async function moveIn(source: string, target: string, isOwnName: boolean): Promise<void> {
+    const local = join(folder, target)
+    const [theirs, ours] = [statsOf(source), statsOf(local)]
+    if (ours?.isFile()) backUpOnce(local, join(backup, target))
     await rename(source, local)
     if (isOwnName) fetched.push(target)
     if (isOwnName && theirs) arrived.set(target, stampOf(theirs))
     if (ours !== undefined) replaced.push(target)
-    return true
   }
 
   async function mergeFolder(path: string, target: string): Promise<void> {
@@ -92,6 +95,13 @@ export async function mergeResults({ download, folder, stamps, backup, job }: Me
 
   await mergeFolder('', '')
   return { fetched, replaced, conflicts, arrived }
+}
+
+/** Of several fetches from a running job, the first replaces the user's own version. */
+function backUpOnce(file: string, copy: string): void {
+  if (statsOf(copy) !== undefined) return
+  mkdirSync(dirname(copy), { recursive: true, mode: 0o700 })
+  linkOrCopy(file, copy)
 }
 
 /** A file that was built again with the same content must be newer than its sources, or make would repeat that. */

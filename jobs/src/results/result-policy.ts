@@ -139,14 +139,18 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
 
   function judge(path: string): Verdict {
     const [source, local] = [join(download, path), join(folder, path)]
-    const stats = statsOf(source)
     if (stepsTo(path).some(isForbidden) || isReadOnly(local)) return { kind: 'never' }
     const sensitive = explainSensitive(path)
     if (sensitive !== undefined) return { kind: 'ask-always', reason: sensitive }
     const [theirs, hers] = [readPlatform(source), readPlatform(local)]
     if (theirs !== undefined && hers !== undefined && theirs !== hers)
       return { kind: 'ask-always', reason: 'a program for another platform than yours' }
+    return judgeByPlace(path)
+  }
 
+  function judgeByPlace(path: string): Verdict {
+    const [source, local] = [join(download, path), join(folder, path)]
+    const stats = statsOf(source)
     const once: Verdict = { kind: 'ask-once', path }
     // With this file, any folder would be a repository to git, which then runs what its `config` names.
     if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return once

@@ -51,10 +51,10 @@ export function chooseInstalled(
   const found = findUsedEnvironment(job)
   if (found === 'elsewhere') return undefined
   const file = path === undefined ? NO_FILE : { path, ...readListed(job, path, read) }
-  const isForR = R_FILE.test(path ?? '')
+  const isForR = isRFile(path)
   const isOnlyR = runsR(job) && ((isForR && !found) || findPythonName(job, job.laptop) === undefined)
   // A file for Python says nothing about a command for R, and neither does an environment that happens to be active.
-  const forR = isForR || /\.ya?ml$|pixi\.toml$/.test(path ?? '') ? file : NO_FILE
+  const forR = mayListR(path) ? file : NO_FILE
   if (found !== undefined && existsSync(join(found.prefix, 'bin/R')))
     return chooseEnvironment(job, recipe, found, isOnlyR ? forR : file)
   const own = isOnlyR ? chooseR(job, recipe, forR) : undefined
@@ -64,6 +64,9 @@ export function chooseInstalled(
   const python = found ? chooseEnvironment(job, recipe, found, forPython) : chooseDefaultPython(job, recipe, forPython)
   return isOnlyR || (python === undefined && path !== undefined) ? python : withOwnR(job, recipe, python)
 }
+
+const isRFile = (path = '') => R_FILE.test(path)
+const mayListR = (path = '') => isRFile(path) || /\.ya?ml$|pixi\.toml$/.test(path)
 
 /** Adds her R to what was chosen for Python, if the command runs both. */
 function withOwnR(job: Reproduction, recipe: Recipe, python: Choice | undefined): Choice | undefined {
