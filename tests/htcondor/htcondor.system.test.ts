@@ -368,8 +368,12 @@ describe('an HTCondor pool built from the ready contexts, in two clouds', { tags
 
   test('a user who is no admin can neither fill the memory nor run forever', async () => {
     for (const file of planUserLimits([{ name: 'games', uid: PERSON_UID, admin: false, keys: [] }]))
-      if (file.kind === 'file' && typeof file.content === 'string' && [LIMITS_CONFIG, QUEUE_GUARD].includes(file.path))
-        await head.output(['tee', file.path], file.content)
+      if (
+        file.kind === 'file' &&
+        file.content instanceof Uint8Array &&
+        [LIMITS_CONFIG, QUEUE_GUARD].includes(file.path)
+      )
+        await head.output(['tee', file.path], new TextDecoder().decode(file.content))
     await head.run(`echo 'MUSTER_MAX_RUN_SECONDS = 5' >>${LIMITS_CONFIG}; condor_reconfig`)
     const jobs = () => head.output(['condor_q', '-allusers', '-autoformat', 'Owner', 'JobStatus'])
     for (const user of ['games', 'man']) await head.submit(`${JOB}queue 1`, user)
