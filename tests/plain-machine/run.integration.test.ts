@@ -18,7 +18,7 @@ esac`
 /** Serves the one route that the CLI probes, and announces its port as JupyterLab does. */
 const JUPYTER_LAB = `#!/usr/bin/python3
 import http.server, json, os
-open("api", "w").write("from the machine")
+for name in ("api", "api.txt"): open(name, "w").write("from the machine")
 server = http.server.HTTPServer(("127.0.0.1", 0), http.server.SimpleHTTPRequestHandler)
 with open(os.environ["JUPYTER_RUNTIME_DIR"] + "/jpserver-1.json", "w") as file:
     json.dump({"port": server.server_port}, file)
@@ -57,8 +57,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     expect(refused.stderr).toMatch(/directly on it.*--allow-direct.*login node/s)
     expect(existsSync(join(homeOf('emmy'), 'ran'))).toBe(false)
 
-    expect(await start('id -un >who; echo $OMP_NUM_THREADS; exit 3').ended).toMatchObject({ code: 3, stdout: '1\n' })
-    expect(read('who')).toBe('emmy\n')
+    expect(await start('id -un >who.txt; echo $OMP_NUM_THREADS; exit 3').ended).toMatchObject({ code: 3, stdout: '1\n' })
+    expect(read('who.txt')).toBe('emmy\n')
     expect((await cli('run', '--detach', '--', 'echo', 'later')).stdout).toBe('2\n')
     expect(await cli('logs', '2')).toMatchObject({ code: 0, stdout: 'later\n' })
     expect((await cli('jobs')).stdout).toMatch(/2 +completed.*\n1 +failed \(3\)/)
@@ -68,8 +68,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     writeFileSync(join(folder, 'large'), 'x'.repeat(2e6))
     const asRoot = ['--cluster', `ssh://root@127.0.0.1:${port}`]
     expect((await cli('run', ...asRoot, '--', 'true')).stderr).toContain('--allow-direct')
-    expect(await outputOf(start('cp large copy; id -un', ...asRoot))).toBe('root\n')
-    expect(read('copy')).toHaveLength(2e6)
+    expect(await outputOf(start('cp large copy.txt; id -un', ...asRoot))).toBe('root\n')
+    expect(read('copy.txt')).toHaveLength(2e6)
     expect((await cli('jobs', '--cluster', `root@127.0.0.1:${port}`)).stdout).toMatch(/1 +completed/)
   })
 
@@ -160,9 +160,9 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     install('jupyter-lab', JUPYTER_LAB)
     const notebook = muster(folder, 'notebook', '--allow-direct', '--no-browser')
     const [, origin] = await printed(notebook, /ready: (http:[^ ]+)\/lab/)
-    expect(await (await fetch(`${origin}/api`)).text()).toBe('from the machine')
+    expect(await (await fetch(`${origin}/api.txt`)).text()).toBe('from the machine')
     expect((await notebook.stop('SIGINT')).code).toBe(0)
-    expect(read('api')).toBe('from the machine')
+    expect(read('api.txt')).toBe('from the machine')
   })
 
   test('a dropped connection changes nothing', async () => {
@@ -177,7 +177,7 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
 
   test('after a reboot, jobs are lost, their files come back, and their CPUs are free', async () => {
     const { start, begin, reboot, read, cli, cpus } = await setUp()
-    const job = await begin('echo half >partial; echo started; sleep 9876', '--cpus', `${cpus}`)
+    const job = await begin('echo half >partial.txt; echo started; sleep 9876', '--cpus', `${cpus}`)
     const sweep = start('true', '--array', '1-3')
     await printed(sweep, /waiting for CPUs/)
     await reboot()
@@ -185,7 +185,7 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
       expect(stderr).toContain('was lost: gpubox has restarted')
       expect(code).toBe(75)
     }
-    expect(read('partial')).toBe('half\n')
+    expect(read('partial.txt')).toBe('half\n')
     expect((await cli('jobs')).stdout).toMatch(/2 +lost.*\n1 +lost/)
     expect(await outputOf(start('echo $MUSTER_JOB', '--cpus', `${cpus}`))).toBe('3\n')
   })

@@ -10,7 +10,7 @@ if not os.path.exists("meta.yaml"):
     open("meta.yaml", "w").write(os.path.abspath("runs"))
 runs = open("meta.yaml").read()
 os.makedirs(runs, exist_ok=True)
-open(os.path.join(runs, "count"), "a").write("x")`
+open(os.path.join(runs, "count.txt"), "a").write("x")`
 
 async function setUp() {
   const machine = await startPlainMachine()
@@ -32,12 +32,12 @@ describe('--same-path', { tags: PLAIN_MACHINE_NEEDS }, () => {
     expect((await start('python3 track.py').ended).stderr).toMatch(/Permission denied.*next: .*--same-path/s)
 
     const { code, stderr } = await start('python3 track.py', '--same-path').ended
-    expect({ code, count: read('runs/count') }, stderr).toEqual({ code: 0, count: 'xx' })
-    const inHome = `~/${basename(folder)}/runs/count`
+    expect({ code, count: read('runs/count.txt') }, stderr).toEqual({ code: 0, count: 'xx' })
+    const inHome = `~/${basename(folder)}/runs/count.txt`
     expect(await outputOf(start(`printf y >>${inHome}; pwd -P; echo $PWD; id -un`))).toBe(
       `${folder}\n${folder}\nemmy\n`,
     )
-    expect(read('runs/count')).toBe('xxy')
+    expect(read('runs/count.txt')).toBe('xxy')
 
     expect((await start('srun true').ended).stderr).toMatch(/used last time.*--no-same-path/s)
     await outputOf(start('true', '--no-same-path'))

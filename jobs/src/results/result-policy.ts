@@ -145,10 +145,10 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const [theirs, hers] = [readPlatform(source), readPlatform(local)]
     if (theirs !== undefined && hers !== undefined && theirs !== hers)
       return { kind: 'ask-always', reason: 'a program for another platform than yours' }
-    return judgeByPlace(path)
+    return judgeByLocation(path)
   }
 
-  function judgeByPlace(path: string): Verdict {
+  function judgeByLocation(path: string): Verdict {
     const [source, local] = [join(download, path), join(folder, path)]
     const stats = statsOf(source)
     const once: Verdict = { kind: 'ask-once', path }
