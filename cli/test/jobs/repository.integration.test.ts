@@ -69,6 +69,23 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     expect([stdout.includes('was not sent'), stdout.includes('hush')]).toEqual([true, false])
   })
 
+  test.each(['git checkout -- data', 'git -C . reset -q --hard'])("%s undoes the job's own edit", async (undo) => {
+    const { run, read } = createRepository('git rm -q .env; next 2')
+    const before = read('local/data')
+    expect((await run(`echo more >>data; ${undo}; cat data`)).stdout).toBe(before)
+    expect(read('local/data')).toBe(before)
+  })
+
+  test.each(['git checkout -- diff gone', 'git reset --hard', 'git show HEAD:diff'])(
+    '%s fails without the earlier version, and neither deletes nor replaces her file',
+    async (restore) => {
+      const edit = 'seq 200000 >diff; echo 1 >gone; git add .; next 2; rm gone; echo mine >>diff'
+      const { run, shell } = createRepository(edit)
+      expect((await run(`${restore} >/dev/null || echo failed`, '--accept', '.')).stdout).toBe('failed\n')
+      expect(shell('tail -n 1 diff; test ! -e gone')).toBe('mine\n')
+    },
+  )
+
   test('does not take its index from another repository', async () => {
     const { run } = createRepository(
       'git init ../other; cd ../other; touch diary; git add .; ln -sf "$PWD/.git/index" ../local/.git/index',

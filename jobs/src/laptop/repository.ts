@@ -118,7 +118,8 @@ export function readRepository(
   const references = [
     ...(isOnBranch ? [`${commit} ${branch}`] : []),
     ...history.tags,
-    ...Array.from(lacking, (id) => `${NOT_SENT.id} refs/replace/${id}`),
+    // git.py makes git use these as replacements, but only to compare files.
+    ...Array.from(lacking, (id) => `${NOT_SENT.id} refs/not-sent/${id}`),
   ]
   const index = (isRewritten: (path: string) => boolean) =>
     formatIndex(staged, (entry) => {

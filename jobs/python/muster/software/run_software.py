@@ -19,8 +19,8 @@ from muster.software.python_check import install_python_check
 from muster.software.resolution import Resolution
 from muster.software.tools import Tools
 
-# Only a diff needs the stand-in, which takes much longer to start than git.
-GIT_SHORTCUT = """[[ $* == *diff* ]] || while read -r -u 9 git; do
+# Scripts often ask for the commit. That needs no stand-in, which takes much longer to start than git.
+GIT_SHORTCUT = """[[ $1 != rev-parse ]] || while read -r -u 9 git; do
   [[ $git == */software/first/git ]] || exec "$git" "$@" 9<&-
 done 9<<<"$(type -ap git)"
 """
