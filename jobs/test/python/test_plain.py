@@ -148,3 +148,10 @@ def test_the_settings_of_logind_decide_whether_a_logout_kills(properties: List[s
     install("loginctl", "echo Linger=yes")
     install("systemd-run", "exit 1")
     assert find_launcher() == (None if is_killed else [])
+
+
+def test_a_host_with_unused_batch_commands_can_be_a_plain_machine(cluster):
+    assert cluster.request().site.batch.name == "slurm"
+    (cluster.home / ".config/muster").mkdir(parents=True)
+    (cluster.home / ".config/muster/batch").write_text("none\n")
+    assert cluster.request().site.batch.name == "plain"

@@ -28,6 +28,10 @@ def detect_batch(notices: List[str]) -> Optional[BatchSystem]:
     """Also sets the variables that its commands need, and adds to `notices` if the user has a choice."""
     if MANAGED_CONFIG.exists() and not os.path.exists("/etc/slurm/slurm.conf"):
         return HTCondor()
+    choice = read_text(Path.home() / ".config/muster/batch").strip().lower()
+    # A workstation may have a batch system's clients, without a cluster behind them.
+    if choice == "none" and not CLUSTER_FILE.exists():
+        return Plain()
     if not shutil.which("sbatch"):
         _adopt_login_variables()
     # A user's defaults could hide her job, or keep sbatch from returning.
@@ -38,7 +42,6 @@ def detect_batch(notices: List[str]) -> Optional[BatchSystem]:
         # The head of a cluster of Muster's may not have installed its batch system yet.
         is_plain = sys.platform == "linux" and not CLUSTER_FILE.exists()
         return HTCondor() if has_condor else Plain() if is_plain else None
-    choice = read_text(Path.home() / ".config/muster/batch").lower()
     if has_condor and not choice:
         notices.append(
             "This host has both Slurm and HTCondor, so Slurm is used. "
