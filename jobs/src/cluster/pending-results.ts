@@ -14,7 +14,7 @@ export async function explainPending(
   options: readonly string[],
 ): Promise<string> {
   const logs = await formatJobCommand(deps, host, `logs ${job}`)
-  return printable(`To get them, run: ${[logs, ...options].join(' ')}. To give them up, run: ${logs} --discard`)
+  return printable(`To apply them, run "${[logs, ...options].join(' ')}". To give them up, run "${logs} --discard".`)
 }
 
 /** Warns that a project's next job lacks what earlier ones could not deliver. */

@@ -41,16 +41,16 @@ export async function chooseProject(deps: JobsDeps, named: string | undefined): 
   const chosen = await recall(deps, nearest)
   if (chosen !== undefined && (chosen.isChosen || !terminal.isInteractive)) return chosen.root
   const top = findRepositoryTop(environment)
-  if (top === undefined || top === nearest || !canStartIn(deps, top) || !tracksFiles(environment, top, nearest))
+  if (top === undefined || top === nearest || !canStartIn(deps, top)) return nearest
+  const hint = `To send all of it, add --project ${relative(followLinks(environment.workingFolder), top)}`
+  if (!tracksFiles(environment, top, nearest)) {
+    terminal.note(printable(`git tracks nothing in ${nearest}, so the job does not get the rest of ${top}. ${hint}`))
     return nearest
+  }
   if (terminal.isInteractive)
     return await promptForProject(deps, nearest, top, 'This folder is part of a git repository.')
   if (!isLarge(measureFolder(top))) return await remember(deps, top, false)
-  terminal.warn(
-    printable(
-      `The repository ${top} is large, so the job gets only ${nearest}. To send all of it, add --project ${relative(followLinks(environment.workingFolder), top)}`,
-    ),
-  )
+  terminal.warn(printable(`The repository ${top} is large, so the job gets only ${nearest}. ${hint}`))
   return nearest
 }
 

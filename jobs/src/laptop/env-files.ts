@@ -16,6 +16,8 @@ import { statePath } from './local-state.ts'
 export interface EnvFiles {
   /** Returns the absolute paths of those that may be sent. */
   listAllowed(): readonly string[]
+  /** Whether the question about `.env` covers a path in the project. */
+  mayBeSent(path: string): boolean
   /** Asks about those of the withheld files that have no answer yet. @returns whether she has allowed one */
   confirm(host: string, withheld: readonly string[]): Promise<boolean>
 }
@@ -46,6 +48,7 @@ export async function openEnvFiles(
 
   await remember(allow.flatMap((path) => pathBelow(root, path) ?? []).filter(mayBeSent), true)
   return {
+    mayBeSent,
     listAllowed: () => [...decisions].flatMap(([path, yes]) => (yes && mayBeSent(path) ? join(root, path) : [])),
     async confirm(host, withheld) {
       const paths = withheld.filter((path) => !decisions.has(path) && mayBeSent(path))

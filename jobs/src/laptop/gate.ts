@@ -35,6 +35,8 @@ export interface UploadGate {
   list(folder: string, options?: ListOptions): ProjectFiles
   /** Asks once about each `.env` that a listing of the project has left out. @returns whether a new one would have more */
   confirmEnvFiles(files: ProjectFiles): Promise<boolean>
+  /** Whether that question covers a path in the project. */
+  isEnvFile(path: string): boolean
   /** Whether a text that is in no file, such as an earlier version of one, must stay here. */
   isCredential(text: string): boolean
   /**
@@ -115,6 +117,7 @@ export async function openGate(
     writeConsent: await openWriteConsent(deps, root, allowWrite),
     list,
     confirmEnvFiles: (files) => envFiles.confirm(host, files.credentials),
+    isEnvFile: envFiles.mayBeSent,
     isCredential: credentials.isContent,
     allowNamed(name) {
       const path = resolve(start, name)

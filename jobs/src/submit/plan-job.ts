@@ -207,7 +207,8 @@ async function reviewInput(deps: JobsDeps, gate: UploadGate, input: JobInput, { 
   const inData = input.datasets.flatMap(({ files, mounts }) =>
     files.credentials.map((path) => join(mounts[0]?.name ?? '', path)),
   )
-  const credentials = printable([...input.files.credentials, ...inData, ...gate.withheld].join(', '))
+  const inProject = input.files.credentials.filter((path) => !gate.isEnvFile(path))
+  const credentials = printable([...inProject, ...inData, ...gate.withheld].join(', '))
   if (credentials !== '')
     terminal.warn(`Credentials are not copied: ${credentials}. If the job needs one, add --copy-secret FILE.`)
   if (input.subfolder !== '')
