@@ -55,7 +55,9 @@ describe('the project', TAGS, () => {
 
   test.each(['analysis', 'drafts'])('is %s alone if git tracks nothing there', async (folder) => {
     const { muster } = createRepository('data')
-    expect((await muster(['run', ...LIST], `local/${folder}`)).stdout).toBe(`${folder}\n`)
+    const { stdout, stderr } = await muster(['run', ...LIST], `local/${folder}`)
+    expect(stdout).toBe(`${folder}\n`)
+    expect(stderr).toContain('add --project ..')
   })
 
   test('has the software of the nearest project file', async () => {
