@@ -57,7 +57,10 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     expect(refused.stderr).toMatch(/directly on it.*--allow-direct.*login node/s)
     expect(existsSync(join(homeOf('emmy'), 'ran'))).toBe(false)
 
-    expect(await start('id -un >who.txt; echo $OMP_NUM_THREADS; exit 3').ended).toMatchObject({ code: 3, stdout: '1\n' })
+    expect(await start('id -un >who.txt; echo $OMP_NUM_THREADS; exit 3').ended).toMatchObject({
+      code: 3,
+      stdout: '1\n',
+    })
     expect(read('who.txt')).toBe('emmy\n')
     expect((await cli('run', '--detach', '--', 'echo', 'later')).stdout).toBe('2\n')
     expect(await cli('logs', '2')).toMatchObject({ code: 0, stdout: 'later\n' })
