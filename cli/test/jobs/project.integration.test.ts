@@ -5,7 +5,7 @@ import { planJob } from '@muster/jobs/submit/plan-job.ts'
 import { describe, expect, type TestOptions, test } from 'vitest'
 import { createCluster } from './cluster.ts'
 
-const TAGS: TestOptions = { tags: ['rsync', 'python3'], timeout: 60_000 }
+const TAGS: TestOptions = { tags: ['rsync', 'python3', 'git'], timeout: 60_000 }
 
 describe('the project', TAGS, () => {
   const LIST = ['--', 'sh', '-c', 'ls ..']
