@@ -131,9 +131,8 @@ systemd-run ${AS_ADA} bash -c 'trap "echo signal >>/var/tmp/signals; exit" TERM;
 
   test("with a silent head, a stop signals the job, ends within a minute, and frees the host's sync", async () => {
     await silenceHead()
-    // The kernel may just have written the file back. The last mark follows a write that no head has seen.
-    for (const _ of [1, 2]) await succeeds(workstation, inInstance('rm /dev/shm/written'))
-    await succeeds(workstation, inInstance('test -e /dev/shm/written'))
+    // The shell flushes each line, so nothing waits for the head until the job writes its next one.
+    await succeeds(workstation, 'ps -u 2001 -o stat= | grep ^D')
     expect(await syncsWithin(10)).toBe(false)
     expect(await stop()).toBeLessThan(60)
     expect(await syncsWithin(10)).toBe(true)
