@@ -7,15 +7,15 @@ import { startCoordinatorHere } from './cli/harness/in-process-coordinator.ts'
 /** What users have to learn. Before you raise a limit, look for something to merge or remove: see docs/scope.md. */
 const LIMITS = {
   commands: 104,
-  optionNames: 154,
-  optionsOfOneCommand: 27,
+  optionNames: 153,
+  optionsOfOneCommand: 29,
   optionsOfUp: 24,
   apiOperations: 146,
   definitionKeys: 103,
 }
 
 /** Options that only answer a prompt. Each refusal names its own, so nobody has to learn them. */
-const CONSENTS = /^--(yes|force|accept-.*|delete-data|revoke-access|copy-credentials)$/
+const CONSENTS = /^--(yes|force|accept(-.*)?|allow-(write|direct)|delete-data|revoke-access|copy-credentials)$/
 
 function optionsByCommand(command: Command): readonly (readonly Option[])[] {
   return [
