@@ -153,8 +153,8 @@ describe('a newcomer', {
     const home = join(work, 'login')
     mkdirSync(join(home, 'project'), { recursive: true })
     const muster = `HOME=${quoteShell(home)} ${quoteShell(join(PROJECT_ROOT, 'bin/muster'))}`
-    await run(`cd login/project && ${muster} run --cluster localhost -- sh -c 'echo $SLURMD_NODENAME >node'`)
-    expect(read(home, 'project/node')).toMatch(/^worker-/)
+    await run(`cd login/project && ${muster} run --cluster localhost -- sh -c 'echo $SLURMD_NODENAME >node.txt'`)
+    expect(read(home, 'project/node.txt')).toMatch(/^worker-/)
   })
 
   test('every port is on loopback, also those of srun', async () => {
