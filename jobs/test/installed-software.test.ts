@@ -132,7 +132,7 @@ describe("the user's environment", () => {
     const { variables, software } = await plan('sh run.sh')
     expect([[...variables.plain], variables.secrets.size]).toEqual([[['EPOCHS', '3']], 0])
     expect([...software.files.values()].join()).not.toMatch(/fast|hush/)
-    expect(printed()).toContain('reads MODE, PGPASS, but')
+    expect(printed()).toContain('may read MODE, PGPASS, but')
     expect((await plan('sh run.sh', { env: ['MODE'] })).variables.secrets.get('MODE')?.reveal()).toBe('fast')
   })
 

@@ -50,6 +50,16 @@ test.each([
   expect((await readVariables(deps, { env: [name] }, new Map())).plain.size).toBe(0)
 })
 
+test.each([
+  ['from os import environ as shell\nshell.get("SEED")', 1],
+  ['SEED ?= 1\nall: ; ./simulate $(SEED)', 1],
+  ['my $seed = $ENV{SEED};', 1],
+  ['# SEED is not used\nprint(SEEDS, seed)', 0],
+])('a number is inherited if a script mentions its name: %j', async (script, count) => {
+  const { deps } = createLaptop(SHELL)
+  expect(inheritVariables(deps, await read({}), [script], new Map()).plain.size).toBe(count)
+})
+
 test('each variable that is inherited is printed', async () => {
   const { deps } = createLaptop(SHELL)
   const notes: string[] = []

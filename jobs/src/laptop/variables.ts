@@ -6,6 +6,7 @@ import { isSecretVariable, mayBeSecretVariable } from '@muster/runtime/workstati
 import type { Environment } from '@muster/runtime/workstation/environment.ts'
 import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
+import { withoutComments } from './scripts.ts'
 
 /*
  * The gate for variables, whether they come from the shell, an environment or a project's file. A job gets those that the
@@ -47,8 +48,8 @@ const PYTHON_VARIABLES = [
 /** The variables that lead to the user's Python or R and its packages. Their values are not sent. */
 export type PythonVariables = Readonly<Record<(typeof PYTHON_VARIABLES)[number], string | undefined>>
 
-/** How shells, Python, R and Julia read a variable. */
-const READ_VARIABLE = /(?<=\$\{?|(?:environ(?:\.get)?|getenv|ENV)[[(,]\s{0,40}["'])[A-Z][A-Z\d_]{0,127}\b/g
+/** A script may read any variable whose name it mentions. How it does so differs with each language and library. */
+const MENTIONED_NAME = /\b[A-Z][A-Z\d_]{0,127}\b/g
 const SET_ON_WORKERS =
   /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_)?PATH|SHELL|TERM|LANG|LC_.*|TZ|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
 /** Variables that change results, although no script mentions them. */
@@ -193,7 +194,7 @@ export function warnAboutAssignments(argv: readonly string[]): readonly string[]
 }
 
 /**
- * Adds the variables that a job's sources read or that its environment stores, if their values are numbers or switches.
+ * Adds the variables that a job's sources mention or that its environment stores, if their values are numbers or switches.
  * Any other value may be a secret that a cloned project is after, so it only causes a warning.
  */
 export function inheritVariables(
@@ -203,15 +204,16 @@ export function inheritVariables(
   stored: StoredVariables,
 ): JobVariables {
   const text = sources.join('\n')
-  const isSetByJob = (name: string) => new RegExp(`^[^#\\n]{0,200}\\b${name}=(?!.*\\b${name}\\b)`, 'm').test(text)
+  const isSetByJob = (name: string) =>
+    new RegExp(`^[^#\\n]{0,200}\\b${name} ?(=|<-)(?!.*\\b${name}\\b)`, 'm').test(text)
   const storedNames = stored.keys().filter((name) => NAME.test(name))
-  const missing = [...new Set([...(text.match(READ_VARIABLE) ?? []), ...READ_BY_RUNTIMES, ...storedNames])].flatMap(
-    (name) => {
-      const value = environment.variables[name] ?? stored.get(name)
-      const isProvided = SET_ON_WORKERS.test(name) || plain.has(name) || secrets.has(name)
-      return !value || isProvided ? [] : [[name, value] as const]
-    },
-  )
+  const missing = [
+    ...new Set([...(withoutComments(text).match(MENTIONED_NAME) ?? []), ...READ_BY_RUNTIMES, ...storedNames]),
+  ].flatMap((name) => {
+    const value = environment.variables[name] ?? stored.get(name)
+    const isProvided = SET_ON_WORKERS.test(name) || plain.has(name) || secrets.has(name)
+    return !value || isProvided ? [] : [[name, value] as const]
+  })
   const inherited = missing.filter(([name, value]) => isHarmless(name, value))
   if (inherited.length > 0)
     terminal.note(`The job gets ${inherited.map((pair) => pair.join('=')).join(', ')} from this computer.`)
@@ -219,7 +221,7 @@ export function inheritVariables(
   if (withheld.length > 0) {
     const names = withheld.map(([name]) => name).join(', ')
     const options = withheld.map(([name, value]) => `--${isSecretVariable(name, value) ? 'secret' : 'env'} ${name}`)
-    terminal.warn(`The job reads ${names}, but does not get your value. If it should, add: ${options.join(' ')}`)
+    terminal.warn(`The job may read ${names}, but does not get your value. If it should, add: ${options.join(' ')}`)
   }
   return { plain: new Map([...inherited, ...plain]), secrets }
 }
