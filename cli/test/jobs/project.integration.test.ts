@@ -94,6 +94,23 @@ describe('the project', TAGS, () => {
     await muster(command, 'local/code', ['y'])
     expect(read('local/figures/table.csv')).toBe('new')
   })
+
+  test('can be the folder above if a script computes a path into that', async () => {
+    const { write, muster } = createCluster()
+    const script = 'import pathlib\nprint(len(list((pathlib.Path(__file__).resolve().parents[1] / "data").glob("*"))))'
+    write({ 'local/code/count.py': script, 'local/data/in.csv': '1' })
+    const command = ['run', '--software', 'none', '--', 'python3', 'count.py']
+    expect((await muster(command, 'local/code')).stderr).toMatch(
+      /use \.\.\/data, which it does not get.*--project \.\./,
+    )
+    expect((await muster(command, 'local/code', ['y'])).stdout).toMatch(/^1\r?$/m)
+  })
+
+  test('is not doubted because of a name that it has itself', async () => {
+    const { write, muster } = createCluster()
+    write({ 'local/code/job.sh': 'ls "data"', 'local/code/data/in.csv': '1', 'local/data/other.csv': '2' })
+    expect((await muster(['run', '--', 'sh', 'job.sh'], 'local/code')).stderr).not.toContain('--project')
+  })
 })
 
 describe('a folder outside the project', TAGS, () => {

@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs'
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
-import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathBelow, pathsIn, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import { IGNORE_FILE, isEnvironment, readIgnoreFile } from '../laptop/project-files.ts'
 import { type Script, withoutComments } from '../laptop/scripts.ts'
 import { type Attachment, type JobInput, pathInJob } from './data.ts'
@@ -11,6 +11,8 @@ import { type Attachment, type JobInput, pathInJob } from './data.ts'
 const ON_WORKERS = /^\/(dev(?!\/shm\/)|proc|sys|etc|usr|s?bin|lib\d*|opt|nix|cvmfs|eos|afs)(\/|$)/
 const OUTPUT_OPTION = /^(-o|--?(out|save|log|dest|result)[\w-]*)(=|$)/
 const ASSIGNMENT = /^(?:-*[\w.+-]+=)?/
+/** A string, or a part of one between slashes. */
+const QUOTED_NAME = /(?<=["'/])[^"'/\n]{1,255}(?=["'/])/g
 
 const isInEnvironment = (path: string) => withParents(path).some(isEnvironment)
 
@@ -52,6 +54,21 @@ export function findOutsidePaths(
     }),
   )
   return [...linked, ...named.flatMap((text) => attach(resolve(start, text), 'the command names it')), ...inScripts]
+}
+
+/**
+ * Lists the entries of the folder above a project whose names its scripts quote, and that the project itself lacks.
+ * This is all that the text shows of a computed path, such as `HERE.parent / "data"` or `file.path("..", "data")`.
+ */
+export function findQuotedNeighbors(
+  { folder: root, subfolder }: JobInput,
+  scripts: readonly Script[],
+): readonly string[] {
+  const quoted = new Set(scripts.flatMap(({ text }) => withoutComments(text).match(QUOTED_NAME) ?? []))
+  const isInProject = (name: string) => ['', subfolder].some((inner) => existsSync(join(root, inner, name)))
+  return pathsIn(dirname(root)).filter(
+    (path) => path !== root && quoted.has(basename(path)) && !isInProject(basename(path)) && !isEnvironment(path),
+  )
 }
 
 /** Finds paths that start with `../`. Of a pattern or a template, only the folders before its first gap count. */

@@ -15,7 +15,7 @@ import { type CommandScan, scanCommand } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { attach, type JobInput, listInput, pathInJob } from './data.ts'
-import { findOutsidePaths, requireNamedInputs, translateArguments } from './outside-paths.ts'
+import { findOutsidePaths, findQuotedNeighbors, requireNamedInputs, translateArguments } from './outside-paths.ts'
 import type { JobOptions } from './run-record.ts'
 
 /** A job's files and software. Each decides a part of the other. */
@@ -99,26 +99,18 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
     host === LOCALHOST
       ? found.filter(({ name, real }) => name.startsWith('..') && !request.argv.join().includes(real))
       : found
-  const reached = outside.filter(({ name, real }) => name.startsWith('..') && !gate.consent.covers(real))
-  const above = await findFolderAbove(
-    deps,
-    root,
-    reached.map(({ real }) => real),
+  const named = outside.filter(({ name, real }) => name.startsWith('..') && !gate.consent.covers(real))
+  const quoted = findQuotedNeighbors(listed, scan.sources).filter(
+    (path) => pathInJob(listed, path) === undefined && !found.some(({ real }) => pathBelow(path, real) !== undefined),
   )
-  if (above !== undefined && deps.terminal.isInteractive) {
-    const reason = printable(
-      `The job uses ${formatFirst(
-        reached.map(({ name }) => name),
-        3,
-      )}.`,
-    )
-    if ((await promptForProject(deps, root, above, reason)) === above)
-      return await planInProject(deps, request, above, nearest)
-  }
-  const alternative = above && printable(`To send all of ${above}, add --project ${relative(start, above)} instead. `)
+  const above = await offerFolderAbove(deps, root, [...named.map(({ real }) => real), ...quoted])
+  if (above?.isChosen) return await planInProject(deps, request, above.folder, nearest)
+  const option = above && printable(`To send all of ${above.folder}, add --project ${relative(start, above.folder)}`)
+  if (option !== undefined && quoted.length > 0 && !deps.terminal.isInteractive)
+    deps.terminal.warn(`${formatUses(root, quoted)}, which it does not get. ${option}`)
   await gate.consent.require(
     [...outside, ...software.outside.filter(({ isCheckout }) => !isCheckout), ...software.readOutside],
-    alternative,
+    option && `${option} instead. `,
   )
   const attachments = [...outside, ...software.outside.map((one) => ({ ...one, kind: 'copy' as const }))]
   if (software.sentPackages) attachments.push({ ...software.sentPackages, name: '', reason: '', kind: 'packages' })
@@ -132,6 +124,22 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
   ])
   const argv = translateArguments(input, software.argv)
   return { gate, input, software, scan: withOutsideScripts(scan, gate, input, request.argv), argv, addedFiles, commit }
+}
+
+/** Asks whether the folder that holds the project and these real paths is the project. Undefined if there is none to offer. */
+async function offerFolderAbove(deps: JobsDeps, root: string, paths: readonly string[]) {
+  const folder = await findFolderAbove(deps, root, paths)
+  if (folder === undefined) return undefined
+  const reason = `${formatUses(root, paths)}.`
+  return {
+    folder,
+    isChosen: deps.terminal.isInteractive && (await promptForProject(deps, root, folder, reason)) === folder,
+  }
+}
+
+function formatUses(root: string, paths: readonly string[]): string {
+  const names = paths.map((path) => relative(root, path))
+  return printable(`The job seems to use ${formatFirst(names, 3)}`)
 }
 
 /** A script outside the project can be read only once the user has consented to it. Its #SBATCH lines go to the cluster. */
