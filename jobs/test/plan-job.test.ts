@@ -31,6 +31,14 @@ test('an array has ranges, steps and a limit', async () => {
   expect([sweep?.tasks.map(({ index }) => index), sweep?.limit]).toEqual([[0, 1, 2, 7, 10, 20], 3])
 })
 
+test('a range keeps its leading zeros', async () => {
+  const { sweep } = await setUp().plan({ array: '009-010' })
+  expect(sweep?.tasks.map(({ index, value }) => [index, value])).toEqual([
+    [9, '009'],
+    [10, '010'],
+  ])
+})
+
 test.each([
   ['fit --seed $SLURM_JOB_ID', [], true],
   ['fit', ['--output=%j.out'], true],
@@ -95,13 +103,14 @@ test('a variable that a script reads, and that only the laptop has, is named', a
   const { write, plan, printed } = setUp()
   write({ 'local/fit.py': 'os.environ.get("HF_TOKEN"), os.getenv("UNSET")' })
   await plan({ software: 'none' }, ['python', 'fit.py'])
-  expect(printed()).toMatch(/reads HF_TOKEN, but.*--secret HF_TOKEN/s)
+  expect(printed()).toMatch(/may read HF_TOKEN, but.*--secret HF_TOKEN/s)
 })
 
 test('hints fit the cluster', () => {
   const workers = [{ cpus: 2, memoryMiB: 850, gpus: 0, gpuModel: undefined }]
   const after = (memoryMiB: number) =>
     memoryHint({ workers, usage: { seconds: 1, used: undefined, requested: { cpus: 1, memoryMiB } } })
+  expect(after(1)).toContain('--memory 512M')
   expect(after(500)).toContain('--memory 850M')
   expect(after(850)).toContain('larger flavor')
   const choices = new Map(Object.entries({ accounts: 'a b' }))
@@ -133,7 +142,7 @@ test('a job inherits the numbers that its modules read, but nothing that could b
   })
   const plan = await planJob(deps, 'lab', { argv: ['python', '-m', 'sim'], flags: { software: 'none' } })
   expect(Object.fromEntries(plan.variables.plain)).toEqual({ SEED: '7', PYTHONHASHSEED: '0' })
-  expect(printed()).toContain('reads MODE, CARD_PIN, but')
+  expect(printed()).toContain('may read MODE, CARD_PIN, but')
 })
 
 test.each([

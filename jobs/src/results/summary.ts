@@ -78,12 +78,16 @@ export function formatUsage({ seconds, used, requested }: Usage, isSweep: boolea
   return `${time}, peak memory ${memory}, ${used.cpus.toFixed(1)} of ${cpus} busy.`
 }
 
+/** The least memory that a hint suggests. A job that dies within its first megabytes does not show what it needs. */
+const MIN_SUGGESTED_MIB = 512
+
 /** Returns the next step for a job that needs more memory, within what the workers have. */
 export function memoryHint({ usage, workers }: Pick<Summary, 'usage' | 'workers'>): string {
   const had = usage?.requested.memoryMiB ?? 0
   const largest = workers.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...workers.map((one) => one.memoryMiB))
   if (had > 0.9 * largest)
     return `No worker has more than ${formatMemory(largest)}. Add a larger flavor to the cluster's definition, and run "muster up".`
-  const more = Math.min(largest, 2 * Math.max(had, usage?.used?.peakMiB ?? 0) || largest)
+  const doubled = 2 * Math.max(had, usage?.used?.peakMiB ?? 0)
+  const more = Math.min(largest, doubled > 0 ? Math.max(doubled, MIN_SUGGESTED_MIB) : largest)
   return `Run it again with more memory${Number.isFinite(more) ? `, such as --memory ${formatMemory(more)}` : ': see --memory'}.`
 }

@@ -126,9 +126,11 @@ function parseArray(text: string): Sweep {
     }
     for (let index = Number(first); index <= Number(last); index += Number(step)) checkCount(indexes.add(index).size)
   }
+  // As in a shell's {001..100}, because such numbers are parts of file names.
+  const width = /^0\d+/.exec(ranges)?.[0].length ?? 0
   const tasks = [...indexes]
     .toSorted((left, right) => left - right)
-    .map((index) => ({ index, name: String(index), value: String(index) }))
+    .map((index) => ({ index, name: String(index), value: String(index).padStart(width, '0') }))
   return { tasks, ...(limit !== undefined && { limit: Number(limit) }) }
 }
 
