@@ -86,6 +86,28 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     },
   )
 
+  test.each(['checkout -- large', 'reset --hard'])(
+    'her edit outlasts "%s" by a git that is not the one on the PATH, until she names the file',
+    async (restore) => {
+      const { run, shell, muster } = createRepository('seq 200000 >large; git add .; next 2; echo mine >>large')
+      const { stdout, stderr } = await run(`/usr/bin/git ${restore} || rm data; ls`, '--accept', '.', '--yes')
+      expect([stdout, shell('tail -n 1 large; ls')]).toEqual(['sub\n', 'mine\nlarge\nsub\n'])
+      expect(stderr).toContain('--accept large')
+      await muster(['logs', '--accept', 'large'])
+      expect(shell('ls')).toBe('sub\n')
+    },
+  )
+
+  test.each([
+    'git diff -- large gone | git apply -R',
+    'GIT_REPLACE_REF_BASE=refs/not-sent/ /usr/bin/git checkout -- large gone; echo more >>large',
+  ])('a placeholder does not arrive after: %s', async (restore) => {
+    const edit = 'seq 200000 >large; echo 1 >gone; git add .; next 2; rm gone; echo mine >>large'
+    const { run, shell } = createRepository(edit)
+    expect((await run(restore, '--accept', '.')).stderr).toMatch(/placeholder.*: gone, large/)
+    expect(shell('tail -n 1 large; test ! -e gone')).toBe('mine\n')
+  })
+
   test('does not take its index from another repository', async () => {
     const { run } = createRepository(
       'git init ../other; cd ../other; touch diary; git add .; ln -sf "$PWD/.git/index" ../local/.git/index',

@@ -24,6 +24,8 @@ const Destination = Type.Object({
   /** The `stamps` and `versions` of what the job was given. See `ProjectFiles`. */
   stamps: Pairs,
   versions: Pairs,
+  /** See `Repository`. */
+  unrestorable: Type.Optional(Texts),
 })
 
 /** A folder of this computer that a job's results may go to. */

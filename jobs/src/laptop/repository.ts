@@ -27,6 +27,8 @@ export interface Repository {
   readonly isClone: boolean
   /** The uploaded files that are as they were committed, relative to the project. */
   readonly unmodified: ReadonlySet<string>
+  /** The edited or deleted files of which the job lacks the staged or the committed version, relative to the project. */
+  readonly unrestorable: readonly string[]
   /**
    * Returns a minimal `.git` for the job, relative to the project. It has no remotes, hooks or earlier versions of files.
    * @param isRewritten - selects the files that Muster changes in the job's copy, which git must not count as edited
@@ -53,7 +55,9 @@ const GIT_TIMEOUT_MS = 20_000
 /** Bounds on what every submission carries. Beyond them, only `git rev-parse` and `git log -1` work in the job. */
 const MAX = { commits: 2000, parents: 8, trees: 3000, comparedBytes: 2 ** 19, outputBytes: 2 ** 26 } as const
 const SUBMODULE_MODE = 0o160000
-const NOT_SENT_TEXT = Buffer.from('This version of the file was not sent to the cluster.\n')
+/** The one line of {@link NOT_SENT}. */
+export const PLACEHOLDER = 'This version of the file was not sent to the cluster.'
+const NOT_SENT_TEXT = Buffer.from(`${PLACEHOLDER}\n`)
 /** Stands for the version of a deleted, large or withheld file. Without any, `git diff` would fail. */
 const NOT_SENT: GitObject = {
   id: blobId(NOT_SENT_TEXT),
@@ -151,6 +155,7 @@ export function readRepository(
     date: seconds && isoTime(Number(seconds) * 1000).slice(0, 10),
     isClone: /^\[remote /m.test(configuration),
     unmodified: new Set([...same].filter(({ path, id }) => committed.get(path) === id).map(inProject)),
+    unrestorable: [...new Set(differing.filter(({ id }) => lacking.has(id)).map(inProject))],
     renderFiles: (isRewritten) =>
       new Map(
         [...files, ['index', index(isRewritten)] as const].map(([name, content]) => [

@@ -97,27 +97,35 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   const remembered = new Set((await readProjectState(deps, folder)).accepted)
   const prompts = new Map<string, Prompt>()
   const forbidden = new Set<string>()
+  const placeholders = new Set<string>()
   const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
   for (const path of all) {
     if (isForbidden(path)) continue
     const verdict = policy.judge(path)
     if (verdict.kind === 'never') forbidden.add(path)
+    else if (verdict.kind === 'placeholder') placeholders.add(path)
     else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
     else if (verdict.kind === 'ask-always') prompts.set(path, { path, reason: verdict.reason })
     else if (!withParents(path).some((one) => remembered.has(one)) && !prompts.has(verdict.path))
       prompts.set(verdict.path, { path: verdict.path })
   }
-  for (const path of forbidden) rmSync(join(download, path), { recursive: true })
+  for (const path of forbidden.union(placeholders)) rmSync(join(download, path), { recursive: true })
   if (forbidden.size > 0) {
     const names = printable(formatFirst([...forbidden], MAX_NAMED))
     deps.terminal.warn(`Results are never written to a repository, an environment or --data: ${names}`)
+  }
+  if (placeholders.size > 0) {
+    const names = printable(formatFirst([...placeholders], MAX_NAMED))
+    deps.terminal.warn(
+      `The job wrote a placeholder for a version that git lacks there. These are not fetched: ${names}`,
+    )
   }
   const deletions = planDeletions(delivery, delivery.deleted)
   for (const path of deletions.files) {
     const reason = policy.explainDeletion(path)
     if (reason !== undefined) prompts.set(path, { path, reason: `deleted, and ${reason}` })
   }
-  const paths = all.filter((path) => !isForbidden(path))
+  const paths = all.filter((path) => !isForbidden(path) && !placeholders.has(path))
   return { delivery, policy, paths, deletions, prompts: [...prompts.values()] }
 }
 

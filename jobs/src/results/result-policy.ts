@@ -15,6 +15,7 @@ import type { JobsDeps } from '../deps.ts'
 import { openCredentialFinder } from '../laptop/credential-files.ts'
 import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED } from '../laptop/project-files.ts'
 import { identify, readProjectState, statsOf } from '../laptop/project-state.ts'
+import { PLACEHOLDER } from '../laptop/repository.ts'
 import { isData, isVisible, isWorkflowState } from './result-names.ts'
 
 /*
@@ -26,6 +27,8 @@ import { isData, isVisible, isWorkflowState } from './result-names.ts'
 export type Verdict =
   | { readonly kind: 'arrives' }
   | { readonly kind: 'never' }
+  /** It has the text that the job's git shows for a version that was not sent, and never arrives either. */
+  | { readonly kind: 'placeholder' }
   /** Her yes covers `path`, which is the result or a new folder above it, now and later. */
   | { readonly kind: 'ask-once'; readonly path: string }
   | { readonly kind: 'ask-always'; readonly reason: string }
@@ -46,6 +49,8 @@ export interface PolicyInput {
   /** What the job was given, and the regular files among that. */
   readonly stamps: ReadonlyMap<string, string>
   readonly versions: ReadonlyMap<string, string>
+  /** The files with changes of hers that git cannot undo in the job. See `Repository`. */
+  readonly unrestorable?: readonly string[] | undefined
   /** Real paths that no result may change. */
   readonly readOnly: readonly string[]
 }
@@ -73,6 +78,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   const credentials = await openCredentialFinder(deps)
   const recorded = new Map(state.jobFolders)
   const own = new Set([...stamps.keys(), ...state.formerlyOwn].map(foldPath))
+  const unrestorable = new Set(input.unrestorable)
   const repositories = withParents(folder).filter((path) => nameOf(path) === '.git')
   const isReadOnly = matchLocations([...input.readOnly, ...repositories])
   const sides = (path: string) => [join(download, path), join(folder, path)]
@@ -140,6 +146,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   function judge(path: string): Verdict {
     const [source, local] = [join(download, path), join(folder, path)]
     if (stepsTo(path).some(isForbidden) || isReadOnly(local)) return { kind: 'never' }
+    if (readHeader(source, PLACEHOLDER.length).toString() === PLACEHOLDER) return { kind: 'placeholder' }
     const sensitive = explainSensitive(path)
     if (sensitive !== undefined) return { kind: 'ask-always', reason: sensitive }
     const [theirs, hers] = [readPlatform(source), readPlatform(local)]
@@ -169,6 +176,8 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   }
 
   function explainDeletion(path: string): string | undefined {
+    // git deletes a file before it notices that it lacks the version to restore, which looks like any other deletion.
+    if (unrestorable.has(path)) return 'it has changes that you have not committed'
     const isIgnoreFile = [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) && !isUnrestricted(path)
     return isIgnoreFile ? 'it keeps files private' : explainSensitive(path)
   }
@@ -198,8 +207,8 @@ function readPlatform(path: string): string | undefined {
   return header.startsWith('4d5a9000') ? 'PE' : undefined
 }
 
-function readHeader(path: string): Buffer {
-  const header = Buffer.alloc(20)
+function readHeader(path: string, length = 20): Buffer {
+  const header = Buffer.alloc(length)
   const stats = statsOf(path)
   if (!stats?.isFile() || (stats.mode & 0o400n) === 0n) return header
   const file = openSync(path, 'r')

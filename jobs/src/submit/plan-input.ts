@@ -10,7 +10,7 @@ import type { JobsDeps } from '../deps.ts'
 import { chooseProject, findFolderAbove, promptForProject } from '../laptop/choose-project.ts'
 import { openGate, type UploadGate } from '../laptop/gate.ts'
 import { findProjectRoot, findRepositoryTop } from '../laptop/project-root.ts'
-import { readRepository } from '../laptop/repository.ts'
+import { type Repository, readRepository } from '../laptop/repository.ts'
 import { type CommandScan, scanCommand } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
@@ -29,7 +29,7 @@ export interface InputPlan {
   readonly argv: readonly string[]
   /** Files that the job gets beside or instead of the uploaded ones, relative to the project. */
   readonly addedFiles: ReadonlyMap<string, Buffer>
-  readonly commit: string | undefined
+  readonly repository: Repository | undefined
 }
 
 /** What decides a job's files and software. */
@@ -83,9 +83,8 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
     isNotebook: request.isNotebook,
     hasGpus: flags.gpus !== undefined || batchOptions.some((option) => /--gpus|gres.gpu|(^|\s)-G/.test(option)),
   })
-  const commit = repository?.commit
   if (listed === undefined)
-    return { gate, input: undefined, software, scan, argv: request.argv, addedFiles: new Map(), commit }
+    return { gate, input: undefined, software, scan, argv: request.argv, addedFiles: new Map(), repository }
 
   // An example with its own requirements may be a part of the package that it imports.
   const outer = software.outside.find(({ real }) => real !== root && pathBelow(real, root) !== undefined)
@@ -131,7 +130,15 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
     ...rewritten,
   ])
   const argv = translateArguments(input, software.argv)
-  return { gate, input, software, scan: withOutsideScripts(scan, gate, input, request.argv), argv, addedFiles, commit }
+  return {
+    gate,
+    input,
+    software,
+    scan: withOutsideScripts(scan, gate, input, request.argv),
+    argv,
+    addedFiles,
+    repository,
+  }
 }
 
 /** A script outside the project can be read only once the user has consented to it. Its #SBATCH lines go to the cluster. */

@@ -190,7 +190,7 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate, so
 
 function recordOf(
   deps: JobsDeps,
-  { typedArgv, flags, variables, software, sweep, commit, gate, samePath }: JobPlan,
+  { typedArgv, flags, variables, software, sweep, repository, gate, samePath }: JobPlan,
 ): RunRecord {
   const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
   const { env, unrecorded } = recordVariables(flags, variables)
@@ -202,7 +202,7 @@ function recordOf(
     options: { ...options, env, ...(samePath && { samePath: true }) },
     unrecorded,
     ...(software.source !== undefined && { software: software.source, isInstalled: software.isInstalled }),
-    ...(commit !== undefined && { commit }),
+    ...(repository !== undefined && { commit: repository.commit }),
     ...(sweep !== undefined && { sweep }),
   }
 }

@@ -18,7 +18,7 @@ export interface UploadOptions {
   readonly run: string
   /** The folder of all runs, as rsync names it. */
   readonly store: string
-  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep'>
+  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep' | 'repository'>
 }
 
 const MAX_NAMED = 6
@@ -31,7 +31,7 @@ export async function uploadInput(
   deps: JobsDeps,
   connection: Connection,
   input: JobInput,
-  { run, store, plan: { flags, gate, sweep } }: UploadOptions,
+  { run, store, plan: { flags, gate, sweep, repository } }: UploadOptions,
 ): Promise<Omit<WorkspaceRequest, 'addedFiles'>> {
   const { folder, files, listedAt } = input
   const id = projectOnCluster(deps, connection.host, folder)
@@ -39,8 +39,9 @@ export async function uploadInput(
   const mounts: MountRequest[] = []
   for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, id)))
   await upload(deps, connection, { ...cache, folder, files, store })
+  const unrestorable = [...(repository?.unrestorable ?? [])]
   await saveUpload(deps, run, {
-    project: { name: '', folder, file: '', cache, ...describeGiven(files) },
+    project: { name: '', folder, file: '', cache, ...describeGiven(files), unrestorable },
     outside: listOutside(input, gate.consent.list()),
     readOnly: [...input.readOnly],
     accept: (flags.accept ?? []).map((path) => resolve(followLinks(deps.environment.workingFolder), path)),
