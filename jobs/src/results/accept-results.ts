@@ -220,6 +220,7 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   for (const path of [...refused, ...blocked]) rmSync(join(download, path), { recursive: true, force: true })
   const deleted = [...deletions.files, ...deletions.folders, ...deletions.changed].filter((path) => !waiting.has(path))
   const replaceable = findReplaceable(review, decision)
+  const jobCode = new Set(paths.filter(review.policy.isJobCode))
 
   await remember(deps, review, { ...decision, paths, deleted, replaceable })
   // Deletions come first, because a result may take the place of a deleted file or folder.
@@ -227,6 +228,11 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   reportDeletions(deps, applied, trash)
   const merged = await mergeResults({ ...delivery, stamps: new Map([...delivery.stamps, ...replaceable]) })
   reportMerge(deps, delivery, merged)
+  await updateProjectState(deps, folder, (state) => ({
+    jobCode: [
+      ...new Map([...(state.jobCode ?? []), ...merged.arrived.entries().filter(([path]) => jobCode.has(path))]),
+    ],
+  }))
 
   const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
   const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]

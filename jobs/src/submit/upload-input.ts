@@ -49,7 +49,8 @@ export async function uploadInput(
     listedAt,
   })
 
-  await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
+  await updateProjectState(deps, folder, ({ jobCode = [], ignoredResults, kept, edits }) => ({
+    jobCode: jobCode.filter(([path]) => !repository?.tracked.has(path) && statsOf(join(folder, path)) !== undefined),
     ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
     kept: kept.filter((one) => hasSameHolder(folder, one)),
     edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
