@@ -1,5 +1,15 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, type TestOptions, test } from 'vitest'
 import { createCluster } from './cluster.ts'
@@ -61,9 +71,21 @@ describe("a project's next job", TAGS, () => {
     await run('cp sim.c sim.o', '--accept', '.', ...QUEUED)
     write({ 'local/sim.c': 'new' })
     start(1)
-    await muster(['logs'])
+    expect((await muster(['logs'])).stderr).toMatch(/look newer.*touch sim\.c\n/)
     expect((await run('cat sim.o; [ sim.o -nt sim.c ] || cp sim.c sim.o; cat sim.o')).stdout).toBe('oldnew')
     await run('[ sim.o -nt sim.c ]')
+  })
+
+  test('sees such an edit after a fetch from a running job too, and she is told only of those that look older', async () => {
+    const { root, write, run, muster, onCluster } = createProject({ 'sim.c': 'old', 'later.c': 'old' })
+    await run('true', ...QUEUED)
+    write({ 'local/sim.c': 'new', 'local/later.c': 'new' })
+    utimesSync(join(root, 'local/sim.c'), 1e9, 1e9)
+    const result = `${onCluster('*/files')[0]}/sim.out`
+    writeFileSync(result, 'old')
+    utimesSync(result, 1e9 + 1, 1e9 + 1)
+    expect((await muster(['logs', '--fetch'])).stderr).toMatch(/touch sim\.c\n/)
+    await run('[ sim.c -nt sim.out ]')
   })
 
   test('works in a private copy while another one is queued, and takes the path of one that has ended', async () => {

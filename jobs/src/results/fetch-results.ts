@@ -31,6 +31,7 @@ import { type Delivered, deliverResults, downloadFolderOf } from './deliver-resu
 import { completeDownload } from './download.ts'
 import type { MergedResults } from './merge-results.ts'
 import { releaseRun } from './release-run.ts'
+import { recordUnseenEdits } from './unseen-edits.ts'
 
 /** What became of a job's results. Paths are relative to the project. */
 export interface Results extends MergedResults {
@@ -134,6 +135,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const { delivered, missing } = await download(fetch, collected, upload, mayDelete)
   const results = summarize(delivered)
   warnAboutUnfinished(deps, collected)
+  if (only === undefined && delivered[0] !== undefined) await recordUnseenEdits(deps, delivered[0], collected)
 
   const paths = delivered.flatMap(({ pending, nameOf }) => pending.map(nameOf))
   const options = [...new Set(delivered.flatMap((one) => one.options))]

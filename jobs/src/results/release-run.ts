@@ -7,7 +7,7 @@ import type { Run } from '../cluster/runs.ts'
 import type { JobsDeps } from '../deps.ts'
 import { readSynced, saveSynced, type Upload, withFolderLock } from '../laptop/local-state.ts'
 import { stampOf, versionOf } from '../laptop/project-files.ts'
-import { identify, type ProjectState, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Delivered } from './deliver-results.ts'
 
 /** The fetch of a run that has ended. */
@@ -15,8 +15,6 @@ export interface Release {
   /** The run's folder on the cluster. */
   readonly folder: string
   readonly entries: readonly ResultEntry[]
-  /** Of its last result, in epoch seconds. */
-  readonly latestTime: number
   /** Undefined if the results have gone to another folder than the project. */
   readonly origin: Upload | undefined
   readonly delivered: readonly Delivered[]
@@ -103,26 +101,8 @@ async function updateState(
     return holder === undefined || isHers || (!isFirst && known.has(path)) ? [] : { host, path, holder }
   })
   const outdated = new Set([...added, ...entries.filter(({ kind }) => kind === 'deleted')].map(({ path }) => path))
-  const edits = findEdits(release, origin)
-  const edited = new Set(edits.map(({ path }) => path))
   await updateProjectState(deps, folder, (state) => ({
     kept: [...state.kept.filter((one) => one.host !== host || !outdated.has(one.path)), ...added],
-    edits: [...state.edits.filter(({ path }) => !edited.has(path)), ...edits],
   }))
   return added.map(({ path }) => path)
-}
-
-/**
- * Finds the files that were edited while the job was waiting or running. With their own times, `make` would take the
- * job's results for newer than the edit, and keep them.
- */
-function findEdits({ delivered, latestTime, isFirst }: Release, { project }: Upload): ProjectState['edits'] {
-  const arrived = delivered[0]?.arrived
-  if (!isFirst || arrived === undefined) return []
-  const stamps = new Map(project.stamps)
-  return project.versions.flatMap(([path]) => {
-    const stats = arrived.has(path) ? undefined : statsOf(join(project.folder, path))
-    if (!stats?.isFile() || stampOf(stats) === stamps.get(path) || Number(stats.mtimeMs) > latestTime * 1000) return []
-    return { path, stamp: stampOf(stats), time: latestTime + 0.001 }
-  })
 }
