@@ -88,6 +88,18 @@ describe("a project's next job", TAGS, () => {
     await run('[ sim.c -nt sim.out ]')
   })
 
+  test.each([
+    'chmod u+w data/a.csv; printf job >data/a.csv',
+    'chmod u+w data/; rm -f data/a.csv; printf job >data/b.csv',
+    'chmod u+w data/a.csv',
+  ])('gets her --data, write-protected, after: %s', async (damage) => {
+    const { run } = createProject({ 'data/a.csv': 'own' })
+    const show = () => run('cat data/*; stat -c " %n %a" data/*', '--data', 'data')
+    await run(damage, '--data', 'data')
+    expect((await show()).stdout).toBe('own data/a.csv 444\n')
+    expect((await show()).stderr).toContain('data is up to date')
+  })
+
   test('works in a private copy while another one is queued, and takes the path of one that has ended', async () => {
     const { read, run, muster, start } = createProject()
     const usual = (await run('echo built >state.txt; pwd')).stdout

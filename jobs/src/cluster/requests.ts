@@ -43,7 +43,7 @@ export interface Requests {
     files: ByPath<readonly [bytes: number, mode: number, seconds: number, nanoseconds: number]>
   }
   write_upload: { target: string; contents: ByPath<string> }
-  find_data: { target: string; version: string; entryCount: number; formerly?: string | undefined }
+  find_data: { target: string; version: string; formerly?: string | undefined }
   freeze_data: { target: string; version: string }
   submit: {
     name: string

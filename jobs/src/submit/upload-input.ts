@@ -116,7 +116,7 @@ function syncDataset(
   const isInProject = kind === 'link' && inner === '' && !name.startsWith('..')
   const formerly = isInProject ? `${projectTarget(project)}/upload/${name}` : undefined
   return withFolderLock(deps, target, async () => {
-    if (await request(deps, connection, 'find_data', { target, version, entryCount: files.stamps.size, formerly })) {
+    if (await request(deps, connection, 'find_data', { target, version, formerly })) {
       if (kind !== 'packages') deps.terminal.note(`${dataName} is up to date on ${connection.host}.`)
     } else {
       await upload(deps, connection, { id, folder, files, store, target, dataName })

@@ -1,7 +1,7 @@
 """The cluster's copies of the laptop's folders.
 
 A project is synced into .projects/ID/upload. Data is synced into .data/ID/upload, and each state of it is then frozen
-as .data/ID/VERSION, so that no run sees it change.
+as .data/ID/VERSION, so that no run sees it change. .data/ID/frozen/VERSION records what that had.
 """
 
 import os
@@ -11,7 +11,17 @@ from base64 import b64decode
 from pathlib import Path
 from typing import Dict, List
 
-from muster.files import copy_tree, is_folder, read_json, remove, set_tree_writable, walk, write_file, write_json
+from muster.files import (
+    copy_tree,
+    is_folder,
+    list_folder,
+    read_json,
+    remove,
+    set_tree_writable,
+    walk,
+    write_file,
+    write_json,
+)
 from muster.login.site import Request
 
 NANOSECONDS = 10**9
@@ -69,14 +79,29 @@ def write_upload(request: Request, target: str, contents: Dict[str, str]) -> Non
         apply_listing(parent / "upload" / name, listing[name])
 
 
-def find_data(request: Request, target: str, version: str, entry_count: int, formerly: str = "") -> bool:
-    """Returns whether a version of a dataset has all its entries. Sites purge old files."""
+def _describe(version: Path) -> Dict[str, List[int]]:
+    """Returns the mode of each entry, and the size and time of all but folders. A ctime changes with each hard link."""
+    return {
+        name: [stats.st_mode] if stat.S_ISDIR(stats.st_mode) else [stats.st_mode, stats.st_size, stats.st_mtime_ns]
+        for name, stats in walk(version)
+    }
+
+
+def find_data(request: Request, target: str, version: str, formerly: str = "") -> bool:
+    """Returns whether a version of a dataset is as it was frozen. Sites purge old files, and a job can undo a chmod."""
     store = request.site.store
     folder = store / target
     mark_used(folder)
-    if is_folder(folder / version) and sum(1 for _ in walk(folder / version)) == entry_count:
-        os.utime(folder / version)
-        return True
+    frozen = read_json(folder / "frozen" / version)
+    if frozen is not None and is_folder(folder / version):
+        current = _describe(folder / version)
+        if current == frozen:
+            os.utime(folder / version)
+            return True
+        # The upload has hard links to the same files, and `compare_upload` looks only at whole seconds.
+        for name, stats in walk(folder / "upload"):
+            if stat.S_ISREG(stats.st_mode) and name in current and current[name][1:] != frozen.get(name, [])[1:]:
+                remove(folder / "upload" / name)
     # It may have been uploaded as a part of the project before.
     if formerly and is_folder(store / formerly) and not (folder / "upload").exists():
         (store / formerly).rename(folder / "upload")
@@ -90,4 +115,6 @@ def freeze_data(request: Request, target: str, version: str) -> None:
     copy_tree(folder / "upload", draft, is_shared=True)
     os.utime(draft)
     set_tree_writable(draft, False)
+    remove(*(record for record in list_folder(folder / "frozen") if not is_folder(folder / record.name)))
+    write_json(folder / "frozen" / version, _describe(draft))
     draft.rename(folder / version)
