@@ -278,6 +278,19 @@ describe("a sweep's tasks", TAGS, () => {
     expect([read('local/job-1/2/all.csv'), existsSync(join(root, 'local/old.csv'))]).toEqual(['2\n', true])
   })
 
+  test('can compress their input, which stays, and the output says so', async () => {
+    const { list, muster } = createProject({ 'a.csv': 'a', 'b.csv': 'b' })
+    const { code, stderr } = await muster(['run', '--each', '*.csv', '--', 'gzip', '{}'])
+    expect([code, list()], stderr).toEqual([0, ['a.csv', 'a.csv.gz', 'b.csv', 'b.csv.gz']])
+    expect(stderr).toMatch(/Tasks deleted a\.csv, b\.csv\..*--shared-folder/)
+  })
+
+  test.each([':', ': srun true'])('that empty a folder are reported too, after "%s"', async (start) => {
+    const { run } = createProject({ 'out/old.csv': '', 'out/1.csv': '' })
+    const { stderr } = await run(`${start}; rm -r out; mkdir out; echo >out/1.csv`, '--array', '1')
+    expect(stderr).toContain('Tasks deleted out/old.csv. ')
+  })
+
   test("can share one folder, which is not the cluster's copy of hers", async () => {
     const { list, read, run, onCluster } = createProject({ 'all.csv': '0\n', 'old.csv': '' })
     const options = ['--array', '1-3', '--shared-folder']

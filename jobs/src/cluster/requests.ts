@@ -156,6 +156,7 @@ export const RESULTS = {
       ownFolder: Type.String({ pattern: '^job-\\d{1,10}$' }),
       collisions: Texts,
       lost: Texts,
+      deletedByTasks: Texts,
       unfinished: Texts,
       renamed: Texts,
       latestTime: Type.Number(),

@@ -223,12 +223,17 @@ function collect({ deps, connection, run }: Fetch, only: readonly string[] | und
 }
 
 /** Names what the job has done to its folder that is not done to the user's. */
-function reportDifferences({ terminal }: JobsDeps, { entries, collisions, renamed }: Collected): void {
+function reportDifferences({ terminal }: JobsDeps, { entries, collisions, deletedByTasks, renamed }: Collected): void {
   const links = formatPaths(entries.filter(({ kind }) => kind === 'outside-link').map(({ path }) => path))
   if (links !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${links}`)
   if (collisions.length > 0) {
     terminal.warn(
       `Several tasks changed ${formatPaths(collisions)}. Each had its own copy, so each version is in the task's folder in job-*/. To let all tasks work in one folder, add --shared-folder`,
+    )
+  }
+  if (deletedByTasks.length > 0) {
+    terminal.warn(
+      `Tasks deleted ${formatPaths(deletedByTasks)}. Each had its own copy, so yours stay. To let tasks delete your files, add --shared-folder`,
     )
   }
   if (renamed.length > 0)

@@ -38,6 +38,8 @@ class Changes:
         # The input that the job had deleted when it recorded its exit, and the results that have disappeared since.
         self.deleted: List[str] = []
         self.lost: List[str] = []
+        # The input that separate tasks have deleted, each from its own view. It stays.
+        self.deleted_by_tasks: Set[str] = set()
 
         manifest, tree = read_manifest(run), run.tree
         self._provided = [os.path.normpath(f"{self._project}/{name}") for name in self._list_provided()]
@@ -54,6 +56,7 @@ class Changes:
             self.lost.append("the list of its files")
         if run.is_sweep:
             self._add_tasks(has_ended)
+            self._find_deletions_of_tasks()
         self._escape_names(self.sources)
         self._escape_names(self.withheld)
 
@@ -168,6 +171,13 @@ class Changes:
             for path in read_text(record).split("\0")[:-1]:
                 if not os.path.lexists(f"{folder}/tasks/{path}"):
                     self.lost.append(escape_path(path.partition("/")[2]))
+
+    def _find_deletions_of_tasks(self) -> None:
+        for record in list_folder(self._run.folder / "deleted"):
+            for path in read_text(record).split("\0")[:-1]:
+                name = self._name_of(path)
+                if self._is_own(path) and self._find_withheld_folder(name) is None:
+                    self.deleted_by_tasks.add(escape_path(name))
 
     def _add_logs_of_killed_tasks(self) -> None:
         """A runner that was killed could not add its last task's log to the results."""

@@ -1,7 +1,6 @@
 """Gives a run its own copy of the project."""
 
 import os
-import stat
 from base64 import b64decode
 from contextlib import suppress
 from pathlib import Path
@@ -112,13 +111,10 @@ def _discard(tree: Path) -> None:
 def _copy_upload(run: Run, times: Dict[str, float]) -> None:
     upload, files = project_of(run) / "upload", run.files
     listing = read_listing(project_of(run))
-    for name, stats in walk(upload):
+    for name, _ in walk(upload):
         entry = listing.pop(name, None)
-        # A sweep's tasks never write to their input. But another sweep may have write-protected a file that it shares.
-        is_protected = stats.st_nlink > 1 and not stats.st_mode & stat.S_IWUSR
-        copy_entry(
-            upload / name, files / name, is_shared=run.has_task_folders and not is_protected and name not in times
-        )
+        # Even a sweep's tasks, which never write to it, need a copy: gzip and its like refuse a file with hard links.
+        copy_entry(upload / name, files / name)
         if entry is not None:
             apply_listing(files / name, entry)
             if name in times:

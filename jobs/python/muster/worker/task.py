@@ -15,7 +15,7 @@ from muster.software.python_check import apply_refusal
 from muster.sweep import is_fully_claimed
 from muster.worker.job import build_command, save_log
 from muster.worker.setup import Prepared
-from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, stamp_of
+from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, list_deleted, stamp_of
 from muster.worker.task_supervisor import TaskEnd, TaskSupervisor
 from muster.worker.usage import UsageMeter
 
@@ -97,6 +97,11 @@ class TaskExecutor:
             project = folder.changes if is_in_overlay else folder.tree / settings.project_path
             save_log(run, project / settings.subfolder, pattern, [f"logs/{task.number}"], task.number)
         self._staged_names = _stage_results(run, folder, self._staged)
+        deleted = list_deleted(folder)
+        if deleted:
+            (run.folder / "deleted").mkdir(exist_ok=True)
+            with open(f"{run.folder}/deleted/{self._attempt}", "ab") as record:
+                record.write(os.fsencode("".join(f"{path}\0" for path in deleted)))
 
     def _clear_temporary_folders(self) -> None:
         """What the batch system deletes after each job must not pile up, or reach the next task."""

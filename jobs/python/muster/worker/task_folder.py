@@ -85,6 +85,27 @@ class TaskFolders:
         return TaskFolder(work, work, work, "", {path: stamp_of(stats) for path, stats in walk(work)}, [], lambda: None)
 
 
+def list_deleted(folder: TaskFolder) -> List[str]:
+    """Lists what a task has deleted from its view, relative to the run's tree."""
+    if not folder.covered:
+        return [path for path in folder.stamps if not os.path.lexists(folder.changes / path)]
+    deleted = []
+    for path, stats in walk(folder.changes):
+        # An overlay records a deletion as a device, and marks a folder that was deleted and created again as opaque.
+        if stat.S_ISCHR(stats.st_mode):
+            deleted.append(path)
+        elif stat.S_ISDIR(stats.st_mode) and _is_opaque(folder.changes / path):
+            hidden = (f"{path}/{name}" for name, _ in walk(folder.tree / folder.covered / path))
+            deleted += [name for name in hidden if not os.path.lexists(folder.changes / name)]
+    return [f"{folder.covered}/{path}" for path in deleted]
+
+
+def _is_opaque(folder: Path) -> bool:
+    with suppress(OSError):
+        return os.getxattr(folder, "user.overlay.opaque") == b"y"
+    return False
+
+
 def delete_task_folder(folder: TaskFolder) -> None:
     if folder.covered:
         # The kernel leaves this without any permissions, which would take `remove` three passes.
