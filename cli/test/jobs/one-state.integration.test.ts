@@ -154,6 +154,47 @@ describe("a project's next job", TAGS, () => {
   })
 })
 
+describe('what she does while a job runs', TAGS, () => {
+  test('a file that she deletes stays deleted, and the output names the version of the job', async () => {
+    const { list, read, remove, run, muster, start } = createProject({ 'a.csv': 'old', 'b.csv': 'old' })
+    await run('printf job >a.csv', ...QUEUED)
+    for (const path of list()) remove(path)
+    start(1)
+    expect((await muster(['logs'])).stderr).toMatch(/You have deleted a\.csv.*a\.job-1\.csv/)
+    expect([list(), read('local/a.job-1.csv')]).toEqual([['a.job-1.csv'], 'job'])
+  })
+
+  test('what she fetches goes when the job deletes it, unless she has changed it', async () => {
+    const { list, write, remove, run, muster, start, onCluster } = createProject({ 'given.csv': '' })
+    await run('rm -r tmp given.csv edited.csv', ...QUEUED)
+    const [files = ''] = onCluster('*/files')
+    execFileSync('sh', ['-ec', 'mkdir tmp; echo 1 | tee tmp/a.csv given.csv edited.csv stays.csv again.csv'], {
+      cwd: files,
+    })
+    await muster(['logs', '--fetch'])
+    expect(list()).toEqual(['again.csv', 'edited.csv', 'given.csv', 'stays.csv', 'tmp'])
+    write({ 'local/edited.csv': 'mine' })
+    remove('again.csv')
+    start(1)
+    expect((await muster(['logs'])).stderr).toContain('Kept your edited.csv, which')
+    expect(list()).toEqual(['again.csv', 'edited.csv', 'stays.csv'])
+  })
+
+  test.each(['*/files/checkpoint.pt', '*/{files/checkpoint.pt,at-exit}'])(
+    'what she fetches stays if the site purges %s',
+    async (pattern) => {
+      const { list, run, muster, start, purge, onCluster } = createProject()
+      await run('true', ...QUEUED)
+      writeFileSync(`${onCluster('*/files')[0]}/checkpoint.pt`, '')
+      await muster(['logs', '--fetch'])
+      start(1)
+      purge(pattern)
+      await muster(['logs'])
+      expect(list()).toEqual(['checkpoint.pt'])
+    },
+  )
+})
+
 describe("a job's deletions", TAGS, () => {
   const FILES = { 'a.csv': 'a', 'b.csv': 'b' }
 

@@ -156,6 +156,8 @@ export const RESULTS = {
       ownFolder: Type.String({ pattern: '^job-\\d{1,10}$' }),
       collisions: Texts,
       lost: Texts,
+      /** Whether a result that is missing now is one that the job has deleted. */
+      isAsAtExit: Type.Boolean(),
       deletedByTasks: Texts,
       unfinished: Texts,
       renamed: Texts,

@@ -24,6 +24,11 @@ const Destination = Type.Object({
   /** The `stamps` and `versions` of what the job was given. See `ProjectFiles`. */
   stamps: Pairs,
   versions: Pairs,
+  /**
+   * The files that the job was not given, but that were fetched while it ran, each with its name on the cluster. They are in
+   * `stamps` and `versions` too.
+   */
+  interim: Type.Optional(Pairs),
   /** See `Repository`. */
   unrestorable: Type.Optional(Texts),
 })

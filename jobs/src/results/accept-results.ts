@@ -16,7 +16,9 @@ import { isData, isWorkflowState } from './result-names.ts'
 import { isProgram, openResultPolicy, type PolicyInput, type ResultPolicy } from './result-policy.ts'
 
 /** What a job has done to its copy of one folder. */
-export interface Delivery extends MergeInput, PolicyInput, Given {
+export interface Delivery extends Omit<MergeInput, 'given'>, PolicyInput, Given {
+  /** See `Destination`. */
+  readonly interim?: ReadonlyMap<string, string>
   /** The paths that the cluster reports as deleted. Untrusted. */
   readonly deleted: readonly string[]
   /** A folder outside the project, which gets the files that are deleted. */
@@ -226,7 +228,8 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   // Deletions come first, because a result may take the place of a deleted file or folder.
   const applied = applyDeletions(delivery, deleted, trash)
   reportDeletions(deps, applied, trash)
-  const merged = await mergeResults({ ...delivery, stamps: new Map([...delivery.stamps, ...replaceable]) })
+  const given = new Set(delivery.versions.keys().filter((path) => !delivery.interim?.has(path)))
+  const merged = await mergeResults({ ...delivery, given, stamps: new Map([...delivery.stamps, ...replaceable]) })
   reportMerge(deps, delivery, merged)
   await updateProjectState(deps, folder, (state) => ({
     jobCode: [

@@ -72,6 +72,7 @@ export async function deliverResults(
       download: at === 0 ? source : downloadFolderOf(destination.folder, `${run}-${at}`),
       stamps: new Map(destination.stamps),
       versions: new Map(destination.versions),
+      interim: new Map(destination.interim),
       unrestorable: destination.unrestorable,
       readOnly: upload.readOnly,
       backup: join(backups, run, own),

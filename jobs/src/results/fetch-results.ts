@@ -17,18 +17,12 @@ import { listRuns, type Run } from '../cluster/runs.ts'
 import { formatJobCommand } from '../cluster/select-cluster.ts'
 import { transfer } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
-import {
-  type Destination,
-  readUpload,
-  removeUpload,
-  saveUpload,
-  type Upload,
-  withFolderLock,
-} from '../laptop/local-state.ts'
+import { readUpload, removeUpload, saveUpload, type Upload, withFolderLock } from '../laptop/local-state.ts'
 import { readUnfetched, removeUnfetched, reportLost, updateUnfetched } from '../laptop/unfetched.ts'
 import { hasRecordedExit } from './delete-files.ts'
 import { type Delivered, deliverResults, downloadFolderOf } from './deliver-results.ts'
 import { completeDownload } from './download.ts'
+import { findDeletedInterim, withArrived } from './interim-results.ts'
 import type { MergedResults } from './merge-results.ts'
 import { releaseRun } from './release-run.ts'
 import { recordUnseenEdits } from './unseen-edits.ts'
@@ -121,7 +115,8 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const unfetched = origin && (await readUnfetched(deps, run.name))
   // All else has arrived before, and she may have changed or deleted it since.
   const only = unfetched?.pending?.paths
-  const collected = await collect(fetch, fetch.discard === true && only !== undefined ? [] : only)
+  const selected = fetch.discard === true && only !== undefined ? [] : only
+  const collected = await collect(fetch, selected)
   if (collected === 'lost') return await reportLost(deps, run.name, run.job)
   if (collected === 'fetched') {
     await forget(deps, run)
@@ -132,7 +127,10 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const upload = origin ?? { project, outside: [], readOnly: [], accept: [], hasTaskFolders: false, listedAt: 0 }
   const isIntact = collected.lost.length === 0
   const mayDelete = hasRecordedExit(fetch.status) && !unfetched?.isCanceled && !upload.hasTaskFolders && isIntact
-  const { delivered, missing } = await download(fetch, collected, upload, mayDelete)
+  const gone = findDeletedInterim(upload, collected.entries, selected)
+  const reported = collected.entries.filter(({ kind }) => kind === 'deleted').map(({ path }) => path)
+  const deletions = mayDelete ? [...reported, ...(collected.isAsAtExit ? gone.names : [])] : []
+  const { delivered, missing } = await download(fetch, collected, gone.upload, deletions)
   const results = summarize(delivered)
   warnAboutUnfinished(deps, collected)
   if (only === undefined && delivered[0] !== undefined) await recordUnseenEdits(deps, delivered[0], collected)
@@ -144,7 +142,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const isReleased = hasEnded && missing === undefined && (await releaseRun(fetch, release))
   if (isReleased && isComplete) await forget(deps, run)
   else if (origin !== undefined) {
-    await saveUpload(deps, run.name, withArrived(origin, delivered))
+    await saveUpload(deps, run.name, withArrived(gone.upload, delivered))
     if (isReleased) await updateUnfetched(deps, run.name, { pending: { paths, options } })
   }
   if (!isComplete) await warnAboutPending(fetch, results, options, { folder, isOwn: origin !== undefined })
@@ -174,18 +172,6 @@ async function warnAboutPending(
 async function forget(deps: JobsDeps, { name }: Run): Promise<void> {
   await removeUnfetched(deps, name)
   await removeUpload(deps, name)
-}
-
-/** The next fetch may replace what this one has brought. */
-function withArrived(upload: Upload, delivered: readonly Delivered[]): Upload {
-  const update = (destination: Destination): Destination => {
-    const { arrived, fetched = [] } = delivered.find((one) => one.destination === destination) ?? {}
-    const given = new Set(destination.stamps.map(([path]) => path))
-    const written = new Set(fetched)
-    const stamps = [...(arrived ?? [])].filter(([path]) => given.has(path) || written.has(path))
-    return { ...destination, stamps: [...new Map([...destination.stamps, ...stamps])] }
-  }
-  return { ...upload, project: update(upload.project), outside: upload.outside.map(update) }
 }
 
 function summarize(delivered: readonly Delivered[]): Results {
@@ -252,11 +238,11 @@ async function download(
   { deps, connection, run, hasEnded, yes = false, accept = [], allowWrite = [] }: Fetch,
   collected: Collected,
   upload: Upload,
-  mayDelete: boolean,
+  deletions: readonly string[],
 ) {
   const { terminal, signal } = deps
   const { entries } = collected
-  if (entries.length === 0) return { delivered: [], missing: undefined }
+  if (entries.length === 0 && deletions.length === 0) return { delivered: [], missing: undefined }
   const bytes = entries.reduce((sum, { size = 0 }) => sum + size, 0)
   if (!yes && (bytes > LARGE.bytes || entries.length > LARGE.fileCount)) {
     const size = `The results have ${formatBytes(bytes)} in ${formatCount(entries.length, 'file')}`
@@ -280,8 +266,7 @@ async function download(
   }
   const missing = completeDownload(target, entries, hasEnded)
   // A file that seems deleted may have been renamed to one that is missing.
-  const deletions = mayDelete && missing === undefined ? entries.filter(({ kind }) => kind === 'deleted') : []
-  const deleted = deletions.map(({ path }) => path)
+  const deleted = missing === undefined ? deletions : []
   const named = accept.map((path) => resolve(followLinks(deps.environment.workingFolder), path))
   const delivered = await deliverResults(
     deps,

@@ -12,7 +12,7 @@ export interface MergedResults {
   readonly fetched: readonly string[]
   /** Those of them that existed before. */
   readonly replaced: readonly string[]
-  /** Files that changed on both sides. The local one is untouched, and the job's is `savedAs`. */
+  /** Files that changed on both sides. The local one is untouched or stays deleted, and the job's is `savedAs`. */
   readonly conflicts: readonly { readonly path: string; readonly savedAs: string }[]
 }
 
@@ -29,6 +29,8 @@ export interface MergeInput {
   readonly folder: string
   /** The stamps of the local files when they were uploaded. */
   readonly stamps: ReadonlyMap<string, string>
+  /** Those of them that stay deleted if the user has deleted them since. */
+  readonly given: ReadonlySet<string>
   /** A folder outside the project, which gets the files that are replaced. */
   readonly backup: string
   readonly job: string
@@ -38,7 +40,7 @@ export interface MergeInput {
  * Moves results into the user's folder. It replaces a file only if that is unchanged since the upload, deletes nothing,
  * and never writes through a symbolic link. Repeating it with the same results changes nothing.
  */
-export async function mergeResults({ download, folder, stamps, backup, job }: MergeInput): Promise<Merge> {
+export async function mergeResults({ download, folder, stamps, given, backup, job }: MergeInput): Promise<Merge> {
   const arrived = new Map<string, string>()
   const fetched: string[] = []
   const replaced: string[] = []
@@ -72,7 +74,8 @@ export async function mergeResults({ download, folder, stamps, backup, job }: Me
       return true
     }
     const isReplaceable = isOwnName && !ours?.isDirectory() && stamps.get(target) === (ours && stampOf(ours))
-    if (ours !== undefined && !isReplaceable) return false
+    const isDeleted = ours === undefined && isOwnName && given.has(target)
+    if (isDeleted || (ours !== undefined && !isReplaceable)) return false
     await moveIn(source, target, isOwnName)
     return true
   }

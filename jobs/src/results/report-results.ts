@@ -1,8 +1,9 @@
-import { dirname, extname } from 'node:path'
+import { dirname, extname, join } from 'node:path'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { JobsDeps } from '../deps.ts'
+import { statsOf } from '../laptop/project-state.ts'
 import { type Deletions, KEPT_DAYS } from './delete-files.ts'
 import type { MergedResults, MergeInput } from './merge-results.ts'
 import { isData } from './result-names.ts'
@@ -23,7 +24,11 @@ export function reportDeletions({ terminal }: JobsDeps, { files, changed }: Dele
 }
 
 /** Names what a merge has changed. */
-export function reportMerge({ terminal, environment }: JobsDeps, input: MergeInput, merged: MergedResults): void {
+export function reportMerge(
+  { terminal, environment }: JobsDeps,
+  input: Pick<MergeInput, 'folder' | 'backup'>,
+  merged: MergedResults,
+): void {
   const { fetched, replaced, conflicts } = merged
   const others = fetched.filter((path) => !isData(path))
   const data = abbreviate(fetched.filter(isData))
@@ -39,8 +44,13 @@ export function reportMerge({ terminal, environment }: JobsDeps, input: MergeInp
     terminal.report(printable(`Replaced: ${abbreviate(replaced).join(', ')}`), { replaced, backup: input.backup })
     terminal.note(`  The earlier versions are in ${quoteForDisplay(input.backup)}`)
   }
-  for (const { path, savedAs } of conflicts.slice(0, MAX_NAMED))
-    terminal.warn(printable(`Kept your ${path}, which differs from the job's. The job's version is ${savedAs}`))
+  for (const { path, savedAs } of conflicts.slice(0, MAX_NAMED)) {
+    const outcome =
+      statsOf(join(input.folder, path)) === undefined
+        ? `You have deleted ${path}, which the job changed`
+        : `Kept your ${path}, which differs from the job's`
+    terminal.warn(printable(`${outcome}. The job's version is ${savedAs}`))
+  }
   const more = abbreviate(conflicts.slice(MAX_NAMED).map(({ savedAs }) => savedAs))
   if (more.length > 0) terminal.warn(printable(`Kept more of your files. The job's versions are ${more.join(', ')}`))
 }

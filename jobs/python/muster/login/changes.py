@@ -38,6 +38,8 @@ class Changes:
         # The input that the job had deleted when it recorded its exit, and the results that have disappeared since.
         self.deleted: List[str] = []
         self.lost: List[str] = []
+        # Whether it has ended by itself, and a result that is missing now is one that it has deleted.
+        self.is_as_at_exit = False
         # The input that separate tasks have deleted, each from its own view. It stays.
         self.deleted_by_tasks: Set[str] = set()
 
@@ -76,6 +78,7 @@ class Changes:
         has_exited = len(run.task_codes()) == run.settings.task_count if run.is_sweep else run.has("exit")
         if not has_exited or run.has("canceled"):
             return
+        self.is_as_at_exit = not has_children and not is_purged
         for path in sorted(set(gone).intersection(at_exit["gone"]).difference(at_exit["purged"])):
             name = self._name_of(path)
             folder = self._find_withheld_folder(name)

@@ -118,6 +118,7 @@ def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Un
         "ownFolder": changes.own_folder,
         "collisions": sorted(changes.collisions)[:MAX_NAMED],
         "lost": changes.lost[:MAX_NAMED],
+        "isAsAtExit": changes.is_as_at_exit,
         "deletedByTasks": sorted(changes.deleted_by_tasks)[:MAX_NAMED],
         "unfinished": sorted(changes.unfinished)[:MAX_NAMED],
         "renamed": changes.renamed[:MAX_NAMED],
