@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -193,6 +194,29 @@ describe('what she does while a job runs', TAGS, () => {
       expect(list()).toEqual(['checkpoint.pt'])
     },
   )
+
+  test.each([
+    ['renamed', 'local'],
+    ['archive/moved', 'archive/moved'],
+  ])('results follow the project to %s, and not to another folder at its path', async (moved, workingFolder) => {
+    const { root, list, read, write, run, muster } = createProject({ 'a.csv': 'old', 'b.csv': '' })
+    await run('printf new | tee a.csv >gen.py; rm b.csv', '--detach', '--accept', 'gen.py')
+    write({ 'archive/other': '' })
+    renameSync(join(root, 'local'), join(root, moved))
+    mkdirSync(join(root, 'local'))
+    expect((await muster(['logs', '1'], workingFolder)).stderr).toContain(`has moved to ${join(root, moved)}`)
+    expect([list(), list(`../${moved}`), read(`${moved}/a.csv`)]).toEqual([[], ['a.csv', 'gen.py'], 'new'])
+  })
+
+  test('results wait if the project has moved out of sight', async () => {
+    const { root, list, write, run, muster } = createProject()
+    await run('touch a.csv', '--detach')
+    write({ 'archive/other': '' })
+    renameSync(join(root, 'local'), join(root, 'archive/moved'))
+    mkdirSync(join(root, 'local'))
+    expect((await muster(['logs', '1'])).stderr).toContain('--out FOLDER')
+    expect(list()).toEqual([])
+  })
 })
 
 describe("a job's deletions", TAGS, () => {

@@ -38,6 +38,8 @@ export type Destination = Static<typeof Destination>
 
 const Upload = Type.Object({
   project: Destination,
+  /** The `identify` of the project's folder, which may be renamed or replaced while the job runs. */
+  identity: Type.Optional(Type.String()),
   /** What the user has allowed the job to have from outside the project. */
   outside: Type.Array(Destination),
   /** The real paths of --data. */

@@ -23,6 +23,7 @@ import { hasRecordedExit } from './delete-files.ts'
 import { type Delivered, deliverResults, downloadFolderOf } from './deliver-results.ts'
 import { completeDownload } from './download.ts'
 import { findDeletedInterim, withArrived } from './interim-results.ts'
+import { locateProject } from './locate-project.ts'
 import type { MergedResults } from './merge-results.ts'
 import { releaseRun } from './release-run.ts'
 import { recordUnseenEdits } from './unseen-edits.ts'
@@ -85,11 +86,15 @@ export async function fetchResults(
   const { terminal, signal } = deps
   const hasEnded = endOf(status) !== undefined
   const command = await formatJobCommand(deps, connection.host, `logs ${run.job}${hasEnded ? '' : ' --fetch'}`)
-  const folder = options.to === undefined ? (await readUpload(deps, run.name))?.project.folder : followLinks(options.to)
-  if (folder === undefined || (options.to === undefined && !existsSync(folder))) {
+  const named = options.to === undefined ? undefined : followLinks(options.to)
+  const project = await locateProject(deps, run.name, named)
+  const folder = named ?? project
+  if (folder === undefined) {
     // Another command that follows this job may have just fetched them.
     if ((await listRuns(deps, connection, run.job)).some(({ name, hasFiles }) => name === run.name && hasFiles))
-      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${command} --out FOLDER`)
+      terminal.warn(
+        `This job's folder is not on this computer, or has moved. To fetch its results, run: ${command} --out FOLDER`,
+      )
     return NO_RESULTS
   }
   const fetch = () => fetchInto({ ...options, deps, connection, run, status, hasEnded, command }, folder)
@@ -235,7 +240,7 @@ function warnAboutUnfinished({ terminal }: JobsDeps, { unfinished }: Collected):
 }
 
 async function download(
-  { deps, connection, run, hasEnded, yes = false, accept = [], allowWrite = [] }: Fetch,
+  { deps, connection, run, hasEnded, to, yes = false, accept = [], allowWrite = [] }: Fetch,
   collected: Collected,
   upload: Upload,
   deletions: readonly string[],
@@ -253,7 +258,8 @@ async function download(
   const target = downloadFolderOf(upload.project.folder, run.name)
   const needsRsync = entries.some(({ kind, content }) => kind === 'file' && content === undefined)
   if (!needsRsync) await rm(target, { recursive: true, force: true })
-  await mkdir(target, { recursive: true })
+  // A project that has just been moved must not be created again.
+  if (!existsSync(target)) await mkdir(target, { recursive: to !== undefined })
   if (needsRsync) {
     await transfer(deps, connection, {
       label: 'Downloading',

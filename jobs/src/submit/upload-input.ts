@@ -9,7 +9,7 @@ import { upload } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
 import { type Destination, projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
 import type { ProjectFiles } from '../laptop/project-files.ts'
-import { hasSameHolder, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { hasSameHolder, identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Dataset, JobInput } from './data.ts'
 import type { JobPlan } from './plan-job.ts'
 
@@ -42,6 +42,7 @@ export async function uploadInput(
   const unrestorable = [...(repository?.unrestorable ?? [])]
   await saveUpload(deps, run, {
     project: { name: '', folder, file: '', cache, ...describeGiven(files), unrestorable },
+    identity: identify(folder) ?? '',
     outside: listOutside(input, gate.consent.list()),
     readOnly: [...input.readOnly],
     accept: (flags.accept ?? []).map((path) => resolve(followLinks(deps.environment.workingFolder), path)),
