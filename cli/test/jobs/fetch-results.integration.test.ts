@@ -69,6 +69,18 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
     expect(read('local/results/a.csv')).toBe('3\n')
   })
 
+  test.each([
+    [':', []],
+    [LARGE, []],
+    [':', ['--array', '1']],
+  ])('hard links among them stay one file, after %s with %j', async (start, options) => {
+    const { root, read, run } = createCluster()
+    await run(`${start}; echo 1 >a.csv; ln a.csv b.csv; cp a.csv c.csv; ln -s b.csv d.csv`, ...options)
+    const [a, b, c] = ['a', 'b', 'c'].map((name) => lstatSync(join(root, `local/${name}.csv`)).ino)
+    expect([a === b, a === c, read('local/b.csv')]).toEqual([true, false, '1\n'])
+    expect(readlinkSync(join(root, 'local/d.csv'))).toBe('b.csv')
+  })
+
   test('a replaced file can be had back, and a repository that the job has made is kept', async () => {
     const { root, read, write, run } = createCluster()
     write({ 'local/raw.csv': 'precious' })

@@ -84,7 +84,7 @@ const InnerPath = Type.String({ maxLength: 4096, pattern: '^(?!([^/]*/)*\\.{0,2}
 /** One thing that a job has done to its copy of the project. */
 const ResultEntry = Type.Object({
   path: InnerPath,
-  /** An `alias` is a link to the result `target`, and arrives as a file. What is `withheld` never goes to a laptop. */
+  /** An `alias` is a symbolic or hard link to the result `target`, and arrives as a file. What is `withheld` never goes to a laptop. */
   kind: Type.Enum(['file', 'folder', 'alias', 'link', 'outside-link', 'withheld', 'deleted']),
   /** For a `link`, its text. For an `alias`, the path of that result. */
   target: Type.Optional(Text),

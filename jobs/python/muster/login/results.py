@@ -6,7 +6,7 @@ import time
 from base64 import b64encode
 from contextlib import suppress
 from pathlib import Path
-from typing import Dict, List, Optional, Union
+from typing import Dict, List, Optional, Tuple, Union
 
 from muster.encoding import Json, escape_path
 from muster.files import copy_entry, copy_tree, is_below, read_json, real_path, remove, write_json
@@ -37,6 +37,9 @@ class Download:
         self._project = run.files
         self._uploaded = read_listing(project_of(run))
         self._names: Dict[Path, str] = {}
+        # The name under which each file is transferred, by device and inode.
+        self._inodes: Dict[Tuple[int, int], str] = {}
+        self._aliases: Dict[str, str] = {}
         self.entries: List[Json] = []
         # The files to transfer, by name.
         self.files: Dict[str, Path] = {}
@@ -47,8 +50,18 @@ class Download:
         elif source.is_dir():
             entry = {"kind": "folder"}
         else:
-            entry = self._describe_file(name, source)
+            entry = self._describe_hard_link(name, source) or self._describe_file(name, source)
         self.entries.append({"path": name, **entry})
+
+    def _describe_hard_link(self, name: str, source: Path) -> Optional[Json]:
+        """A task's file that arrives in two places was no hard link in the job, so it does not become one."""
+        stats = source.stat()
+        first = self._inodes.setdefault((stats.st_dev, stats.st_ino), name)
+        if first == name or stats.st_nlink < 2 or source in self._names:
+            return None
+        self._names[source] = name
+        self._aliases[name] = first
+        return {"kind": "alias", "target": first}
 
     def _describe_file(self, name: str, source: Path) -> Json:
         stats = source.stat()
@@ -67,7 +80,7 @@ class Download:
         if real in self._names:
             # The two may arrive in different places, as those of a sweep's tasks can.
             if os.path.normpath(os.path.join(os.path.dirname(name), target)) != self._names[real]:
-                return {"kind": "alias", "target": self._names[real]}
+                return {"kind": "alias", "target": self._aliases.get(self._names[real], self._names[real])}
         elif os.path.isfile(real) and uploaded_bytes <= MAX_RETURNED_INPUT_BYTES:
             return self._describe_file(name, real)
         if is_below(os.path.normpath(os.path.join(os.path.dirname(name), target)), ".."):

@@ -5,7 +5,7 @@ import re
 import stat
 from contextlib import suppress
 from pathlib import Path
-from typing import List, NamedTuple, Set
+from typing import Dict, List, NamedTuple, Set
 
 from muster.batch.detect import batch_of
 from muster.files import copy_entry, is_below, read_tail, read_text, remove, walk, write_link
@@ -173,6 +173,8 @@ def _is_system_file(name: str) -> bool:
 def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> List[str]:
     """Returns the paths of the results in `staged`."""
     names = []
+    # The first copy of each file, so that hard links stay one file.
+    copies: Dict[int, Path] = {}
     project, caches = run.settings.project_path, run.settings.cache_names
     for entry, stats in walk(folder.changes, lambda path: os.path.basename(path) in caches):
         # An overlay records a deletion as a device, which is not copied.
@@ -183,7 +185,8 @@ def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> List[str]:
         if stat.S_ISLNK(stats.st_mode) and is_below(os.readlink(source), folder.tree):
             write_link(target, os.path.relpath(os.readlink(source), (folder.tree / name).parent))
         else:
-            copy_entry(source, target)
+            first = copies.setdefault(stats.st_ino, target) if stats.st_nlink > 1 else target
+            copy_entry(source if first == target else first, target, is_shared=first != target)
         if is_below(name, project) and stat.S_ISREG(stats.st_mode):
             names.append(name[len(project) + 1 :])
     return names
