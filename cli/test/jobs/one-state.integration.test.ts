@@ -208,6 +208,12 @@ describe('what she does while a job runs', TAGS, () => {
     expect([list(), list(`../${moved}`), read(`${moved}/a.csv`)]).toEqual([[], ['a.csv', 'gen.py'], 'new'])
   })
 
+  test('results follow a project that is renamed under the command, and its path stays free', async () => {
+    const { root, list, run } = createProject()
+    await run('touch a.csv; cd; cd ..; mv local renamed')
+    expect([list('../renamed'), existsSync(join(root, 'local'))]).toEqual([['a.csv'], false])
+  })
+
   test('results wait if the project has moved out of sight', async () => {
     const { root, list, write, run, muster } = createProject()
     await run('touch a.csv', '--detach')

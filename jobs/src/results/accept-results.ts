@@ -111,17 +111,13 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
     else if (!withParents(path).some((one) => remembered.has(one)) && !prompts.has(verdict.path))
       prompts.set(verdict.path, { path: verdict.path })
   }
-  for (const path of forbidden.union(placeholders)) rmSync(join(download, path), { recursive: true })
-  if (forbidden.size > 0) {
-    const names = printable(formatFirst([...forbidden], MAX_NAMED))
-    deps.terminal.warn(`Results are never written to a repository, an environment or --data: ${names}`)
-  }
-  if (placeholders.size > 0) {
-    const names = printable(formatFirst([...placeholders], MAX_NAMED))
-    deps.terminal.warn(
-      `The job wrote a placeholder for a version that git lacks there. These are not fetched: ${names}`,
-    )
-  }
+  drop(deps, download, forbidden, 'Results are never written to a repository, an environment or --data')
+  drop(
+    deps,
+    download,
+    placeholders,
+    "These results are not fetched, because they have git's placeholder for a version that was not sent",
+  )
   const deletions = planDeletions(delivery, delivery.deleted)
   for (const path of deletions.files) {
     const reason = policy.explainDeletion(path)
@@ -129,6 +125,12 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   }
   const paths = all.filter((path) => !isForbidden(path) && !placeholders.has(path))
   return { delivery, policy, paths, deletions, prompts: [...prompts.values()] }
+}
+
+/** Removes paths from a download, and says why. */
+function drop({ terminal }: JobsDeps, download: string, paths: ReadonlySet<string>, reason: string): void {
+  for (const path of paths) rmSync(join(download, path), { recursive: true })
+  if (paths.size > 0) terminal.warn(`${reason}: ${printable(formatFirst([...paths], MAX_NAMED))}`)
 }
 
 /** Lists a download. Its files are then never setuid, setgid or writable by others, and data is not executable. */

@@ -120,7 +120,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const unfetched = origin && (await readUnfetched(deps, run.name))
   // All else has arrived before, and she may have changed or deleted it since.
   const only = unfetched?.pending?.paths
-  const selected = fetch.discard === true && only !== undefined ? [] : only
+  const selected = selectPaths(fetch, only)
   const collected = await collect(fetch, selected)
   if (collected === 'lost') return await reportLost(deps, run.name, run.job)
   if (collected === 'fetched') {
@@ -133,12 +133,11 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const isIntact = collected.lost.length === 0
   const mayDelete = hasRecordedExit(fetch.status) && !unfetched?.isCanceled && !upload.hasTaskFolders && isIntact
   const gone = findDeletedInterim(upload, collected.entries, selected)
-  const reported = collected.entries.filter(({ kind }) => kind === 'deleted').map(({ path }) => path)
-  const deletions = mayDelete ? [...reported, ...(collected.isAsAtExit ? gone.names : [])] : []
+  const deletions = mayDelete ? listDeletions(collected, gone.names) : []
   const { delivered, missing } = await download(fetch, collected, gone.upload, deletions)
   const results = summarize(delivered)
   warnAboutUnfinished(deps, collected)
-  if (only === undefined && delivered[0] !== undefined) await recordUnseenEdits(deps, delivered[0], collected)
+  if (only === undefined) await recordUnseenEdits(deps, delivered, collected)
 
   const paths = delivered.flatMap(({ pending, nameOf }) => pending.map(nameOf))
   const options = [...new Set(delivered.flatMap((one) => one.options))]
@@ -156,6 +155,17 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   return new CliError('job-failed', `Cannot fetch all results: ${missing}`, {
     hint: `They are still on the cluster, in ${collected.folder}. Copy them from there under other names, or fetch them to another disk: ${command} --out FOLDER`,
   })
+}
+
+/** Giving up the results that wait selects none of them. */
+function selectPaths({ discard }: Fetch, pending: readonly string[] | undefined): readonly string[] | undefined {
+  return discard === true && pending !== undefined ? [] : pending
+}
+
+/** @param interim - the results of earlier fetches that are gone, which a purge can cause too */
+function listDeletions({ entries, isAsAtExit }: Collected, interim: readonly string[]): readonly string[] {
+  const reported = entries.filter(({ kind }) => kind === 'deleted').map(({ path }) => path)
+  return isAsAtExit ? [...reported, ...interim] : reported
 }
 
 /** @param target - the folder that the results go to, and whether the job came from it */

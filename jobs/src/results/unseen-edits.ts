@@ -25,7 +25,12 @@ interface Listed {
 const MAX_NAMED = 8
 
 /** Gives the files that were edited during a job a later time in the next jobs, and says how to do that here. */
-export async function recordUnseenEdits(deps: JobsDeps, project: Delivered, listed: Listed): Promise<void> {
+export async function recordUnseenEdits(
+  deps: JobsDeps,
+  [project]: readonly Delivered[],
+  listed: Listed,
+): Promise<void> {
+  if (project === undefined) return
   const { destination, arrived } = project
   const { folder } = destination
   const stamps = new Map(destination.stamps)
