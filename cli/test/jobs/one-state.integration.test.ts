@@ -90,11 +90,12 @@ describe("a project's next job", TAGS, () => {
   })
 
   test.each([
-    'chmod u+w data/a.csv; printf job >data/a.csv',
+    'chmod u+w data/a.csv; printf job >data/a.csv; touch -d @1000000000.5 data/a.csv',
     'chmod u+w data/; rm -f data/a.csv; printf job >data/b.csv',
     'chmod u+w data/a.csv',
   ])('gets her --data, write-protected, after: %s', async (damage) => {
-    const { run } = createProject({ 'data/a.csv': 'own' })
+    const { root, run } = createProject({ 'data/a.csv': 'own' })
+    utimesSync(join(root, 'local/data/a.csv'), 1e9, 1e9)
     const show = () => run('cat data/*; stat -c " %n %a" data/*', '--data', 'data')
     await run(damage, '--data', 'data')
     expect((await show()).stdout).toBe('own data/a.csv 444\n')
