@@ -1,5 +1,16 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, type TestOptions, test } from 'vitest'
 import { createCluster } from './cluster.ts'
@@ -61,9 +72,34 @@ describe("a project's next job", TAGS, () => {
     await run('cp sim.c sim.o', '--accept', '.', ...QUEUED)
     write({ 'local/sim.c': 'new' })
     start(1)
-    await muster(['logs'])
+    expect((await muster(['logs'])).stderr).toMatch(/look newer.*touch sim\.c\n/)
     expect((await run('cat sim.o; [ sim.o -nt sim.c ] || cp sim.c sim.o; cat sim.o')).stdout).toBe('oldnew')
     await run('[ sim.o -nt sim.c ]')
+  })
+
+  test('sees such an edit after a fetch from a running job too, and she is told only of those that look older', async () => {
+    const { root, write, run, muster, onCluster } = createProject({ 'sim.c': 'old', 'later.c': 'old' })
+    await run('true', ...QUEUED)
+    write({ 'local/sim.c': 'new', 'local/later.c': 'new' })
+    utimesSync(join(root, 'local/sim.c'), 1e9, 1e9)
+    const result = `${onCluster('*/files')[0]}/sim.out`
+    writeFileSync(result, 'old')
+    utimesSync(result, 1e9 + 1, 1e9 + 1)
+    expect((await muster(['logs', '--fetch'])).stderr).toMatch(/touch sim\.c\n/)
+    await run('[ sim.c -nt sim.out ]')
+  })
+
+  test.each([
+    'chmod u+w data/a.csv; printf job >data/a.csv; touch -d @1000000000.5 data/a.csv',
+    'chmod u+w data/; rm -f data/a.csv; printf job >data/b.csv',
+    'chmod u+w data/a.csv',
+  ])('gets her --data, write-protected, after: %s', async (damage) => {
+    const { root, run } = createProject({ 'data/a.csv': 'own' })
+    utimesSync(join(root, 'local/data/a.csv'), 1e9, 1e9)
+    const show = () => run('cat data/*; stat -c " %n %a" data/*', '--data', 'data')
+    await run(damage, '--data', 'data')
+    expect((await show()).stdout).toBe('own data/a.csv 444\n')
+    expect((await show()).stderr).toContain('data is up to date')
   })
 
   test('works in a private copy while another one is queued, and takes the path of one that has ended', async () => {
@@ -117,6 +153,76 @@ describe("a project's next job", TAGS, () => {
     const { stderr } = await muster(['run', '--', 'touch', 'a.py', 'b.sh', 'clouds.yaml'], 'local', ['y'])
     expect(stderr.match(/\[y\/N\]/g)).toHaveLength(1)
     expect(list()).toEqual(['a.py', 'b.sh', 'clouds.yaml'])
+  })
+})
+
+describe('what she does while a job runs', TAGS, () => {
+  test('a file that she deletes stays deleted, and the output names the version of the job', async () => {
+    const { list, read, remove, run, muster, start } = createProject({ 'a.csv': 'old', 'b.csv': 'old' })
+    await run('printf job >a.csv', ...QUEUED)
+    for (const path of list()) remove(path)
+    start(1)
+    expect((await muster(['logs'])).stderr).toMatch(/You have deleted a\.csv.*a\.job-1\.csv/)
+    expect([list(), read('local/a.job-1.csv')]).toEqual([['a.job-1.csv'], 'job'])
+  })
+
+  test('what she fetches goes when the job deletes it, unless she has changed it', async () => {
+    const { list, write, remove, run, muster, start, onCluster } = createProject({ 'given.csv': '' })
+    await run('rm -r tmp given.csv edited.csv', ...QUEUED)
+    const [files = ''] = onCluster('*/files')
+    execFileSync('sh', ['-ec', 'mkdir tmp; echo 1 | tee tmp/a.csv given.csv edited.csv stays.csv again.csv'], {
+      cwd: files,
+    })
+    await muster(['logs', '--fetch'])
+    expect(list()).toEqual(['again.csv', 'edited.csv', 'given.csv', 'stays.csv', 'tmp'])
+    write({ 'local/edited.csv': 'mine' })
+    remove('again.csv')
+    start(1)
+    expect((await muster(['logs'])).stderr).toContain('Kept your edited.csv, which')
+    expect(list()).toEqual(['again.csv', 'edited.csv', 'stays.csv'])
+  })
+
+  test.each(['*/files/checkpoint.pt', '*/{files/checkpoint.pt,at-exit}'])(
+    'what she fetches stays if the site purges %s',
+    async (pattern) => {
+      const { list, run, muster, start, purge, onCluster } = createProject()
+      await run('true', ...QUEUED)
+      writeFileSync(`${onCluster('*/files')[0]}/checkpoint.pt`, '')
+      await muster(['logs', '--fetch'])
+      start(1)
+      purge(pattern)
+      await muster(['logs'])
+      expect(list()).toEqual(['checkpoint.pt'])
+    },
+  )
+
+  test.each([
+    ['renamed', 'local'],
+    ['archive/moved', 'archive/moved'],
+  ])('results follow the project to %s, and not to another folder at its path', async (moved, workingFolder) => {
+    const { root, list, read, write, run, muster } = createProject({ 'a.csv': 'old', 'b.csv': '' })
+    await run('printf new | tee a.csv >gen.py; rm b.csv', '--detach', '--accept', 'gen.py')
+    write({ 'archive/other': '' })
+    renameSync(join(root, 'local'), join(root, moved))
+    mkdirSync(join(root, 'local'))
+    expect((await muster(['logs', '1'], workingFolder)).stderr).toContain(`has moved to ${join(root, moved)}`)
+    expect([list(), list(`../${moved}`), read(`${moved}/a.csv`)]).toEqual([[], ['a.csv', 'gen.py'], 'new'])
+  })
+
+  test('results follow a project that is renamed under the command, and its path stays free', async () => {
+    const { root, list, run } = createProject()
+    await run('touch a.csv; cd; cd ..; mv local renamed')
+    expect([list('../renamed'), existsSync(join(root, 'local'))]).toEqual([['a.csv'], false])
+  })
+
+  test('results wait if the project has moved out of sight', async () => {
+    const { root, list, write, run, muster } = createProject()
+    await run('touch a.csv', '--detach')
+    write({ 'archive/other': '' })
+    renameSync(join(root, 'local'), join(root, 'archive/moved'))
+    mkdirSync(join(root, 'local'))
+    expect((await muster(['logs', '1'])).stderr).toContain('--out FOLDER')
+    expect(list()).toEqual([])
   })
 })
 
@@ -242,6 +348,19 @@ describe("a sweep's tasks", TAGS, () => {
     const { root, read, run } = createProject({ 'old.csv': '' })
     expect((await run(APPEND, '--array', '1-3')).stderr).toMatch(/Several tasks changed all\.csv.*--shared-folder/)
     expect([read('local/job-1/2/all.csv'), existsSync(join(root, 'local/old.csv'))]).toEqual(['2\n', true])
+  })
+
+  test('can compress their input, which stays, and the output says so', async () => {
+    const { list, muster } = createProject({ 'a.csv': 'a', 'b.csv': 'b' })
+    const { code, stderr } = await muster(['run', '--each', '*.csv', '--', 'gzip', '{}'])
+    expect([code, list()], stderr).toEqual([0, ['a.csv', 'a.csv.gz', 'b.csv', 'b.csv.gz']])
+    expect(stderr).toMatch(/Tasks deleted a\.csv, b\.csv\..*--shared-folder/)
+  })
+
+  test.each([':', ': srun true'])('that empty a folder are reported too, after "%s"', async (start) => {
+    const { run } = createProject({ 'out/old.csv': '', 'out/1.csv': '' })
+    const { stderr } = await run(`${start}; rm -r out; mkdir out; echo >out/1.csv`, '--array', '1')
+    expect(stderr).toContain('Tasks deleted out/old.csv. ')
   })
 
   test("can share one folder, which is not the cluster's copy of hers", async () => {

@@ -43,7 +43,7 @@ export interface Requests {
     files: ByPath<readonly [bytes: number, mode: number, seconds: number, nanoseconds: number]>
   }
   write_upload: { target: string; contents: ByPath<string> }
-  find_data: { target: string; version: string; entryCount: number; formerly?: string | undefined }
+  find_data: { target: string; version: string; formerly?: string | undefined }
   freeze_data: { target: string; version: string }
   submit: {
     name: string
@@ -84,7 +84,7 @@ const InnerPath = Type.String({ maxLength: 4096, pattern: '^(?!([^/]*/)*\\.{0,2}
 /** One thing that a job has done to its copy of the project. */
 const ResultEntry = Type.Object({
   path: InnerPath,
-  /** An `alias` is a link to the result `target`, and arrives as a file. What is `withheld` never goes to a laptop. */
+  /** An `alias` is a symbolic or hard link to the result `target`, and arrives as a file. What is `withheld` never goes to a laptop. */
   kind: Type.Enum(['file', 'folder', 'alias', 'link', 'outside-link', 'withheld', 'deleted']),
   /** For a `link`, its text. For an `alias`, the path of that result. */
   target: Type.Optional(Text),
@@ -156,6 +156,9 @@ export const RESULTS = {
       ownFolder: Type.String({ pattern: '^job-\\d{1,10}$' }),
       collisions: Texts,
       lost: Texts,
+      /** Whether a result that is missing now is one that the job has deleted. */
+      isAsAtExit: Type.Boolean(),
+      deletedByTasks: Texts,
       unfinished: Texts,
       renamed: Texts,
       latestTime: Type.Number(),

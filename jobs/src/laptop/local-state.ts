@@ -24,6 +24,13 @@ const Destination = Type.Object({
   /** The `stamps` and `versions` of what the job was given. See `ProjectFiles`. */
   stamps: Pairs,
   versions: Pairs,
+  /**
+   * The files that the job was not given, but that were fetched while it ran, each with its name on the cluster. They are in
+   * `stamps` and `versions` too.
+   */
+  interim: Type.Optional(Pairs),
+  /** See `Repository`. */
+  unrestorable: Type.Optional(Texts),
 })
 
 /** A folder of this computer that a job's results may go to. */
@@ -31,6 +38,8 @@ export type Destination = Static<typeof Destination>
 
 const Upload = Type.Object({
   project: Destination,
+  /** The `identify` of the project's folder, which may be renamed or replaced while the job runs. */
+  identity: Type.Optional(Type.String()),
   /** What the user has allowed the job to have from outside the project. */
   outside: Type.Array(Destination),
   /** The real paths of --data. */

@@ -16,7 +16,9 @@ import { isData, isWorkflowState } from './result-names.ts'
 import { isProgram, openResultPolicy, type PolicyInput, type ResultPolicy } from './result-policy.ts'
 
 /** What a job has done to its copy of one folder. */
-export interface Delivery extends MergeInput, PolicyInput, Given {
+export interface Delivery extends Omit<MergeInput, 'given'>, PolicyInput, Given {
+  /** See `Destination`. */
+  readonly interim?: ReadonlyMap<string, string>
   /** The paths that the cluster reports as deleted. Untrusted. */
   readonly deleted: readonly string[]
   /** A folder outside the project, which gets the files that are deleted. */
@@ -97,28 +99,38 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   const remembered = new Set((await readProjectState(deps, folder)).accepted)
   const prompts = new Map<string, Prompt>()
   const forbidden = new Set<string>()
+  const placeholders = new Set<string>()
   const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
   for (const path of all) {
     if (isForbidden(path)) continue
     const verdict = policy.judge(path)
     if (verdict.kind === 'never') forbidden.add(path)
+    else if (verdict.kind === 'placeholder') placeholders.add(path)
     else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
     else if (verdict.kind === 'ask-always') prompts.set(path, { path, reason: verdict.reason })
     else if (!withParents(path).some((one) => remembered.has(one)) && !prompts.has(verdict.path))
       prompts.set(verdict.path, { path: verdict.path })
   }
-  for (const path of forbidden) rmSync(join(download, path), { recursive: true })
-  if (forbidden.size > 0) {
-    const names = printable(formatFirst([...forbidden], MAX_NAMED))
-    deps.terminal.warn(`Results are never written to a repository, an environment or --data: ${names}`)
-  }
+  drop(deps, download, forbidden, 'Results are never written to a repository, an environment or --data')
+  drop(
+    deps,
+    download,
+    placeholders,
+    "These results are not fetched, because they have git's placeholder for a version that was not sent",
+  )
   const deletions = planDeletions(delivery, delivery.deleted)
   for (const path of deletions.files) {
     const reason = policy.explainDeletion(path)
     if (reason !== undefined) prompts.set(path, { path, reason: `deleted, and ${reason}` })
   }
-  const paths = all.filter((path) => !isForbidden(path))
+  const paths = all.filter((path) => !isForbidden(path) && !placeholders.has(path))
   return { delivery, policy, paths, deletions, prompts: [...prompts.values()] }
+}
+
+/** Removes paths from a download, and says why. */
+function drop({ terminal }: JobsDeps, download: string, paths: ReadonlySet<string>, reason: string): void {
+  for (const path of paths) rmSync(join(download, path), { recursive: true })
+  if (paths.size > 0) terminal.warn(`${reason}: ${printable(formatFirst([...paths], MAX_NAMED))}`)
 }
 
 /** Lists a download. Its files are then never setuid, setgid or writable by others, and data is not executable. */
@@ -212,13 +224,20 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   for (const path of [...refused, ...blocked]) rmSync(join(download, path), { recursive: true, force: true })
   const deleted = [...deletions.files, ...deletions.folders, ...deletions.changed].filter((path) => !waiting.has(path))
   const replaceable = findReplaceable(review, decision)
+  const jobCode = new Set(paths.filter(review.policy.isJobCode))
 
   await remember(deps, review, { ...decision, paths, deleted, replaceable })
   // Deletions come first, because a result may take the place of a deleted file or folder.
   const applied = applyDeletions(delivery, deleted, trash)
   reportDeletions(deps, applied, trash)
-  const merged = await mergeResults({ ...delivery, stamps: new Map([...delivery.stamps, ...replaceable]) })
+  const given = new Set(delivery.versions.keys().filter((path) => !delivery.interim?.has(path)))
+  const merged = await mergeResults({ ...delivery, given, stamps: new Map([...delivery.stamps, ...replaceable]) })
   reportMerge(deps, delivery, merged)
+  await updateProjectState(deps, folder, (state) => ({
+    jobCode: [
+      ...new Map([...(state.jobCode ?? []), ...merged.arrived.entries().filter(([path]) => jobCode.has(path))]),
+    ],
+  }))
 
   const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
   const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]

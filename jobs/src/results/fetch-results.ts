@@ -17,20 +17,16 @@ import { listRuns, type Run } from '../cluster/runs.ts'
 import { formatJobCommand } from '../cluster/select-cluster.ts'
 import { transfer } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
-import {
-  type Destination,
-  readUpload,
-  removeUpload,
-  saveUpload,
-  type Upload,
-  withFolderLock,
-} from '../laptop/local-state.ts'
+import { readUpload, removeUpload, saveUpload, type Upload, withFolderLock } from '../laptop/local-state.ts'
 import { readUnfetched, removeUnfetched, reportLost, updateUnfetched } from '../laptop/unfetched.ts'
 import { hasRecordedExit } from './delete-files.ts'
 import { type Delivered, deliverResults, downloadFolderOf } from './deliver-results.ts'
 import { completeDownload } from './download.ts'
+import { findDeletedInterim, withArrived } from './interim-results.ts'
+import { locateProject } from './locate-project.ts'
 import type { MergedResults } from './merge-results.ts'
 import { releaseRun } from './release-run.ts'
+import { recordUnseenEdits } from './unseen-edits.ts'
 
 /** What became of a job's results. Paths are relative to the project. */
 export interface Results extends MergedResults {
@@ -90,11 +86,15 @@ export async function fetchResults(
   const { terminal, signal } = deps
   const hasEnded = endOf(status) !== undefined
   const command = await formatJobCommand(deps, connection.host, `logs ${run.job}${hasEnded ? '' : ' --fetch'}`)
-  const folder = options.to === undefined ? (await readUpload(deps, run.name))?.project.folder : followLinks(options.to)
-  if (folder === undefined || (options.to === undefined && !existsSync(folder))) {
+  const named = options.to === undefined ? undefined : followLinks(options.to)
+  const project = await locateProject(deps, run.name, named)
+  const folder = named ?? project
+  if (folder === undefined) {
     // Another command that follows this job may have just fetched them.
     if ((await listRuns(deps, connection, run.job)).some(({ name, hasFiles }) => name === run.name && hasFiles))
-      terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${command} --out FOLDER`)
+      terminal.warn(
+        `This job's folder is not on this computer, or has moved. To fetch its results, run: ${command} --out FOLDER`,
+      )
     return NO_RESULTS
   }
   const fetch = () => fetchInto({ ...options, deps, connection, run, status, hasEnded, command }, folder)
@@ -120,7 +120,8 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const unfetched = origin && (await readUnfetched(deps, run.name))
   // All else has arrived before, and she may have changed or deleted it since.
   const only = unfetched?.pending?.paths
-  const collected = await collect(fetch, fetch.discard === true && only !== undefined ? [] : only)
+  const selected = selectPaths(fetch, only)
+  const collected = await collect(fetch, selected)
   if (collected === 'lost') return await reportLost(deps, run.name, run.job)
   if (collected === 'fetched') {
     await forget(deps, run)
@@ -131,9 +132,12 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const upload = origin ?? { project, outside: [], readOnly: [], accept: [], hasTaskFolders: false, listedAt: 0 }
   const isIntact = collected.lost.length === 0
   const mayDelete = hasRecordedExit(fetch.status) && !unfetched?.isCanceled && !upload.hasTaskFolders && isIntact
-  const { delivered, missing } = await download(fetch, collected, upload, mayDelete)
+  const gone = findDeletedInterim(upload, collected.entries, selected)
+  const deletions = mayDelete ? listDeletions(collected, gone.names) : []
+  const { delivered, missing } = await download(fetch, collected, gone.upload, deletions)
   const results = summarize(delivered)
   warnAboutUnfinished(deps, collected)
+  if (only === undefined) await recordUnseenEdits(deps, delivered, collected)
 
   const paths = delivered.flatMap(({ pending, nameOf }) => pending.map(nameOf))
   const options = [...new Set(delivered.flatMap((one) => one.options))]
@@ -142,7 +146,7 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   const isReleased = hasEnded && missing === undefined && (await releaseRun(fetch, release))
   if (isReleased && isComplete) await forget(deps, run)
   else if (origin !== undefined) {
-    await saveUpload(deps, run.name, withArrived(origin, delivered))
+    await saveUpload(deps, run.name, withArrived(gone.upload, delivered))
     if (isReleased) await updateUnfetched(deps, run.name, { pending: { paths, options } })
   }
   if (!isComplete) await warnAboutPending(fetch, results, options, { folder, isOwn: origin !== undefined })
@@ -151,6 +155,17 @@ async function fetchInto(fetch: Fetch, folder: string): Promise<Results | CliErr
   return new CliError('job-failed', `Cannot fetch all results: ${missing}`, {
     hint: `They are still on the cluster, in ${collected.folder}. Copy them from there under other names, or fetch them to another disk: ${command} --out FOLDER`,
   })
+}
+
+/** Giving up the results that wait selects none of them. */
+function selectPaths({ discard }: Fetch, pending: readonly string[] | undefined): readonly string[] | undefined {
+  return discard === true && pending !== undefined ? [] : pending
+}
+
+/** @param interim - the results of earlier fetches that are gone, which a purge can cause too */
+function listDeletions({ entries, isAsAtExit }: Collected, interim: readonly string[]): readonly string[] {
+  const reported = entries.filter(({ kind }) => kind === 'deleted').map(({ path }) => path)
+  return isAsAtExit ? [...reported, ...interim] : reported
 }
 
 /** @param target - the folder that the results go to, and whether the job came from it */
@@ -172,18 +187,6 @@ async function warnAboutPending(
 async function forget(deps: JobsDeps, { name }: Run): Promise<void> {
   await removeUnfetched(deps, name)
   await removeUpload(deps, name)
-}
-
-/** The next fetch may replace what this one has brought. */
-function withArrived(upload: Upload, delivered: readonly Delivered[]): Upload {
-  const update = (destination: Destination): Destination => {
-    const { arrived, fetched = [] } = delivered.find((one) => one.destination === destination) ?? {}
-    const given = new Set(destination.stamps.map(([path]) => path))
-    const written = new Set(fetched)
-    const stamps = [...(arrived ?? [])].filter(([path]) => given.has(path) || written.has(path))
-    return { ...destination, stamps: [...new Map([...destination.stamps, ...stamps])] }
-  }
-  return { ...upload, project: update(upload.project), outside: upload.outside.map(update) }
 }
 
 function summarize(delivered: readonly Delivered[]): Results {
@@ -221,12 +224,17 @@ function collect({ deps, connection, run }: Fetch, only: readonly string[] | und
 }
 
 /** Names what the job has done to its folder that is not done to the user's. */
-function reportDifferences({ terminal }: JobsDeps, { entries, collisions, renamed }: Collected): void {
+function reportDifferences({ terminal }: JobsDeps, { entries, collisions, deletedByTasks, renamed }: Collected): void {
   const links = formatPaths(entries.filter(({ kind }) => kind === 'outside-link').map(({ path }) => path))
   if (links !== '') terminal.warn(`Links to other places on the cluster are not fetched: ${links}`)
   if (collisions.length > 0) {
     terminal.warn(
       `Several tasks changed ${formatPaths(collisions)}. Each had its own copy, so each version is in the task's folder in job-*/. To let all tasks work in one folder, add --shared-folder`,
+    )
+  }
+  if (deletedByTasks.length > 0) {
+    terminal.warn(
+      `Tasks deleted ${formatPaths(deletedByTasks)}. Each had its own copy, so yours stay. To let tasks delete your files, add --shared-folder`,
     )
   }
   if (renamed.length > 0)
@@ -242,14 +250,14 @@ function warnAboutUnfinished({ terminal }: JobsDeps, { unfinished }: Collected):
 }
 
 async function download(
-  { deps, connection, run, hasEnded, yes = false, accept = [], allowWrite = [] }: Fetch,
+  { deps, connection, run, hasEnded, to, yes = false, accept = [], allowWrite = [] }: Fetch,
   collected: Collected,
   upload: Upload,
-  mayDelete: boolean,
+  deletions: readonly string[],
 ) {
   const { terminal, signal } = deps
   const { entries } = collected
-  if (entries.length === 0) return { delivered: [], missing: undefined }
+  if (entries.length === 0 && deletions.length === 0) return { delivered: [], missing: undefined }
   const bytes = entries.reduce((sum, { size = 0 }) => sum + size, 0)
   if (!yes && (bytes > LARGE.bytes || entries.length > LARGE.fileCount)) {
     const size = `The results have ${formatBytes(bytes)} in ${formatCount(entries.length, 'file')}`
@@ -260,7 +268,8 @@ async function download(
   const target = downloadFolderOf(upload.project.folder, run.name)
   const needsRsync = entries.some(({ kind, content }) => kind === 'file' && content === undefined)
   if (!needsRsync) await rm(target, { recursive: true, force: true })
-  await mkdir(target, { recursive: true })
+  // A project that has just been moved must not be created again.
+  if (!existsSync(target)) await mkdir(target, { recursive: to !== undefined })
   if (needsRsync) {
     await transfer(deps, connection, {
       label: 'Downloading',
@@ -273,8 +282,7 @@ async function download(
   }
   const missing = completeDownload(target, entries, hasEnded)
   // A file that seems deleted may have been renamed to one that is missing.
-  const deletions = mayDelete && missing === undefined ? entries.filter(({ kind }) => kind === 'deleted') : []
-  const deleted = deletions.map(({ path }) => path)
+  const deleted = missing === undefined ? deletions : []
   const named = accept.map((path) => resolve(followLinks(deps.environment.workingFolder), path))
   const delivered = await deliverResults(
     deps,

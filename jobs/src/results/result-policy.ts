@@ -13,19 +13,23 @@ import {
 } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 import { openCredentialFinder } from '../laptop/credential-files.ts'
-import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED } from '../laptop/project-files.ts'
+import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED, stampOf } from '../laptop/project-files.ts'
 import { identify, readProjectState, statsOf } from '../laptop/project-state.ts'
+import { PLACEHOLDER } from '../laptop/repository.ts'
 import { isData, isVisible, isWorkflowState } from './result-names.ts'
 
 /*
  * A job's results are untrusted. What runs without being asked does so because of where it is, so the place decides: a
- * visible folder that a job has created takes anything, and the user's own folders take only data.
+ * visible folder that a job has created takes anything, except in the place of code that the user has put there, and her
+ * own folders take only data.
  */
 
 /** What may happen to one result. */
 export type Verdict =
   | { readonly kind: 'arrives' }
   | { readonly kind: 'never' }
+  /** It has the text that the job's git shows for a version that was not sent, and never arrives either. */
+  | { readonly kind: 'placeholder' }
   /** Her yes covers `path`, which is the result or a new folder above it, now and later. */
   | { readonly kind: 'ask-once'; readonly path: string }
   | { readonly kind: 'ask-always'; readonly reason: string }
@@ -37,6 +41,8 @@ export interface ResultPolicy {
   explainDeletion(path: string): string | undefined
   /** Whether a path is a visible folder that this job or an earlier one has created. */
   isJobFolder(path: string): boolean
+  /** Whether a result is code in such a folder, and does not take the place of hers. */
+  isJobCode(path: string): boolean
 }
 
 /** A download, and where it goes. */
@@ -46,6 +52,8 @@ export interface PolicyInput {
   /** What the job was given, and the regular files among that. */
   readonly stamps: ReadonlyMap<string, string>
   readonly versions: ReadonlyMap<string, string>
+  /** The files with changes of hers that git cannot undo in the job. See `Repository`. */
+  readonly unrestorable?: readonly string[] | undefined
   /** Real paths that no result may change. */
   readonly readOnly: readonly string[]
 }
@@ -73,6 +81,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   const credentials = await openCredentialFinder(deps)
   const recorded = new Map(state.jobFolders)
   const own = new Set([...stamps.keys(), ...state.formerlyOwn].map(foldPath))
+  const unrestorable = new Set(input.unrestorable)
   const repositories = withParents(folder).filter((path) => nameOf(path) === '.git')
   const isReadOnly = matchLocations([...input.readOnly, ...repositories])
   const sides = (path: string) => [join(download, path), join(folder, path)]
@@ -94,6 +103,18 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   const isUnrestricted: (path: string) => boolean = memoize(
     (path) => path !== '.' && (isUnrestricted(dirname(path)) || isWorkflowState(path) || isJobFolder(path)),
   )
+  /** Whether one side of a path has a file or a link that is in a job's folder, and neither data nor a tool's state. */
+  const isCodeInJobFolder = (side: string, path: string) =>
+    isUnrestricted(path) &&
+    !stepsTo(path).some(isWorkflowState) &&
+    statsOf(join(side, path))?.isDirectory() === false &&
+    (!isData(path) || isProgram(join(side, path)))
+  const jobCode = new Map(state.jobCode)
+  const isHerCode = (path: string) => {
+    const stats = statsOf(join(folder, path))
+    return stats !== undefined && jobCode.get(path) !== stampOf(stats) && isCodeInJobFolder(folder, path)
+  }
+  const isJobCode = (path: string) => isCodeInJobFolder(download, path) && !isHerCode(path)
   const isForbidden = memoize((path) => {
     const name = nameOf(path)
     const isNeverCopied = NEVER_COPIED.some((one) => foldPath(one) === name) || name.startsWith('.muster-results-')
@@ -126,7 +147,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const linked = join(dirname(path), readlinkSync(join(download, path)))
     const target = pathBelow(folder, followLinks(join(folder, linked)))
     if (!target || stepsTo(target).some(isForbidden) || explainSensitive(target) !== undefined) return false
-    if (isLinked(join(folder, target)) || isReadOnly(join(folder, target))) return false
+    if (isLinked(join(folder, target)) || isReadOnly(join(folder, target)) || isHerCode(target)) return false
     const isToData = isData(target) && stepsTo(target).every(isVisible) && !sides(target).some(isProgram)
     const isToFolder = sides(target).some((one) => statsOf(one)?.isDirectory())
     if (!isUnrestricted(target) && (isToFolder || !isToData)) return false
@@ -140,6 +161,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   function judge(path: string): Verdict {
     const [source, local] = [join(download, path), join(folder, path)]
     if (stepsTo(path).some(isForbidden) || isReadOnly(local)) return { kind: 'never' }
+    if (readHeader(source, PLACEHOLDER.length).toString() === PLACEHOLDER) return { kind: 'placeholder' }
     const sensitive = explainSensitive(path)
     if (sensitive !== undefined) return { kind: 'ask-always', reason: sensitive }
     const [theirs, hers] = [readPlatform(source), readPlatform(local)]
@@ -154,6 +176,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const once: Verdict = { kind: 'ask-once', path }
     // With this file, any folder would be a repository to git, which then runs what its `config` names.
     if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return once
+    if (isHerCode(path)) return once
     if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...once, path: findNewFolder(path) ?? path }
     if (isUnrestricted(path)) return ARRIVES
     const newFolder = findNewFolder(path)
@@ -169,10 +192,12 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   }
 
   function explainDeletion(path: string): string | undefined {
+    // git deletes a file before it notices that it lacks the version to restore, which looks like any other deletion.
+    if (unrestorable.has(path)) return 'it has changes that you have not committed'
     const isIgnoreFile = [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) && !isUnrestricted(path)
     return isIgnoreFile ? 'it keeps files private' : explainSensitive(path)
   }
-  return { judge, explainDeletion, isJobFolder }
+  return { judge, explainDeletion, isJobFolder, isJobCode }
 }
 
 function memoize(test: (path: string) => boolean): (path: string) => boolean {
@@ -198,8 +223,8 @@ function readPlatform(path: string): string | undefined {
   return header.startsWith('4d5a9000') ? 'PE' : undefined
 }
 
-function readHeader(path: string): Buffer {
-  const header = Buffer.alloc(20)
+function readHeader(path: string, length = 20): Buffer {
+  const header = Buffer.alloc(length)
   const stats = statsOf(path)
   if (!stats?.isFile() || (stats.mode & 0o400n) === 0n) return header
   const file = openSync(path, 'r')

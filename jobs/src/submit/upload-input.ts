@@ -9,7 +9,7 @@ import { upload } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
 import { type Destination, projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
 import type { ProjectFiles } from '../laptop/project-files.ts'
-import { hasSameHolder, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { hasSameHolder, identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Dataset, JobInput } from './data.ts'
 import type { JobPlan } from './plan-job.ts'
 
@@ -18,7 +18,7 @@ export interface UploadOptions {
   readonly run: string
   /** The folder of all runs, as rsync names it. */
   readonly store: string
-  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep'>
+  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep' | 'repository'>
 }
 
 const MAX_NAMED = 6
@@ -31,7 +31,7 @@ export async function uploadInput(
   deps: JobsDeps,
   connection: Connection,
   input: JobInput,
-  { run, store, plan: { flags, gate, sweep } }: UploadOptions,
+  { run, store, plan: { flags, gate, sweep, repository } }: UploadOptions,
 ): Promise<Omit<WorkspaceRequest, 'addedFiles'>> {
   const { folder, files, listedAt } = input
   const id = projectOnCluster(deps, connection.host, folder)
@@ -39,8 +39,10 @@ export async function uploadInput(
   const mounts: MountRequest[] = []
   for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, id)))
   await upload(deps, connection, { ...cache, folder, files, store })
+  const unrestorable = [...(repository?.unrestorable ?? [])]
   await saveUpload(deps, run, {
-    project: { name: '', folder, file: '', cache, ...describeGiven(files) },
+    project: { name: '', folder, file: '', cache, ...describeGiven(files), unrestorable },
+    identity: identify(folder) ?? '',
     outside: listOutside(input, gate.consent.list()),
     readOnly: [...input.readOnly],
     accept: (flags.accept ?? []).map((path) => resolve(followLinks(deps.environment.workingFolder), path)),
@@ -48,7 +50,8 @@ export async function uploadInput(
     listedAt,
   })
 
-  await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
+  await updateProjectState(deps, folder, ({ jobCode = [], ignoredResults, kept, edits }) => ({
+    jobCode: jobCode.filter(([path]) => !repository?.tracked.has(path) && statsOf(join(folder, path)) !== undefined),
     ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
     kept: kept.filter((one) => hasSameHolder(folder, one)),
     edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
@@ -114,7 +117,7 @@ function syncDataset(
   const isInProject = kind === 'link' && inner === '' && !name.startsWith('..')
   const formerly = isInProject ? `${projectTarget(project)}/upload/${name}` : undefined
   return withFolderLock(deps, target, async () => {
-    if (await request(deps, connection, 'find_data', { target, version, entryCount: files.stamps.size, formerly })) {
+    if (await request(deps, connection, 'find_data', { target, version, formerly })) {
       if (kind !== 'packages') deps.terminal.note(`${dataName} is up to date on ${connection.host}.`)
     } else {
       await upload(deps, connection, { id, folder, files, store, target, dataName })
