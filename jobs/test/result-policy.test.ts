@@ -109,28 +109,6 @@ describe('a folder that a job has created', () => {
     expect((await fetch(['out/conftest.py'])).pending).toEqual(['out/conftest.py'])
   })
 
-  test('takes no change to code that she has written or edited there without her yes', async () => {
-    const { write, read, fetch } = createProject()
-    const others = ['out/.hydra/config.yaml', 'out/a.csv', 'out/made.py']
-    await fetch([...others, 'out/edited.py'])
-    const hers = ['out/edited.py', 'out/written.py']
-    write(Object.fromEntries([...hers, ...others.slice(0, 2)].map((path) => [`local/${path}`, 'mine'])))
-    // Writing the same text does not make a file the job's.
-    await fetch(hers, {}, 'mine')
-    expect(await fetch([...hers, ...others], {}, 'again')).toMatchObject({ fetched: others, pending: hers })
-    await fetch(hers, { reply: 'y' }, 'accepted')
-    expect(read('local/out/edited.py')).toBe('accepted')
-  })
-
-  test('takes no link to her code there, or in its place, without her yes', async () => {
-    const { write, link, fetch } = createProject()
-    await fetch(['out/a.csv'])
-    write({ 'local/out/a.py': 'mine', 'local/out/b.py': 'mine' })
-    link('job/out/a.py', 'a.csv')
-    link('job/out/b.csv', 'b.py')
-    expect((await fetch([])).pending).toEqual(['out/a.py', 'out/b.csv'])
-  })
-
   test.each(['numpy/__init__.py', 'numpy/__INIT__.cpython-312.so', '.vscode/tasks.json', '-rf/a.py'])(
     'waits as a whole with %s',
     async (path) => {

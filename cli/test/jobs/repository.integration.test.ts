@@ -108,15 +108,6 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     expect(shell('tail -n 1 large; test ! -e gone')).toBe('mine\n')
   })
 
-  test('a script that a job has generated is hers once git tracks it', async () => {
-    const { run, shell, read } = createRepository('')
-    const generate = (text: string) => run(`mkdir -p out; echo ${text} | tee out/a.sh >out/b.sh`)
-    await generate('first')
-    shell('git add out/a.sh')
-    expect((await generate('second')).stderr).toContain('--accept out/a.sh')
-    expect([read('local/out/a.sh'), read('local/out/b.sh')]).toEqual(['first\n', 'second\n'])
-  })
-
   test('does not take its index from another repository', async () => {
     const { run } = createRepository(
       'git init ../other; cd ../other; touch diary; git add .; ln -sf "$PWD/.git/index" ../local/.git/index',

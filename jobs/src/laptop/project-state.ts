@@ -13,8 +13,6 @@ const Paths = Type.Array(Type.String())
 const ProjectState = Type.Object({
   /** The visible folders that jobs have created, each with its {@link identify}. */
   jobFolders: Type.Array(Type.Tuple([Type.String(), Type.String()])),
-  /** The code that jobs have put into those folders, each file with its stamp when it arrived. Any other is hers. */
-  jobCode: Type.Optional(Type.Array(Type.Tuple([Type.String(), Type.String()]))),
   /** What jobs have deleted of the user's own. A folder that a job creates in its place is still hers. */
   formerlyOwn: Paths,
   /** The paths whose results she has accepted. */

@@ -25,8 +25,6 @@ export interface Repository {
   /** The commit's day in UTC, as YYYY-MM-DD. */
   readonly date: string | undefined
   readonly isClone: boolean
-  /** The files in git's index, relative to the project. */
-  readonly tracked: ReadonlySet<string>
   /** The uploaded files that are as they were committed, relative to the project. */
   readonly unmodified: ReadonlySet<string>
   /** The edited or deleted files of which the job lacks the staged or the committed version, relative to the project. */
@@ -156,7 +154,6 @@ export function readRepository(
     commit,
     date: seconds && isoTime(Number(seconds) * 1000).slice(0, 10),
     isClone: /^\[remote /m.test(configuration),
-    tracked: new Set(staged.map(inProject)),
     unmodified: new Set([...same].filter(({ path, id }) => committed.get(path) === id).map(inProject)),
     unrestorable: [...new Set(differing.filter(({ id }) => lacking.has(id)).map(inProject))],
     renderFiles: (isRewritten) =>

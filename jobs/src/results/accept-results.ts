@@ -224,7 +224,6 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   for (const path of [...refused, ...blocked]) rmSync(join(download, path), { recursive: true, force: true })
   const deleted = [...deletions.files, ...deletions.folders, ...deletions.changed].filter((path) => !waiting.has(path))
   const replaceable = findReplaceable(review, decision)
-  const jobCode = new Set(paths.filter(review.policy.isJobCode))
 
   await remember(deps, review, { ...decision, paths, deleted, replaceable })
   // Deletions come first, because a result may take the place of a deleted file or folder.
@@ -233,11 +232,6 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   const given = new Set(delivery.versions.keys().filter((path) => !delivery.interim?.has(path)))
   const merged = await mergeResults({ ...delivery, given, stamps: new Map([...delivery.stamps, ...replaceable]) })
   reportMerge(deps, delivery, merged)
-  await updateProjectState(deps, folder, (state) => ({
-    jobCode: [
-      ...new Map([...(state.jobCode ?? []), ...merged.arrived.entries().filter(([path]) => jobCode.has(path))]),
-    ],
-  }))
 
   const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
   const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]

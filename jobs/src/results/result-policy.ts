@@ -13,15 +13,14 @@ import {
 } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 import { openCredentialFinder } from '../laptop/credential-files.ts'
-import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED, stampOf } from '../laptop/project-files.ts'
+import { ENVIRONMENT_FILES, IGNORE_FILE, isEnvironment, NEVER_COPIED } from '../laptop/project-files.ts'
 import { identify, readProjectState, statsOf } from '../laptop/project-state.ts'
 import { PLACEHOLDER } from '../laptop/repository.ts'
 import { isData, isVisible, isWorkflowState } from './result-names.ts'
 
 /*
  * A job's results are untrusted. What runs without being asked does so because of where it is, so the place decides: a
- * visible folder that a job has created takes anything, except in the place of code that the user has put there, and her
- * own folders take only data.
+ * visible folder that a job has created takes anything, and the user's own folders take only data.
  */
 
 /** What may happen to one result. */
@@ -41,8 +40,6 @@ export interface ResultPolicy {
   explainDeletion(path: string): string | undefined
   /** Whether a path is a visible folder that this job or an earlier one has created. */
   isJobFolder(path: string): boolean
-  /** Whether a result is code in such a folder, and does not take the place of hers. */
-  isJobCode(path: string): boolean
 }
 
 /** A download, and where it goes. */
@@ -103,18 +100,6 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   const isUnrestricted: (path: string) => boolean = memoize(
     (path) => path !== '.' && (isUnrestricted(dirname(path)) || isWorkflowState(path) || isJobFolder(path)),
   )
-  /** Whether one side of a path has a file or a link that is in a job's folder, and neither data nor a tool's state. */
-  const isCodeInJobFolder = (side: string, path: string) =>
-    isUnrestricted(path) &&
-    !stepsTo(path).some(isWorkflowState) &&
-    statsOf(join(side, path))?.isDirectory() === false &&
-    (!isData(path) || isProgram(join(side, path)))
-  const jobCode = new Map(state.jobCode)
-  const isHerCode = (path: string) => {
-    const stats = statsOf(join(folder, path))
-    return stats !== undefined && jobCode.get(path) !== stampOf(stats) && isCodeInJobFolder(folder, path)
-  }
-  const isJobCode = (path: string) => isCodeInJobFolder(download, path) && !isHerCode(path)
   const isForbidden = memoize((path) => {
     const name = nameOf(path)
     const isNeverCopied = NEVER_COPIED.some((one) => foldPath(one) === name) || name.startsWith('.muster-results-')
@@ -147,7 +132,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const linked = join(dirname(path), readlinkSync(join(download, path)))
     const target = pathBelow(folder, followLinks(join(folder, linked)))
     if (!target || stepsTo(target).some(isForbidden) || explainSensitive(target) !== undefined) return false
-    if (isLinked(join(folder, target)) || isReadOnly(join(folder, target)) || isHerCode(target)) return false
+    if (isLinked(join(folder, target)) || isReadOnly(join(folder, target))) return false
     const isToData = isData(target) && stepsTo(target).every(isVisible) && !sides(target).some(isProgram)
     const isToFolder = sides(target).some((one) => statsOf(one)?.isDirectory())
     if (!isUnrestricted(target) && (isToFolder || !isToData)) return false
@@ -176,7 +161,6 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const once: Verdict = { kind: 'ask-once', path }
     // With this file, any folder would be a repository to git, which then runs what its `config` names.
     if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return once
-    if (isHerCode(path)) return once
     if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...once, path: findNewFolder(path) ?? path }
     if (isUnrestricted(path)) return ARRIVES
     const newFolder = findNewFolder(path)
@@ -197,7 +181,7 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     const isIgnoreFile = [IGNORE_FILE, '.gitignore'].includes(nameOf(path)) && !isUnrestricted(path)
     return isIgnoreFile ? 'it keeps files private' : explainSensitive(path)
   }
-  return { judge, explainDeletion, isJobFolder, isJobCode }
+  return { judge, explainDeletion, isJobFolder }
 }
 
 function memoize(test: (path: string) => boolean): (path: string) => boolean {

@@ -50,8 +50,7 @@ export async function uploadInput(
     listedAt,
   })
 
-  await updateProjectState(deps, folder, ({ jobCode = [], ignoredResults, kept, edits }) => ({
-    jobCode: jobCode.filter(([path]) => !repository?.tracked.has(path) && statsOf(join(folder, path)) !== undefined),
+  await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
     ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
     kept: kept.filter((one) => hasSameHolder(folder, one)),
     edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
