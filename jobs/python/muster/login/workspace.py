@@ -1,6 +1,7 @@
 """Gives a run its own copy of the project."""
 
 import os
+import stat
 from base64 import b64decode
 from contextlib import suppress
 from pathlib import Path
@@ -30,6 +31,8 @@ from muster.run import Run
 
 # How much of a large folder from outside the project is copied for each run, smallest files first.
 MAX_COPIED_BYTES = 50_000_000
+# The size from which a sweep shares a file with the upload, to save the user's quota.
+MIN_SHARED_BYTES = 10_000_000
 
 
 def create_workspace(
@@ -111,10 +114,15 @@ def _discard(tree: Path) -> None:
 def _copy_upload(run: Run, times: Dict[str, float]) -> None:
     upload, files = project_of(run) / "upload", run.files
     listing = read_listing(project_of(run))
-    for name, _ in walk(upload):
+    # A sweep's tasks never write to their input. But gzip and its like refuse a file with hard links.
+    tasks = run.tasks() if run.has_task_folders else []
+    values = {os.path.normpath(os.path.join(run.settings.subfolder, task.value)) for task in tasks}
+    for name, stats in walk(upload):
         entry = listing.pop(name, None)
-        # Even a sweep's tasks, which never write to it, need a copy: gzip and its like refuse a file with hard links.
-        copy_entry(upload / name, files / name)
+        # Another sweep may have write-protected a file that it shares.
+        is_protected = stats.st_nlink > 1 and not stats.st_mode & stat.S_IWUSR
+        needs_copy = stats.st_size < MIN_SHARED_BYTES or is_protected or name in values or name in times
+        copy_entry(upload / name, files / name, is_shared=run.has_task_folders and not needs_copy)
         if entry is not None:
             apply_listing(files / name, entry)
             if name in times:
