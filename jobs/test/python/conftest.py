@@ -11,6 +11,8 @@ import pytest
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parents[2] / "python"))
 
+from project import Project
+
 from muster.login.site import Request, Site
 from muster.run import Run
 
@@ -56,3 +58,8 @@ def cluster(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:/usr/bin:/bin")
     return Cluster(tmp_path)
+
+
+@pytest.fixture
+def project(cluster):
+    return Project(cluster)

@@ -44,3 +44,27 @@ def test_a_command_that_ignores_an_interrupt_is_canceled(cluster):
     cluster.prints("squeue", {QUEUE: f"RUNNING|node1|None|{run.folder}\n"})
     cancel_run(cluster.request(), run.name, 0.01)
     assert cluster.calls("scancel")[1:] == ["7"]
+
+
+def test_a_command_gets_time_to_exit_after_an_interrupt(cluster):
+    run = cluster.add_run({"started": "node1"})
+    cluster.prints("squeue", {QUEUE: f"RUNNING|node1|None|{run.folder}\n"})
+    cluster.script("scancel", f"(sleep 0.1; echo 130 >{run.folder}/exit) >/dev/null 2>&1 &")
+    cancel_run(cluster.request(), run.name, 20)
+    assert len(cluster.calls("scancel")) == 1
+
+
+def test_a_sweep_is_canceled_without_an_interrupt(project, cluster):
+    run = project.add_run(taskCount=2)
+    run.write("started")
+    cancel_run(cluster.request(), run.name, 0.01)
+    assert cluster.calls("scancel") == ["7"]
+
+
+@pytest.mark.parametrize(("files", "expected"), [({"slurm-cluster": "other"}, "other"), ({}, "unset")])
+def test_a_job_is_canceled_on_the_cluster_that_has_accepted_it(cluster, files, expected):
+    run = cluster.add_run(files)
+    cluster.prints("squeue", {QUEUE: f"RUNNING|node1|None|{run.folder}\n"})
+    cluster.script("scancel", f"echo ${{SLURM_CLUSTERS-unset}} >{run.folder}/canceled-on")
+    cancel_run(cluster.request(), run.name)
+    assert run.read("canceled-on") == expected

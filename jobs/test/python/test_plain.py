@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Iterator, List
 
 import pytest
+from trees import write_tree
 
 from muster.batch.plain import LOST, Plain
 from muster.errors import ProgramFailure
@@ -80,6 +81,30 @@ def test_only_a_recorded_exit_code_of_0_is_a_success(outcome: str, code: str, st
     assert read_status(run)["state"] == state
 
 
+@pytest.mark.parametrize(
+    "files, state",
+    [
+        ({"exit": "0"}, "COMPLETED"),
+        ({"exit": "3", "outcome": "NODE_FAIL"}, "FAILED"),
+        ({"exit": "0", "outcome": "TIMEOUT"}, "TIMEOUT"),
+        ({"canceled": "", "outcome": "NODE_FAIL"}, "CANCELLED"),
+    ],
+)
+def test_a_reboot_changes_no_end_that_is_known(files: "dict[str, str]", state: str) -> None:
+    run = create_run()
+    write_tree(run.folder, files)
+    assert Plain().job_state(run).state == state
+
+
+def test_a_sweep_lasts_as_long_as_its_dispatcher(project, stranger: "subprocess.Popen[bytes]") -> None:
+    run = project.add_run(batch="plain", taskCount=2)
+    run.write("dispatcher", identify(stranger.pid))
+    assert read_status(run)["state"] == "PENDING"
+    Plain().cancel(run, ["7"])
+    assert stranger.wait(20) == -signal.SIGTERM
+    assert read_status(run)["state"] == "NODE_FAIL"
+
+
 def test_a_job_is_ended_at_its_time_limit() -> None:
     run = create_run()
     shutil.copytree(PROGRAM, run.folder / "program")
@@ -148,6 +173,14 @@ def test_the_settings_of_logind_decide_whether_a_logout_kills(properties: List[s
     install("loginctl", "echo Linger=yes")
     install("systemd-run", "exit 1")
     assert find_launcher() == (None if is_killed else [])
+
+
+@pytest.mark.parametrize("linger, survives", [("yes", True), ("no", False)])
+def test_a_scope_outlives_a_logout_only_with_lingering(linger: str, survives: bool) -> None:
+    install("busctl", "printf 'b true\\nas 0\\nas 1 \"other\"\\n'")
+    install("loginctl", f"echo Linger={linger}")
+    install("systemd-run", "echo works")
+    assert bool(find_launcher()) == survives
 
 
 def test_a_host_with_unused_batch_commands_can_be_a_plain_machine(cluster):

@@ -9,7 +9,7 @@ from muster.errors import Failure
 from muster.files import write_file, write_json
 from muster.run import Run
 from muster.worker import kernel
-from muster.worker.same_path import at_laptop_path, plan_mounts
+from muster.worker.same_path import at_laptop_path, plan_mounts, require_laptop_path
 from muster.worker.supervise import Command, execute, fork
 
 
@@ -41,6 +41,20 @@ def test_her_folders_on_the_machine_stay_visible(tmp_path: Path, project: Path) 
 def test_the_runs_are_never_hidden(tmp_path: Path, project: Path) -> None:
     with pytest.raises(Failure, match="would hide"):
         plan_mounts(project, tmp_path / "fit", 0, [tmp_path / "fit/muster-runs"])
+
+
+@pytest.mark.parametrize("case", ["empty", "other name", "sticky", "needed"])
+def test_an_empty_folder_is_covered_only_if_nothing_will_use_it(tmp_path: Path, project: Path, case: str) -> None:
+    work = tmp_path / ("play" if case == "other name" else "work")
+    work.mkdir()
+    work.chmod(0o1777 if case == "sticky" else 0o755)
+    mounts = plan_mounts(project, work / "fit", 1, [work / "cache"] if case == "needed" else [])
+    assert mounts[0] == ((project.parent, work) if case == "empty" else (project, work / "fit"))
+
+
+def test_a_job_that_cannot_have_its_path_fails_before_it_starts(cluster) -> None:
+    with pytest.raises(Failure, match="would hide"):
+        require_laptop_path(cluster.add_run(projectPath="fit", laptopPath=str(cluster.home)))
 
 
 def test_a_path_below_a_new_top_folder_exists_only_for_the_command(tmp_path: Path) -> None:

@@ -203,3 +203,34 @@ def test_an_htcondor_sweep_waits_for_runners_that_are_not_queued_yet(cluster, ne
     cluster.prints("condor_q", {"-factory": f"{next_runner}\n", "ProcId": queue})
     assert outcome(run)[0] == expected
     assert cluster.calls("condor_rm") == []
+
+
+@pytest.mark.parametrize(
+    ("codes", "files", "removed"),
+    [
+        ({1: 0, 2: 0}, {}, ['-constraint ClusterId == 7 && MusterRun =?= "1" && ((ProcId >= 2 && ProcId <= 2))']),
+        ({1: 0, 2: 0, 3: 0}, {}, ["7"]),
+        ({1: 0}, {"setup-failed": ""}, ['-constraint ClusterId == 7 && MusterRun =?= "1" && JobStatus == 1']),
+    ],
+)
+def test_htcondor_removes_no_runner_that_has_a_task(cluster, codes, files, removed):
+    claims = {1: 0, 2: 0, 3: 1} if len(codes) > 1 else {1: 0}
+    run = add_sweep(cluster, codes, claims, {}, files, batch="htcondor")
+    cluster.prints("condor_q", {"ProcId": "1\t2\tfalse\tnode1\tundefined\n2\t1\tfalse\t-\tundefined\n"})
+    read_status(run)
+    assert cluster.calls("condor_rm") == removed
+
+
+@pytest.mark.parametrize(("status", "expected"), [("2", "AWAITING_CHILDREN"), ("4", "COMPLETED")])
+def test_an_htcondor_run_waits_for_its_unfinished_children(cluster, status, expected):
+    run = cluster.add_run({"exit": "0"}, batch="htcondor")
+    cluster.prints("condor_q", {"Iwd": f"8\t{status}\t{run.folder}\n"})
+    assert outcome(run)[0] == expected
+
+
+@pytest.mark.parametrize(("job", "runners"), [("", {1}), ("7", {2})])
+def test_scancel_never_gets_an_incomplete_id(cluster, job, runners):
+    run = cluster.add_run({"job": job})
+    cluster.prints("squeue", {RUNNERS: f"PENDING|1|None|{run.folder}\n"})
+    batch_of(run).cancel_runners(run, runners)
+    assert cluster.calls("scancel") == []
