@@ -86,7 +86,7 @@ def plan_mounts(project: Path, target: Path, levels: int, needed: List[Path]) ->
     mounts = [(source, target)]
     for _ in range(levels):
         for entry in list_folder(source.parent):
-            if entry != source and not entry.is_dir():
+            if not entry.is_dir():
                 raise Failure(f"{target.parent} exists there, and the job's file {entry.name} cannot be added to it")
             if entry != source:
                 mounts.append((entry, target.parent / entry.name))
