@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 from trees import write_tree
-from worker import AWAIT_SIGNAL, add_job, start, wait
+from worker import AWAIT_SIGNAL, add_job, signal_scripts, start, wait
 
 from muster.worker import job, supervise
 from muster.worker.children import run_child
@@ -43,18 +43,16 @@ def test_a_sigterm_that_reaches_the_command_first_still_counts(project, monkeypa
 
 
 def test_a_command_that_is_saving_its_state_gets_no_second_sigterm(project):
-    run = add_job(project, "trap 'echo TERM >>signals' TERM; kill $PPID $FIRST $$; sleep 0.7")
+    # On a busy worker, the supervisor finds its own signal and that of its parent at the same time.
+    signals = "kill -STOP $PPID; kill $PPID $FIRST $$; sleep 0.1; kill -CONT $PPID"
+    run = add_job(project, f"trap 'echo TERM >>signals' TERM; {signals}; sleep 0.7")
     wait(start(run_job, run))
     assert (run.files / "signals").read_text() == "TERM\n"
 
 
 @pytest.mark.parametrize(("name", "expected"), [("INT", "child\nparent\n"), ("USR1", "parent\n")])
 def test_only_a_signal_from_the_keyboard_reaches_the_commands_children(project, name, expected):
-    child = f"trap 'echo child >>signals; exit' {name}; kill -{name} $FIRST; sleep 0.2"
-    if name == "INT":
-        child += f"; {AWAIT_SIGNAL}"
-    parent = f"trap 'echo parent >>signals; exit' {name}; sh child; {AWAIT_SIGNAL}"
-    run = add_job(project, parent, {"child": child})
+    run = add_job(project, "exec sh parent", signal_scripts(name))
     wait(start(run_job, run))
     assert (run.files / "signals").read_text() == expected
 

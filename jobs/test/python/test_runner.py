@@ -6,7 +6,7 @@ import time
 
 import pytest
 from trees import read_tree, write_tree
-from worker import AWAIT_SIGNAL, add_job, start, wait
+from worker import AWAIT_SIGNAL, add_job, signal_scripts, start, wait
 
 from muster.batch.detect import batch_of
 from muster.machine.processes import identify
@@ -75,12 +75,13 @@ def test_a_task_changes_only_its_own_view(project, has_overlay):
 def test_without_an_overlay_a_task_can_write_to_no_shared_file(project, monkeypatch):
     monkeypatch.setattr(task_folder, "MAX_COPIED_BYTES", 50)
     files = {"folder/small": "1", "1": "1" * 100, "large": "1" * 100, ".git/HEAD": "1" * 100}
-    script = "find -L . -type f -perm -200 | while read -r file; do echo changed >$file; done"
+    script = "[ -L link ] && find -L . -type f -perm -200 | while read -r file; do echo changed >$file; done"
     run = add_sweep(project, script, 1, files=files)
+    write_tree(run.files, {"link": "-> large"})
     run.write("has-steps")
     take_turn(run)
     assert set(read_tree(run.folder / "tasks/t1")) == {"folder/small", "1", ".git/HEAD"}
-    assert read_tree(run.files) == files
+    assert read_tree(run.files) == {**files, "link": "-> large"}
 
 
 def test_a_worker_deletes_the_task_folders_of_ended_runs_only(project, cluster):
@@ -118,9 +119,10 @@ def test_a_terminated_task_has_no_exit_code_and_runs_again(project, signals):
     assert "partial" not in "".join(read_tree(run.folder / "written").values())
 
 
-@pytest.mark.parametrize("end", ["exit 143", "kill -CONT $PPID", "kill -CONT $PPID; sleep 0.1"])
+@pytest.mark.parametrize("end", ["exit 143", "kill -CONT $PPID; sleep 0.1", "(sleep 0.1; kill -CONT $PPID) &"])
 def test_a_sigterm_that_reaches_the_task_first_still_counts(project, tmp_path, monkeypatch, end):
     monkeypatch.setattr(task_supervisor, "SIGTERM_DELAY_SECONDS", 20)
+    monkeypatch.setattr(task_supervisor, "LINGER_SECONDS", 20)
     os.mkfifo(tmp_path / "supervisor")
     run = add_sweep(project, f"exec >$HOME/supervisor; echo $PPID; {end}", 1)
     first = start(run_runner, run)
@@ -131,8 +133,10 @@ def test_a_sigterm_that_reaches_the_task_first_still_counts(project, tmp_path, m
     assert (wait(first), run.task_codes()) == (143, {})
 
 
-def test_a_task_that_is_saving_its_state_gets_no_second_sigterm(project):
-    script = "trap 'echo TERM >>signals' TERM; kill $PPID $$; sleep 0.1; kill $FIRST; sleep 0.7"
+@pytest.mark.parametrize("order", [("$PPID $$", "$FIRST"), ("$FIRST", "$PPID $$")])
+def test_a_task_that_is_saving_its_state_gets_no_second_sigterm(project, monkeypatch, order):
+    monkeypatch.setattr(task_supervisor, "OWN_SIGTERM_SECONDS", 20 if order[0] == "$FIRST" else 0)
+    script = f"trap 'echo TERM >>signals' TERM; kill {order[0]}; sleep 0.1; kill {order[1]}; sleep 0.2"
     run = add_sweep(project, script, 1)
     take_turn(run)
     assert read_tree(run.folder / "tasks/t1") == {"signals": "TERM\n"}
@@ -153,7 +157,7 @@ def test_a_requeued_runner_repeats_only_its_own_unfinished_task(project):
     run = add_sweep(project, "touch out", 3)
     claims = {"claims/1": "-> 0", "claims/2": "-> 1", "claims/3": "-> 0"}
     write_tree(run.folder, {**claims, "attempts/0": "earlier", "ended/1.0": "", "tasks/t1/first": ""})
-    take_turn(run)
+    assert [take_turn(run) for _ in range(2)] == [0, 0]
     assert (run.task_codes(), set(read_tree(run.folder / "tasks"))) == ({1: 0, 3: 0}, {"t1/first", "t3/out"})
 
 
@@ -177,6 +181,13 @@ def test_a_failed_setup_spoils_a_sweep_only_while_tasks_are_waiting(project, clu
     write_tree(run.folder, files)
     assert (take_turn(run, **SLURM), run.has("setup-failed")) == (125, has_failed)
     assert cluster.calls("scancel") == ["--state=PENDING 7"] * has_failed
+
+
+@pytest.mark.parametrize(("name", "expected"), [("INT", "child\nparent\n"), ("USR1", "parent\n")])
+def test_only_a_signal_from_the_keyboard_reaches_a_tasks_children(project, name, expected):
+    run = add_sweep(project, "exec sh parent", 1, files=signal_scripts(name))
+    take_turn(run)
+    assert read_tree(run.folder / "tasks/t1") == {"signals": expected}
 
 
 def test_no_process_outlives_its_task(project):

@@ -13,6 +13,15 @@ from muster.worker.supervise import fork
 AWAIT_SIGNAL = "for _ in $(seq 1000); do sleep 0.02; done; exit 99"
 
 
+def signal_scripts(name):
+    """Returns a parent and a child, which sends a signal to the job. Each notes it in the file `signals`."""
+    child = f"trap 'echo child >>signals; exit' {name}; kill -{name} $FIRST; sleep 0.2"
+    if name == "INT":
+        child += f"; {AWAIT_SIGNAL}"
+    parent = f"trap 'echo parent >>signals; exit' {name}; sh child; {AWAIT_SIGNAL}"
+    return {"parent": parent, "child": child}
+
+
 def add_job(project, script, files=(), **settings):
     """Returns a run of a shell script that needs no software."""
     project.upload(dict(files))

@@ -19,10 +19,21 @@ from muster.run import Run
 from muster.worker import streams
 from muster.worker.usage import UsageMeter, process_tree
 
-# What the job's first process sends to the supervisor when it gets SIGTERM.
-PARENT_TERMINATED = signal.SIGALRM
+# What the job's first process sends to the supervisor when it gets SIGTERM. Python handles pending signals in the order
+# of their numbers, so this one's is higher: the supervisor must already know whether it has got SIGTERM too.
+PARENT_TERMINATED = signal.SIGVTALRM
+# Time that the supervisor then waits for its own SIGTERM, because Slurm may not have reached it yet.
+OWN_SIGTERM_SECONDS = 0.5
 FROM_KEYBOARD = (signal.SIGINT, signal.SIGQUIT)
-FORWARDED = (*FROM_KEYBOARD, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGTERM, PARENT_TERMINATED)
+FORWARDED = (
+    *FROM_KEYBOARD,
+    signal.SIGHUP,
+    signal.SIGUSR1,
+    signal.SIGUSR2,
+    signal.SIGALRM,
+    signal.SIGTERM,
+    PARENT_TERMINATED,
+)
 # Slurm signals a job's processes one by one, so the command may end before the others get SIGTERM. Either of these
 # exit codes announces that signal, and so does SIGCONT, which Slurm first sends to all of them.
 KILLED_CODES = (128 + signal.SIGTERM, 128 + signal.SIGKILL)
@@ -122,8 +133,7 @@ def _create_forwarder(run: Run, child: int) -> Callable[[int], None]:
     def forward(number: int) -> None:
         received.add(number)
         if number == PARENT_TERMINATED:
-            # Slurm may not have reached this process yet.
-            time.sleep(0.5)
+            time.sleep(OWN_SIGTERM_SECONDS)
             number = signal.SIGTERM
         if number == signal.SIGTERM and number in received:
             return

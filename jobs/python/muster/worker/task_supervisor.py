@@ -17,6 +17,7 @@ from muster.worker.supervise import (
     FORWARDED,
     FROM_KEYBOARD,
     KILLED_CODES,
+    OWN_SIGTERM_SECONDS,
     PARENT_TERMINATED,
     SIGTERM_DELAY_SECONDS,
     Command,
@@ -118,7 +119,7 @@ class TaskSupervisor:
         elif number in TERMINATING:
             # If SIGTERM reaches this process, it reaches the command too.
             is_only_parent = number == PARENT_TERMINATED and not self._was_terminated
-            if is_only_parent and not _take_signal([signal.SIGTERM], 0.5):
+            if is_only_parent and not _take_signal([signal.SIGTERM], OWN_SIGTERM_SECONDS):
                 kill(child, signal.SIGTERM)
             self._was_terminated = True
         elif number:
