@@ -61,6 +61,12 @@ def test_the_copy_of_a_link_to_a_folder_leaves_that_folder_alone(tmp_path, thesi
     assert thesis.read_text() == "text"
 
 
+def test_a_file_is_copied_where_the_kernel_reports_success_without_copying(tmp_path, thesis, monkeypatch):
+    monkeypatch.setattr(os, "copy_file_range", lambda *_: 0)
+    copy_tree(thesis, tmp_path / "copy")
+    assert (tmp_path / "copy").read_text() == "text"
+
+
 def test_a_copy_has_empty_folders_but_no_pipes(tmp_path):
     write_tree(tmp_path, {"tree/empty/": ""})
     os.mkfifo(tmp_path / "tree/pipe")

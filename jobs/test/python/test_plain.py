@@ -121,6 +121,11 @@ def test_a_job_that_can_never_start_is_rejected(option: str) -> None:
         Plain().submit(create_run(), [option], print)
 
 
+def test_a_job_that_fits_is_accepted() -> None:
+    install("nvidia-smi", "echo '0, GPU-a, Tesla T4'")
+    assert Plain().submit(create_run(), ["cpus=1", "memory=1", "gpus=1"], print) == "1"
+
+
 def test_memory_is_not_reserved_twice() -> None:
     most = Resources(cpus=0, memory_mib=hardware.total_memory_mib() * 2 // 3)
     first, line = Line(most).reserve(), Line(most)

@@ -87,7 +87,8 @@ def test_the_runs_in_a_store_that_has_become_exposed_are_ignored(cluster, tmp_pa
     assert cluster.request().site.store == site.store
     site.require_private_store()
     (tmp_path / "scratch").chmod(0o777)
-    assert Site("digest", [], str(cluster.store)).runs() == []
+    default = Site("digest", [], str(cluster.store))
+    assert (default.store, default.runs()) == (cluster.store, [])
     for request in (site.require_private_store, lambda: site.run("1")):
         with pytest.raises(Failure):
             request()
