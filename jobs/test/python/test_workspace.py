@@ -4,7 +4,7 @@ import pytest
 from trees import read_tree, write_tree
 
 from muster.errors import Failure
-from muster.files import remove
+from muster.files import remove, set_tree_writable
 from muster.login import workspace
 from muster.login.uploads import find_data, freeze_data
 
@@ -111,11 +111,15 @@ def test_a_job_cannot_write_to_frozen_data(project, data, monkeypatch, kind, wri
     assert read_tree(data / "v-1") == {"small": "1", "large": "1" * 100}
 
 
-def test_data_that_a_purge_has_thinned_out_is_uploaded_again(cluster, data):
-    def is_found(version, count):
-        return find_data(cluster.request(), ".data/set", version, count)
-
-    assert [is_found("v-1", 2), is_found("v-1", 3), is_found("v-2", 0)] == [True, False, False]
+@pytest.mark.parametrize("damage", ["none", "purged", "written"])
+def test_data_that_is_no_longer_as_it_was_frozen_is_uploaded_again(cluster, data, damage):
+    set_tree_writable(data / "v-1", damage != "none")
+    if damage == "purged":
+        remove(data / "v-1/small")
+    if damage == "written":
+        (data / "v-1/small").write_text("changed")
+    assert find_data(cluster.request(), ".data/set", "v-1") == (damage == "none")
+    assert set(read_tree(data / "upload")) == ({"large"} if damage == "written" else {"large", "small"})
 
 
 @pytest.mark.parametrize(
@@ -124,7 +128,7 @@ def test_data_that_a_purge_has_thinned_out_is_uploaded_again(cluster, data):
 )
 def test_a_part_of_a_project_becomes_data_only_where_there_is_none(cluster, data, target, formerly, is_moved):
     write_tree(cluster.store, {"part/file": "", "link": f"-> {cluster.store}/part"})
-    find_data(cluster.request(), f".data/{target}", "v-2", 1, formerly)
+    find_data(cluster.request(), f".data/{target}", "v-2", formerly)
     assert (data.parent / target / "upload/file").exists() == is_moved
 
 
