@@ -351,14 +351,14 @@ describe("a sweep's tasks", TAGS, () => {
   })
 
   test('can compress their input, which stays, and the output says so', async () => {
-    const { list, muster } = createProject({ 'a.csv': 'a', 'b.csv': 'b'.repeat(11e6) })
+    const { list, muster } = createProject({ 'a.csv': 'a', 'b.csv': 'b'.repeat(2e6) })
     const { code, stderr } = await muster(['run', '--each', '*.csv', '--', 'gzip', '{}'])
     expect([code, list()], stderr).toEqual([0, ['a.csv', 'a.csv.gz', 'b.csv', 'b.csv.gz']])
     expect(stderr).toMatch(/Tasks deleted a\.csv, b\.csv\..*--shared-folder/)
   })
 
   test('share a large input with the upload, unless it is the value of a task', async () => {
-    const { read, muster } = createProject({ 'a.csv': 'a'.repeat(11e6), 'b.dat': 'b'.repeat(11e6), 'c.dat': 'c' })
+    const { read, muster } = createProject({ 'a.csv': 'a'.repeat(2e6), 'b.dat': 'b'.repeat(2e6), 'c.dat': 'c' })
     await muster(['run', '--each', '*.csv', '--', 'sh', '-c', 'stat -c %h {} *.dat >links.txt'])
     expect(read('local/links.txt')).toBe('1\n2\n1\n')
   })

@@ -32,7 +32,7 @@ from muster.run import Run
 # How much of a large folder from outside the project is copied for each run, smallest files first.
 MAX_COPIED_BYTES = 50_000_000
 # The size from which a sweep shares a file with the upload, to save the user's quota.
-MIN_SHARED_BYTES = 10_000_000
+MIN_SHARED_BYTES = 1_000_000
 
 
 def create_workspace(
