@@ -16,8 +16,8 @@ export interface MountRequest {
   readonly inner: string
   /** Relative to the project. */
   readonly name: string
-  /** A read-only `link`, a private `copy`, a `partial-copy` whose large files are read-only, or her `packages`. */
-  readonly kind: 'link' | 'copy' | 'partial-copy' | 'packages'
+  /** A read-only `link`, a private `copy`, a `partial-copy` whose large files are read-only, her `packages`, or a shared `library`. */
+  readonly kind: 'link' | 'copy' | 'partial-copy' | 'packages' | 'library'
 }
 
 /** What a run's tree has beside the project's upload. */
@@ -33,7 +33,7 @@ export interface WorkspaceRequest {
 
 /** The parameters of each method. */
 export interface Requests {
-  prepare: { project: string; runsFolder?: string | undefined; programs?: Strings }
+  prepare: { project: string; runsFolder?: string | undefined; programs?: Strings; libraries?: Strings }
   warm_up: { name: string; options: Strings }
   end_warm_up: { name: string }
   compare_upload: {
@@ -114,6 +114,7 @@ export const RESULTS = {
       unfetched: Type.Array(JobId),
       notices: Texts,
       missingPrograms: Texts,
+      missingLibraries: Texts,
     }),
   ]),
   warm_up: Type.Null(),

@@ -21,7 +21,8 @@ import { type ListOptions, listProjectFiles, type ProjectFiles, readIgnoreRules 
  * that plans a job cannot read either by itself: tests/architecture.test.ts enforces that.
  *
  * A file's content may be sent only if `listProjectFiles` lists it, which follows no link and leaves out credentials. The
- * folders that it may list are the project, what the user has named or consented to, and those of her packages.
+ * folders that it may list are the project, what the user has named or consented to, those of her packages, and
+ * the system's shared libraries.
  */
 
 /** The rules for everything that leaves this computer with one job. */

@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { followLinks, pathsIn, readStart } from '@muster/runtime/workstation/inspect-file.ts'
@@ -12,8 +13,11 @@ export function explainFileFailure(
 ): string | undefined {
   const program = command.find((arg) => arg.startsWith('./') || arg.endsWith('.sh'))
   const isMissing = /No such file|not found|does not exist/i.test(output)
-  if (/Exec format error|cannot execute binary file|version `GLIBC|while loading shared libraries/.test(output))
-    return 'A program was built for another system. List it in .musterignore, and build it in a job: muster run -- make'
+  const library = /(?<=while loading shared libraries: )[\w.+-]+/.exec(output)?.[0]
+  if (library !== undefined && options.samePath !== true && globSync(`**/${library}`, { cwd: root }).length > 0)
+    return `A program looks for ${library} at this computer's path of the project. To run it at that path, add --same-path.`
+  if (library !== undefined || /Exec format error|cannot execute binary file|version `GLIBC/.test(output))
+    return 'A program was built for another system. Build it in a job, as with "muster run -- make -B". If the worker lacks a compiler or a library, list that in an environment.yml.'
   if (program !== undefined && isMissing && /^#!.*\r\n/.test(readStart(join(folder, program))))
     return printable(`${program} has the line endings of Windows. Convert it with dos2unix.`)
   if (options.samePath !== true && namesLaptopPath(root, output))

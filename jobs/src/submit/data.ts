@@ -1,12 +1,15 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { formatFirst } from '@muster/protocol/format/count.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, matchLocations, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import type { MountRequest } from '../cluster/requests.ts'
 import type { JobsDeps } from '../deps.ts'
 import { isRedirected, type OutsidePath } from '../laptop/consent.ts'
 import type { UploadGate } from '../laptop/gate.ts'
+import type { Library } from '../laptop/libraries.ts'
 import { projectOnCluster, readSynced } from '../laptop/local-state.ts'
 import type { ListOptions, ProjectFiles } from '../laptop/project-files.ts'
 import { readProjectState } from '../laptop/project-state.ts'
@@ -56,6 +59,8 @@ export interface JobInput {
 const MAX_COPIED_BYTES = 50e6
 /** A large folder with more files is linked as a whole, because a link for each file would delay every job. */
 const MAX_LINKED_FILES = 2000
+const MAX_LIBRARY_BYTES = 300e6
+const MAX_NAMED_LIBRARIES = 4
 
 const contains = (outer: string, inner: string) => matchLocations([outer])(followLinks(inner))
 
@@ -153,6 +158,35 @@ export async function attach(
     datasets.push({ id: projectOnCluster(deps, gate.host, key), folder, files, mounts })
   }
   return { ...input, datasets }
+}
+
+/** Adds shared libraries of this computer's system, unless they are too large. */
+export async function attachLibraries(
+  deps: JobsDeps,
+  gate: UploadGate,
+  input: JobInput,
+  libraries: readonly Library[],
+): Promise<JobInput> {
+  if (libraries.length === 0) return input
+  const names = formatFirst(
+    libraries.map(({ name }) => name),
+    MAX_NAMED_LIBRARIES,
+  )
+  const problem = `${gate.host} lacks ${names}, which this folder's programs need`
+  const bytes = libraries.reduce((sum, one) => sum + one.bytes, 0)
+  if (bytes > MAX_LIBRARY_BYTES) {
+    deps.terminal.warn(
+      `${problem}. Yours are too large to send (${formatBytes(bytes)}), so use --container or an environment.yml.`,
+    )
+    return input
+  }
+  deps.terminal.note(`${problem}. The job gets this computer's.`)
+  return await attach(
+    deps,
+    gate,
+    input,
+    libraries.map((one) => ({ ...one, reason: '', kind: 'library' })),
+  )
 }
 
 function chooseKind(gate: UploadGate, real: string, { bytes, fileCount }: ProjectFiles): MountRequest['kind'] {

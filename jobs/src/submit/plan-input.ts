@@ -102,7 +102,7 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
   const quoted = findQuotedNeighbors(listed, scan.sources).filter(
     (path) => pathInJob(listed, path) === undefined && !found.some(({ real }) => pathBelow(path, real) !== undefined),
   )
-  const above = await offerFolderAbove(deps, root, [...named.map(({ real }) => real), ...quoted])
+  const above = await proposeFolderAbove(deps, root, [...named.map(({ real }) => real), ...quoted])
   if (above?.isChosen) return await planInProject(deps, request, above.folder, nearest)
   const option = above && printable(`To send all of ${above.folder}, add --project ${relative(start, above.folder)}`)
   if (option !== undefined && quoted.length > 0 && !deps.terminal.isInteractive)
@@ -134,7 +134,7 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
 }
 
 /** Asks whether the folder that holds the project and these real paths is the project. Undefined if there is none to offer. */
-async function offerFolderAbove(deps: JobsDeps, root: string, paths: readonly string[]) {
+async function proposeFolderAbove(deps: JobsDeps, root: string, paths: readonly string[]) {
   const folder = await findFolderAbove(deps, root, paths)
   if (folder === undefined) return undefined
   const reason = `${formatUses(root, paths)}.`

@@ -14,10 +14,12 @@ import type { Run, RunInfo } from '../cluster/runs.ts'
 import { formatJobCommand, readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
 import { slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
+import { findLibraries, type Library } from '../laptop/libraries.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
 import { listUnfetched, saveUnfetched } from '../laptop/unfetched.ts'
 import { recordVariables } from '../laptop/variables.ts'
 import { explainCommand } from '../software/explain-failure.ts'
+import { attachLibraries } from './data.ts'
 import type { JobStreams } from './job-streams.ts'
 import { admitToMachine } from './plain-machine.ts'
 import type { JobPlan } from './plan-job.ts'
@@ -33,6 +35,8 @@ interface Site {
   readonly store: string
   /** The next step for a job that is too large, if the workers are known. */
   readonly sizeHint: string | undefined
+  /** Those of this computer that the project's programs need, and the login node lacks. */
+  readonly missingLibraries: readonly Library[]
 }
 
 /** An upload that takes longer has a worker launched meanwhile. */
@@ -48,8 +52,9 @@ export async function submitJob(
   const { host } = connection
   const folder = deps.environment.workingFolder
   const plan = await withSiteOptions(deps, host, planned)
-  const { input, flags, directives, isNotebook = false } = plan
+  const { flags, directives, isNotebook = false } = plan
   const site = await prepare(deps, connection, plan)
+  const input = plan.input && (await attachLibraries(deps, plan.gate, plan.input, site.missingLibraries))
   const record = recordOf(deps, plan)
   const submittedAt = deps.clock.now()
   const time = isoTime(submittedAt).slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
@@ -125,11 +130,21 @@ async function withSiteOptions(deps: JobsDeps, host: string, plan: JobPlan): Pro
 }
 
 /** Finds what would fail anyway before anything is uploaded. */
-async function prepare(deps: JobsDeps, connection: Connection, { flags, gate, software }: JobPlan): Promise<Site> {
+async function prepare(
+  deps: JobsDeps,
+  connection: Connection,
+  { flags, gate, software, input }: JobPlan,
+): Promise<Site> {
   const { host } = connection
   const project = projectTarget(projectOnCluster(deps, host, gate.root))
   const { programs } = software
-  const found = await connection.call('prepare', { project, runsFolder: flags.runsFolder, programs }, deps.signal)
+  const libraries =
+    input === undefined || flags.container !== undefined ? [] : findLibraries([input, ...input.datasets])
+  const found = await connection.call(
+    'prepare',
+    { project, runsFolder: flags.runsFolder, programs, libraries: libraries.map(({ name }) => name) },
+    deps.signal,
+  )
   if (found.batch === 'none') {
     throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
       hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. Without them, jobs run only on Linux, and not on a cluster's head.`,
@@ -185,6 +200,7 @@ async function prepare(deps: JobsDeps, connection: Connection, { flags, gate, so
     settings: { batch: found.batch, isManaged, project },
     store: found.rsyncPath,
     sizeHint: isManaged ? hint : undefined,
+    missingLibraries: libraries.filter(({ name }) => found.missingLibraries.includes(name)),
   }
 }
 

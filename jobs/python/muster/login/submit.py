@@ -12,6 +12,7 @@ from typing import Dict, List, Optional, Sequence
 from muster.encoding import Json, snake_case
 from muster.errors import ProgramFailure
 from muster.files import read_text, remove, write_file, write_link
+from muster.libraries import find_missing_libraries
 from muster.locks import locked
 from muster.login.cleanup import delete_expired_runs, delete_expired_uploads
 from muster.login.site import Request
@@ -24,7 +25,9 @@ SLOW_SECONDS = 10
 MESSAGE_OF_THE_DAY = Path("/run/motd.d/muster")
 
 
-def prepare(request: Request, project: str, runs_folder: str = "", programs: Sequence[str] = ()) -> Json:
+def prepare(
+    request: Request, project: str, runs_folder: str = "", programs: Sequence[str] = (), libraries: Sequence[str] = ()
+) -> Json:
     """Describes the cluster, so that the CLI can refuse a job before it uploads anything."""
     site = request.site
     batch = site.detected_batch
@@ -46,6 +49,7 @@ def prepare(request: Request, project: str, runs_folder: str = "", programs: Seq
         "rsyncPath": "." if problem else site.rsync_path(site.store),
         "unfetched": [run.job for run in ended if run.settings.project == project and site.is_ours(run)],
         "missingPrograms": [] if problem else site.find_missing(programs),
+        "missingLibraries": find_missing_libraries(libraries),
         # Only an interactive login shows the cluster's warnings by itself.
         "notices": [*site.notices, *batch.warnings(), *re.findall("(?m)^Muster: (.*)", read_text(MESSAGE_OF_THE_DAY))],
     }

@@ -136,6 +136,8 @@ def _mount(run: Run, mount: Json) -> None:
     path = Path(os.path.normpath(run.files / mount["name"]))
     if mount["kind"] == "packages":
         write_link(run.software / "packages", source)
+    elif mount["kind"] == "library":
+        write_link(run.folder / "libraries" / mount["name"] / mount["name"], source)
     elif mount["kind"] == "copy":
         copy_tree(source, path)
         set_tree_writable(path, True)

@@ -11,6 +11,7 @@ from typing import List, NamedTuple
 from muster.batch.detect import batch_of
 from muster.errors import SETUP_FAILED, Failure
 from muster.files import is_below, read_json, read_text, real_path
+from muster.libraries import add_libraries
 from muster.private_folder import claim_private_folder
 from muster.programs import HOST, Variables, relay, say
 from muster.run import Run
@@ -99,7 +100,10 @@ def set_up(run: Run) -> Prepared:
     wrapper = activate_software(tools, root, env, given)
     download_buckets(tools, root)
     apply_locale(run, env, given, is_container=bool(wrapper))
-    return Prepared(root, {**env, **given}, wrapper)
+    env.update(given)
+    if not wrapper:
+        add_libraries(run, env)
+    return Prepared(root, env, wrapper)
 
 
 def _redirect_caches(run: Run) -> Variables:
