@@ -1,13 +1,23 @@
 import { createHash } from 'node:crypto'
 import { existsSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, test } from 'vitest'
+import type { SoftwarePlan } from '../src/software/plan-software.ts'
 import type { RecipeSettings } from '../src/software/recipe.ts'
 import { planJob, type SubmitFlags } from '../src/submit/plan-job.ts'
 import { createLaptop } from './laptop.ts'
 
 const SITE = 'lib/python3.11/site-packages'
+
+const listSent = ({ sentPackages }: SoftwarePlan) => [...sentPackages.values()].flatMap(({ only }) => only).toSorted()
+
+/** Returns the files that R leaves for a package. */
+const rPackage = (folder: string, more = '', platform = '') => ({
+  [`${folder}/DESCRIPTION`]: `Package: ${basename(folder)}\nVersion: 1.0\nBuilt: R 4.2.2; ${platform}; 2026; unix\n${more}`,
+  [`${folder}/Meta/package.rds`]: '',
+  ...(platform && { [`${folder}/libs/code.so`]: '' }),
+})
 
 function setUp() {
   const variables: NodeJS.ProcessEnv = {}
@@ -160,7 +170,7 @@ describe("the user's environment", () => {
     expect((await plan()).key).toBe(key)
     write({ [`local/.venv/${SITE}/six.py`]: 'edited' })
     const edited = await plan()
-    expect([edited.key === key, edited.software.sentPackages?.only]).toEqual([false, ['six.py']])
+    expect([edited.key === key, listSent(edited.software)]).toEqual([false, ['six.py']])
   })
 
   test("includes her edits to conda's packages, and her own modules beside them", async () => {
@@ -172,11 +182,11 @@ describe("the user's environment", () => {
     const record = `${prefix}/conda-meta/six.json`
     write({ [record]: JSON.stringify({ name: 'six', files: [`${SITE}/six-1.0.dist-info/RECORD`] }) })
     utimesSync(join(root, record), 1, 1)
-    expect((await plan()).software.sentPackages).toBeUndefined()
+    expect(listSent((await plan()).software)).toEqual([])
     write({ [`${prefix}/${SITE}/six.py`]: 'edited', [`${prefix}/${SITE}/sitecustomize.py`]: '' })
     await expect(plan()).rejects.toThrow('no index has your copy of six')
     const { software } = await plan('python', { allow: [join(root, prefix)] })
-    expect(software.sentPackages?.only).toEqual(['six.py', 'sitecustomize.py'])
+    expect(listSent(software)).toEqual(['sitecustomize.py', 'six.py'])
   })
 
   test('gets a package from git at her commit, without her password', async () => {
@@ -185,7 +195,7 @@ describe("the user's environment", () => {
     variables['VIRTUAL_ENV'] = join(root, 'active')
     const [pinned] = (await plan()).packages
     expect(pinned?.url).toBe('git+https://example.org/lib@abc')
-    expect((await plan('python', { allow: [pinned?.location ?? ''] })).software.sentPackages?.only).toEqual(['lib.py'])
+    expect(listSent((await plan('python', { allow: [pinned?.location ?? ''] })).software)).toEqual(['lib.py'])
   })
 
   test("from conda on a Mac keeps her versions, without the Mac's libraries, and in the build that the job needs", async () => {
@@ -308,7 +318,7 @@ describe('without an environment', () => {
     }
   })
 
-  test("R's library gives the versions of what the project mentions", async () => {
+  test("R's library gives the versions of what the command loads", async () => {
     const { write, plan } = withProgram('Rscript', (root) => `4.2.2\n${root}/library`)
     const description = (name: string, more: string) => ({
       [`library/${name}/DESCRIPTION`]: `Package: ${name}\nVersion: 1.0-2\nBuilt: R 4.2.2\n${more}`,
@@ -317,17 +327,109 @@ describe('without an environment', () => {
       ...description('R6', 'Repository: CRAN\nImports: utils,\n  limma (>= 1)'),
       ...description('limma', 'biocViews: Genetics'),
       ...description('unused', 'Repository: CRAN'),
-      ...description('labtools', 'RemoteType: github'),
-      'local/main.R': 'library(R6) # here\n# unused\nlabtools::fit()',
+      'local/main.R': 'library(R6) # here\n# unused',
       'local/requirements.txt': 'numpy',
     })
     const { condaAttempts, software } = await plan('Rscript main.R')
     expect(condaAttempts[0]?.specs).toEqual(['r-base=4.2.2', 'bioconductor-limma=1.0_2', 'r-r6=1.0_2'])
-    expect([software.notes.at(-1), software.programs]).toEqual([expect.stringContaining('labtools'), []])
+    expect(software.programs).toEqual([])
     write({ 'local/DESCRIPTION': 'Imports: unused' })
     expect((await plan('Rscript main.R')).condaAttempts[0]?.specs).toContain('r-unused=1.0_2')
     write({ 'local/DESCRIPTION': 'Imports: lacking' })
     expect((await plan('Rscript main.R')).software.source).toBe('DESCRIPTION')
+  })
+
+  const withR = () => withProgram('Rscript', (root) => `4.2.2\n${root}/library\n${root}/site`)
+
+  test('her own R packages are sent with her consent, and what they need comes from conda', async () => {
+    const { root, write, plan } = withR()
+    write({
+      ...rPackage('library/mine', 'Imports: R6, lab'),
+      ...rPackage('site/lab', 'Repository: CRAN\nRemoteType: github', 'x86_64-pc-linux-gnu'),
+      ...rPackage('site/R6', 'Repository: CRAN'),
+      'local/a.R': 'library(mine)',
+    })
+    await expect(plan('Rscript a.R')).rejects.toThrow(/copy of lab.*copy of mine/)
+    const job = await plan('Rscript a.R', { allow: ['../library', '../site'] })
+    expect(job.input.datasets.map(({ files }) => [...files.versions.keys()].toSorted())).toEqual([
+      ['lab/DESCRIPTION', 'lab/Meta/package.rds', 'lab/libs/code.so'],
+      ['mine/DESCRIPTION', 'mine/Meta/package.rds'],
+    ])
+    expect(job.condaAttempts.map(({ specs }) => specs.join(' '))).toEqual([
+      'r-base=4.2.2 r-r6=1.0',
+      'r-base=4.2.2 r-r6',
+    ])
+    expect(job.rPackages).toEqual([{ name: 'r-r6', title: 'R6', location: join(root, 'site/R6'), isRequired: true }])
+    const chosen = await plan('Rscript a.R', { allow: ['../site/R6'] })
+    expect([chosen.rPackages, listSent(chosen.software)]).toEqual([[], expect.arrayContaining(['R6/DESCRIPTION'])])
+    utimesSync(join(root, 'library/mine/DESCRIPTION'), 1, 1)
+    expect((await plan('Rscript a.R')).key).not.toBe(chosen.key)
+  })
+
+  test('an R package that was compiled for a Mac is named, and the job gets what building it needs', async () => {
+    const { write, plan } = withR()
+    write({
+      ...rPackage('library/mine', 'LinkingTo: Rcpp', 'aarch64-apple-darwin20'),
+      ...rPackage('library/Rcpp', 'Repository: CRAN', 'aarch64-apple-darwin20'),
+      'local/a.R': 'mine::fit()',
+    })
+    const { software, rPackages } = await plan('Rscript a.R')
+    expect([listSent(software), rPackages]).toMatchObject([[], [{ title: 'Rcpp', location: '' }]])
+    expect(software.notes.at(-1)).toMatch(/mine.*R CMD INSTALL/)
+  })
+
+  test('a planted R library sends no other folder', async () => {
+    const { root, write, plan } = withR()
+    write({ ...rPackage('local/private/mine'), 'local/.musterignore': 'private', 'local/a.R': 'library(mine)' })
+    write({ 'local/.Rprofile': '', 'local/renv/library/R-4.2/linux/README': '' })
+    symlinkSync(join(root, 'local/private/mine'), join(root, 'local/renv/library/R-4.2/linux/mine'))
+    await expect(plan('Rscript a.R')).rejects.toThrow('copy of mine')
+    rmSync(join(root, 'local/private/mine/Meta'), { recursive: true })
+    await expect(plan('Rscript a.R', { allow: ['private'] })).rejects.toThrow('which is not theirs')
+  })
+
+  test('what R has installed into a conda environment is sent, unlike what conda has', async () => {
+    const { root, write, installConda, plan, variables } = setUp()
+    const prefix = 'miniforge3/envs/study'
+    write({
+      ...rPackage(`${prefix}/lib/R/library/R6`, 'Repository: CRAN'),
+      ...rPackage(`${prefix}/lib/R/library/rare`, 'Repository: CRAN\nImports: R6'),
+      [`${prefix}/bin/R`]: '',
+      'local/a.R': 'library(rare)',
+    })
+    installConda('linux-64', 'r-base', '4.2.2')
+    installConda('noarch', 'r-r6', '1.0', ['r-base'])
+    variables['CONDA_PREFIX'] = join(root, prefix)
+    const { software } = await plan('Rscript a.R', { allow: [join(root, prefix)] })
+    expect(listSent(software)).toEqual(['rare/DESCRIPTION', 'rare/Meta/package.rds'])
+  })
+
+  test.each([
+    ['boot <- class(1) # a class', ''],
+    ['library("boot"); class::knn', 'boot class'],
+    ['suppressMessages(require(\n  boot))', 'boot'],
+    ['train(method = "boot")', 'boot'],
+    ['lapply(c("boot", "class"), library, character.only = TRUE)', 'boot class'],
+    ['sapply(strsplit("boot class", " ")[[1]], requireNamespace)', 'boot class'],
+    ['pacman::p_load(boot, class)', 'boot class'],
+    ['source("R/other.R")', 'other'],
+    ['source(file.path("R", "other.R"))', 'other'],
+    ['for (file in dir("R", full.names = TRUE)) source(file)', 'other'],
+    ['lapply(dir("R", full.names = TRUE), source)', 'other'],
+    ['targets::tar_make()', 'other'],
+    ['library(boot)', 'boot other', 'for step in *.R R/*; do Rscript $step; done'],
+    ['library(boot)', 'boot', 'Rscript --vanilla a.R $1'],
+  ])('the R script %j gets the packages %j', async (script, titles, shell = undefined) => {
+    const { write, plan } = withR()
+    for (const name of ['boot', 'class', 'other']) write(rPackage(`library/${name}`, 'Repository: CRAN'))
+    write({ 'local/a.R': script, 'local/R/other.R': 'library(other)', 'local/run.sh': `${shell} # a.R` })
+    const { rPackages } = await plan(shell ? 'sh run.sh' : 'Rscript a.R')
+    expect(
+      rPackages
+        .map(({ title }) => title)
+        .toSorted()
+        .join(' '),
+    ).toBe(titles)
   })
 
   test('a command that runs R and a tool of her environment gets both', async () => {

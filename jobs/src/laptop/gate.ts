@@ -45,7 +45,7 @@ export interface UploadGate {
    */
   allowNamed(name: string): (real: string) => boolean
   /**
-   * Selects files of an environment's site-packages or `bin`, by relative path.
+   * Selects files of an environment's site-packages or `bin`, or of R's installed packages, by relative path.
    * @throws {CliError} bad-file - it is another kind of folder
    */
   selectInstalled(folder: string, paths: readonly string[]): ListOptions
@@ -99,7 +99,9 @@ export async function openGate(
   function selectInstalled(folder: string, paths: readonly string[]): ListOptions {
     const real = followLinks(folder)
     const isCommands = basename(real) === 'bin' && real === folder
-    if (!(isCommands || isSiteFolder(real)) || pathBelow(real, root) !== undefined) {
+    const tops = [...new Set(paths.map((path) => path.replace(/\/.*/s, '')))]
+    const isRLibrary = tops.length > 0 && tops.every((name) => isInstalledRPackage(join(real, name)))
+    if (!(isCommands || isSiteFolder(real) || isRLibrary) || pathBelow(real, root) !== undefined) {
       throw new CliError('bad-file', printable(`Your environment's packages lead to ${real}, which is not theirs`), {
         hint: 'Create the environment again, or name a file with --software FILE.',
       })
@@ -144,6 +146,11 @@ export async function openGate(
 /** Whether a real path is where Python keeps packages. A link could make any folder pose as one. */
 export function isSiteFolder(real: string): boolean {
   return new RegExp(`${SITE}$`).test(real)
+}
+
+/** Whether R has installed a package in this folder. Its source has no such index. */
+function isInstalledRPackage(folder: string): boolean {
+  return existsSync(join(folder, 'Meta/package.rds'))
 }
 
 /** Whether the content of a file may leave this computer. For a link, its target counts. */

@@ -70,6 +70,8 @@ export function explainSoftwareFailure(failure: Failure): string | undefined {
   if (unused !== undefined)
     return `${name} is not installed. To install this project's software, add --software ${quoteForDisplay(unused)}`
   if (name === module) return explainModule(failure, name)
+  if (name === library && failure.isInstalled)
+    return `The job has no R package ${name}. Follow the warning about it above. If there is none, check that it is installed on this computer, and add library(${name}) to the script.`
   if (name === library) return `R has no package ${name}. ${findCondaPackage(source)}`
   return explainCommand(failure, name)
 }

@@ -67,8 +67,11 @@ export interface Recipe {
   readonly storedVariables: Map<string, string | undefined>
   /** What the project's files set, whether or not the job gets it. */
   readonly declaredVariables: DeclaredVariable[]
-  /** The files in a site-packages folder that the job gets as they are. */
-  sentPackages?: { readonly real: string; readonly only: string[] }
+  /**
+   * The installed files that the job gets as they are, by the real path of their site-packages or R library. `name` is
+   * that of the link in the run's `software/`, and empty for Python's.
+   */
+  readonly sentPackages: Map<string, { readonly name: string; readonly only: string[] }>
   readonly settings: RecipeSettings
 }
 
@@ -91,6 +94,18 @@ export interface PinnedPackage {
   readonly sample: readonly string[]
   /** The value of --allow that sends her own copy instead. Empty if that cannot run on a worker. */
   readonly location: string
+}
+
+/** One of the user's R packages, which the worker takes from conda if that has it. */
+export interface PinnedRPackage {
+  /** Conda's name for it. */
+  readonly name: string
+  /** R's name for it. */
+  readonly title: string
+  /** The value of --allow that sends her own copy instead. Empty if that cannot run on a worker. */
+  readonly location: string
+  /** Whether the project's file lists it, or the command's scripts load it by name, directly or not. */
+  readonly isRequired: boolean
 }
 
 /** The part of a recipe that `Plan` in plan.py reads. Paths are relative to the project. */
@@ -131,6 +146,7 @@ export interface RecipeSettings {
   packages: readonly PinnedPackage[]
   /** Those of her packages that the job does not get, although others may require them. */
   omitted: readonly string[]
+  rPackages: readonly PinnedRPackage[]
   condaName: string
   /** Her own packages, which each run installs. `requirement` has pip's arguments, or none if `runFiles` has them. */
   projects: { readonly name: string; readonly version: string; readonly requirement: readonly string[] }[]
@@ -160,6 +176,7 @@ export function emptyRecipe(): Recipe {
     platform: '',
     packages: [],
     omitted: [],
+    rPackages: [],
     condaName: '',
     projects: [],
     runFiles: {},
@@ -175,6 +192,7 @@ export function emptyRecipe(): Recipe {
     readOutside: [],
     storedVariables: new Map(),
     declaredVariables: [],
+    sentPackages: new Map(),
     settings,
   }
 }

@@ -112,7 +112,7 @@ async function planInProject(deps: JobsDeps, request: InputRequest, root: string
     option && `${option} instead. `,
   )
   const attachments = [...outside, ...software.outside.map((one) => ({ ...one, kind: 'copy' as const }))]
-  if (software.sentPackages) attachments.push({ ...software.sentPackages, name: '', reason: '', kind: 'packages' })
+  for (const [real, sent] of software.sentPackages) attachments.push({ ...sent, real, reason: '', kind: 'packages' })
   const input = await attach(deps, gate, host === LOCALHOST ? withAbsoluteLinks(listed) : listed, attachments)
 
   requireNamedInputs(input, software.argv)

@@ -135,7 +135,7 @@ def _mount(run: Run, mount: Json) -> None:
     source = run.store / mount["target"] / mount["version"] / mount["inner"]
     path = Path(os.path.normpath(run.files / mount["name"]))
     if mount["kind"] == "packages":
-        write_link(run.software / "packages", source)
+        write_link(run.software / (mount["name"] or "packages"), source)
     elif mount["kind"] == "copy":
         copy_tree(source, path)
         set_tree_writable(path, True)

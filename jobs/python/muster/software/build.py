@@ -12,7 +12,7 @@ from muster.files import read_json, read_text, remove, write_file, write_json
 from muster.locks import locked
 from muster.manifest import generating_input
 from muster.programs import HOST, say
-from muster.software import conda, declared, installed
+from muster.software import conda, declared, installed, r_packages
 from muster.software.cpu_builds import install_from_torch_index
 from muster.software.explain import is_unreachable, raise_if_fatal
 from muster.software.pip import Pip
@@ -115,6 +115,7 @@ def _resolve(pip: Pip) -> Resolution:
         declared.install_lock(pip, resolution)
     else:
         declared.resolve_requirements(pip, resolution)
+    resolution.notes += r_packages.complete_library(tools, pip.prefix)
     records = conda.read_conda_records(pip.prefix)
     resolution.conda = conda.list_builds(tools, records)
     resolution.changes += conda.compare_versions(plan.versions, records)
@@ -128,3 +129,4 @@ def _replay(pip: Pip, resolution: Resolution) -> None:
     install_from_torch_index(pip, resolution.cuda_builds, resolution.torch_backend)
     installed.reproduce(pip, resolution.reproduced)
     declared.install_pins(pip, resolution.pip)
+    r_packages.add_sent_packages(pip.tools.run, pip.prefix)

@@ -81,7 +81,7 @@ def _loosen(tools: Tools, specs: List[str], failure: ProgramFailure) -> Json:
         elif version and name != "python" and (plan.loosening == "any" or not is_essential):
             loosened.append(qualified)
             steps.setdefault("Trying any version of", []).append(name)
-        elif not is_essential and "does not exist" in blamed[name]:
+        elif not is_essential and re.search(_absence_pattern(tools, name), blamed[name]):
             steps.setdefault("Skipping what these channels do not have for Linux", []).append(name)
         else:
             loosened.append(spec)
@@ -94,6 +94,12 @@ def _loosen(tools: Tools, specs: List[str], failure: ProgramFailure) -> Json:
         raise failure
     message = "\n".join(f"{step}: {' '.join(sorted(names))}" for step, names in steps.items())
     return {"message": message, "specs": loosened}
+
+
+def _absence_pattern(tools: Tools, name: str) -> str:
+    """Conda may have an R package only for other releases of R. Her own copy can then be sent."""
+    is_for_r = any(package["name"] == name for package in tools.plan.r_packages)
+    return "does not exist|not installable" if is_for_r else "does not exist"
 
 
 def install_pixi_packages(tools: Tools, prefix: Path) -> None:

@@ -40,6 +40,7 @@ class Plan(NamedTuple):
     platform: str
     packages: List[Json]
     omitted: List[str]
+    r_packages: List[Json]
     conda_name: str
     aliases: List[str]
     python_path: List[str]

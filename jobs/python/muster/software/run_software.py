@@ -16,6 +16,7 @@ from muster.software.explain import abridge, raise_if_fatal
 from muster.software.pip import Pip
 from muster.software.prefix import python_version
 from muster.software.python_check import install_python_check
+from muster.software.r_packages import list_sent_libraries
 from muster.software.resolution import Resolution
 from muster.software.tools import Tools
 
@@ -164,7 +165,8 @@ def _save_for_shells(tools: Tools) -> None:
     saved = run.store / f".saved-{plan.id}"
     if not saved.exists():
         draft = draft_of(saved)
-        for name in ["program", "cache", *(f"software/{file}" for file in [*plan.files, "packages"])]:
+        sent = ["packages", *(library.name for library in list_sent_libraries(run))]
+        for name in ["program", "cache", *(f"software/{file}" for file in [*plan.files, *sent])]:
             if os.path.lexists(run.folder / name):
                 copy_entry(run.folder / name, draft / name)
         write_json(draft / "software/plan.json", plan._replace(is_notebook=False)._asdict())

@@ -18,6 +18,7 @@ import {
 import { NOT_FOR_LINUX, NOT_IN_AN_INDEX, RENAMED } from '../requirements.ts'
 import { formatEggPath, isFromSetupPy, listFilesAt, listUnrecordedFiles } from './eggs.ts'
 import { findCondaOwner, type InstalledEnvironment, type PythonPackage } from './environment.ts'
+import { sendInstalledFiles } from './send-files.ts'
 
 /** What the packages of one environment are added to. */
 interface Target {
@@ -186,18 +187,11 @@ function sendFiles(
   isFromProject: boolean,
 ): void {
   const site = dirname(location)
-  recipe.sentPackages ??= { real: site, only: [] }
-  if (recipe.sentPackages.real !== site)
-    throw badFile(
-      printable(`Your own packages are in both ${site} and ${recipe.sentPackages.real}`),
-      'Install them into one environment',
-    )
-  if (!isFromProject && pathBelow(project.folder, site) === undefined)
-    recipe.readOutside.push({ real: location, reason: `no index has your copy of ${name}` })
-  for (const path of paths) {
-    recipe.sentPackages.only.push(path)
-    recipe.inputs.push(`${path} ${ifAccessible(() => lstatSync(join(site, path)).mtimeMs)} ${location}`)
-  }
+  const [other = site] = [...recipe.sentPackages].find(([, sent]) => sent.name === '') ?? []
+  if (other !== site)
+    throw badFile(printable(`Your own packages are in both ${site} and ${other}`), 'Install them into one environment')
+  const needsConsent = !isFromProject && pathBelow(project.folder, site) === undefined
+  sendInstalledFiles(recipe, { name, location }, paths, { mount: '', needsConsent })
 }
 
 /** Unless it needs a compiler, an editable package is not built. It gets her installation, with the job's paths. */

@@ -1,15 +1,18 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { basename, isAbsolute, join, resolve } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
-import { readAdmittedStart, readRecord } from '../../laptop/gate.ts'
-import { withoutComments } from '../../laptop/scripts.ts'
+import { followLinks, pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
+import { readRecord } from '../../laptop/gate.ts'
 import { addPackages, BASE, listFields } from '../r-project.ts'
-import { noteRepair, type ProjectOnLaptop, type Recipe } from '../recipe.ts'
+import { noteRepair, type PinnedRPackage, type ProjectOnLaptop, type Recipe } from '../recipe.ts'
 import { packageName } from '../requirements.ts'
+import { listFilesAt } from './eggs.ts'
+import type { InstalledEnvironment } from './environment.ts'
 import { findOnPath } from './find-environment.ts'
 import { isOutsideProject, withDependencies } from './imports.ts'
+import { scanRUsage } from './r-usage.ts'
+import { sendInstalledFiles } from './send-files.ts'
 
 /** An installed package of R. */
 export interface RPackage {
@@ -23,6 +26,14 @@ export interface RPackage {
   readonly requires: readonly string[]
   /** Whether it is from CRAN or Bioconductor. Otherwise, a public package of its name may be other code. */
   readonly isPublic: boolean
+  /** The real path of its folder. */
+  readonly location: string
+  /** Whether a link leads there, as renv's do into its cache. */
+  readonly isLinked: boolean
+  /** Whether her copy can run on a worker: it has no compiled code, or that is for Linux. */
+  readonly isPortable: boolean
+  /** R's names of the packages that compiling it needs. */
+  readonly headers: readonly string[]
 }
 
 /** What the user's R would find. */
@@ -33,7 +44,6 @@ export interface RLibrary {
 
 const DESCRIBE_R = 'cat("", format(getRversion()), .libPaths(), sep = "\\n")'
 const TIMEOUT_MS = 20_000
-const MAX_SCANNED_FILES = 2000
 
 /** Reads the library of the R that the command would start. Undefined if there is none. */
 export function readRLibrary(project: ProjectOnLaptop): RLibrary | undefined {
@@ -45,6 +55,12 @@ export function readRLibrary(project: ProjectOnLaptop): RLibrary | undefined {
   const lines = spawnSync(program, ['--default-packages=NULL', '-e', DESCRIBE_R], options).stdout?.split('\n') ?? []
   const release = lines.findLast((line) => /^\d+\.\d+\.\d+$/.test(line))
   if (release === undefined) return undefined
+  return { release, packages: readRPackages(project, release, lines.filter(isAbsolute)) }
+}
+
+/** Reads the packages that R finds first. @param defaults - the libraries that follow the project's and her variables' */
+function readRPackages(project: ProjectOnLaptop, release: string, defaults: readonly string[]): readonly RPackage[] {
+  const { laptop } = project
   const { R_LIBS = '', R_LIBS_USER = '' } = laptop.variables
   const named = `${R_LIBS}:${R_LIBS_USER}`.split(':').filter(Boolean)
   const folders = [
@@ -55,10 +71,10 @@ export function readRLibrary(project: ProjectOnLaptop): RLibrary | undefined {
         path.replace(/^~(?=\/)/, () => laptop.home),
       ),
     ),
-    ...lines.filter(isAbsolute),
+    ...defaults,
   ]
   const found = folders.flatMap(pathsIn).flatMap(readRPackage)
-  return { release, packages: [...new Map(found.toReversed().map((one) => [one.title, one])).values()] }
+  return [...new Map(found.toReversed().map((one) => [one.title, one])).values()]
 }
 
 /** The project's .Rprofile puts these first. Newer versions of renv add a folder for the operating system. */
@@ -72,7 +88,12 @@ function readRPackage(folder: string): readonly RPackage[] {
   const text = readRecord('/', join(folder, 'DESCRIPTION'))
   const field = (name: string) => listFields(text, name)[0] ?? ''
   const [title, version] = [field('Package'), field('Version')]
-  const isValid = title === basename(folder) && /^[A-Za-z][\w.]*$/.test(title) && /^[\d.-]+$/.test(version)
+  const location = followLinks(folder)
+  const isValid =
+    title === basename(folder) &&
+    title === basename(location) &&
+    /^[A-Za-z][\w.]*$/.test(title) &&
+    /^[\d.-]+$/.test(version)
   if (!isValid || field('Built') === '' || BASE.includes(title)) return []
   const isCran = /^(CRAN|RSPM|P3M|PPM)$/i.test(field('Repository')) || field('Priority') === 'recommended'
   const isBioconductor = !isCran && /^biocViews:/m.test(text)
@@ -84,11 +105,15 @@ function readRPackage(folder: string): readonly RPackage[] {
       requires: listFields(text, 'Depends|Imports'),
       isPublic:
         (isCran || isBioconductor) && !/^(github|gitlab|bitbucket|git2r|x?git|local|url)$/.test(field('RemoteType')),
+      location,
+      isLinked: location !== folder,
+      isPortable: !existsSync(join(location, 'libs')) || /^Built:[^;]*;[^;]*-linux/m.test(text),
+      headers: listFields(text, 'LinkingTo'),
     },
   ]
 }
 
-/** Makes the recipe install the packages that the project lists or mentions, in her versions. @returns a label */
+/** Makes the recipe install the packages that the project lists or the command can load, in her versions. @returns a label */
 export function reproduceRLibrary(
   project: ProjectOnLaptop,
   recipe: Recipe,
@@ -96,51 +121,123 @@ export function reproduceRLibrary(
   requirements: readonly string[],
 ): string {
   const { settings } = recipe
-  const listed = new Set(requirements.map(packageName))
-  const tokens = listTokens(project)
-  const used = packages.filter(
-    ({ name, title }) => listed.has(packageName(name)) || (tokens.has(title) && title !== 'renv'),
+  const { used, needed, required } = selectUsed(project, packages, requirements)
+  const isChosen = ({ location, isPortable }: RPackage) => isPortable && project.laptop.gate.consent.has(location)
+  const { available = [], own = [] } = Object.groupBy(needed, (one) =>
+    one.isPublic && !isChosen(one) ? 'available' : 'own',
   )
-  const byTitle = packages.map((one) => ({ name: one.title, one }))
-  const needed = withDependencies(
-    byTitle,
-    used.map(({ title }) => title),
-    ({ one }) => one.requires,
-  ).map(({ one }) => one)
-  const { available = [], own = [] } = Object.groupBy(needed, ({ isPublic }) => (isPublic ? 'available' : 'own'))
   const versions = new Map([['r-base', release], ...available.map(({ name, version }) => [name, version] as const)])
   recipe.notes.push(
-    `Using what this project mentions from your R library: R ${release}, ${formatCount(available.length, 'package')}.`,
+    `Using what this command can load from your R library: R ${release}, ${formatCount(needed.length, 'package')}.`,
   )
-  noteRepair(
-    recipe,
-    'The job lacks these R packages, which are not from CRAN or Bioconductor',
-    own.map(({ title }) => title),
-  )
+  sendCopies(project, recipe, own)
+  settings.rPackages = pin(available, required)
 
   addPackages(recipe, versions)
   const python = settings.pythons.length > 0 ? ['python=@PYTHON@', 'pip'] : []
   const exact = settings.condaAttempts[0]?.specs ?? []
-  const direct = exact.filter((spec) => ['r-base', ...used.map(({ name }) => name)].includes(spec.replace(/=.*/, '')))
+  const pinned = ['r-base', ...used.map(({ name }) => name)]
+  // Conda knows nothing of what her own copies, or the packages that it lacks, depend on. So every name stays.
+  const direct = exact.map((spec) =>
+    spec.replace(/^([^=]*)=.*/, (whole, name) => (pinned.includes(name) ? whole : name)),
+  )
   // Conda builds each version only for some releases of R, and its solver names only a few conflicts at a time.
   const message = 'Not all of your versions are available. Trying any version of the packages that yours depend on.'
   settings.condaAttempts = [
     { message: '', specs: [...exact, ...python] },
-    ...(direct.length < exact.length ? [{ message, specs: [...direct, ...python] }] : []),
+    ...(direct.join() !== exact.join() ? [{ message, specs: [...direct, ...python] }] : []),
   ]
   settings.versions = { ...settings.versions, ...Object.fromEntries(versions) }
-  // A mention may be an ordinary word, so conda need not have that package. The job lists what it lacks.
-  settings.essential = [...versions.keys()].filter((name) => name === 'r-base' || listed.has(packageName(name)))
+  // The worker names each package that conda lacks, with the option that sends her copy.
+  settings.essential = ['r-base']
   return 'your R library'
 }
 
-/** R has many ways to load a package, and all of them have its name. */
-function listTokens(project: ProjectOnLaptop): ReadonlySet<string> {
-  const { scan, paths = new Set() } = project
-  const sources = [...paths].filter((path) => /\.(r|rmd|qmd|rnw|rprofile)$/i.test(path)).slice(0, MAX_SCANNED_FILES)
-  const texts = [
-    ...scan.commands,
-    ...[scan.entry?.text ?? '', ...sources.map((path) => readAdmittedStart(project, path))].map(withoutComments),
-  ]
-  return new Set(texts.flatMap((text) => text.split(/[^\w.]+/)))
+/** Adds the packages that the command can load, and that she has installed with R itself into a conda environment. */
+export function addRPackagesBesideConda(
+  project: ProjectOnLaptop,
+  recipe: Recipe,
+  { prefix, conda }: InstalledEnvironment,
+): void {
+  const { settings } = recipe
+  const release = conda.find(({ name }) => name === 'r-base')?.version
+  if (release === undefined) return
+  const library = join(prefix, 'lib/R/library')
+  // The environment's R is not run, so this is its default for R_LIBS_USER.
+  const personal = pathsIn(join(project.laptop.home, 'R'))
+    .filter((path) => /-conda.*-library$/.test(basename(path)) && !project.laptop.variables.R_LIBS_USER)
+    .map((path) => join(path, release.split('.', 2).join('.')))
+  const timeOf = (path: string) => statSync(path).mtimeMs
+  function isFromConda({ title, version, location, isPublic }: RPackage): boolean {
+    const owner = conda.find(({ name }) => name.replace(/^(r|bioconductor)-/, ':') === `:${title.toLowerCase()}`)
+    if (owner === undefined) return false
+    const isUntouched =
+      location === join(library, title) && timeOf(join(location, 'DESCRIPTION')) <= timeOf(owner.record)
+    return isUntouched || (isPublic && version === owner.version)
+  }
+  const packages = readRPackages(project, release, [...personal, library])
+  if (packages.every(isFromConda)) return
+  const { needed, required } = selectUsed(project, packages, [])
+  const { available = [], own = [] } = Object.groupBy(
+    needed.filter((one) => !isFromConda(one)),
+    // Her exact builds are installed without the solver, which could add to them. Another platform needs it anyway.
+    ({ isPublic, isPortable }) => (isPublic && !isPortable ? 'available' : 'own'),
+  )
+  sendCopies(project, recipe, own)
+  settings.rPackages = pin(available, required)
+  const isReplaced = (spec: string) => available.some(({ name }) => spec.startsWith(`${name}=`))
+  const added = available.map(({ name, version }) => `${name}=${version}`)
+  settings.condaAttempts = settings.condaAttempts.map(({ message, specs }) => ({
+    message,
+    specs: [...specs.filter((spec) => !isReplaced(spec)), ...added],
+  }))
+  settings.versions = { ...settings.versions, ...Object.fromEntries(available.map((one) => [one.name, one.version])) }
+  if (added.some((spec) => spec.startsWith('bioconductor-')))
+    settings.channels = [...new Set([...settings.channels, 'bioconda'])]
+}
+
+/** Returns the packages that are listed or can be loaded, those with all that they need, and the certain ones of these. */
+function selectUsed(project: ProjectOnLaptop, packages: readonly RPackage[], requirements: readonly string[]) {
+  const listed = new Set(requirements.map(packageName))
+  const { loaded, possible } = scanRUsage(project)
+  const select = (titles: ReadonlySet<string>) =>
+    packages.filter(({ name, title }) => listed.has(packageName(name)) || (titles.has(title) && title !== 'renv'))
+  const withNeeded = (roots: readonly RPackage[]) =>
+    withDependencies(
+      packages.map((one) => ({ name: one.title, one })),
+      roots.map(({ title }) => title),
+      // She can build in the job what can neither be sent nor installed.
+      ({ one }) => (one.isPublic || one.isPortable ? one.requires : [...one.requires, ...one.headers]),
+    ).map(({ one }) => one)
+  const used = select(possible)
+  return { used, needed: withNeeded(used), required: withNeeded(select(loaded)) }
+}
+
+function pin(packages: readonly RPackage[], required: readonly RPackage[]): readonly PinnedRPackage[] {
+  return packages.map((one) => ({
+    name: one.name,
+    title: one.title,
+    location: one.isPortable ? one.location : '',
+    isRequired: required.includes(one),
+  }))
+}
+
+function sendCopies(project: ProjectOnLaptop, recipe: Recipe, packages: readonly RPackage[]): void {
+  const { portable = [], foreign = [] } = Object.groupBy(packages, (one) => (one.isPortable ? 'portable' : 'foreign'))
+  for (const { title, location, isLinked } of portable) {
+    sendInstalledFiles(recipe, { name: title, location }, listFilesAt(dirname(location), location), {
+      mount: `.r-library-${recipe.sentPackages.size}`,
+      // The project's author may have made the link, and it may lead to what she has left out of the upload.
+      needsConsent: isLinked || pathBelow(project.folder, location) === undefined,
+    })
+  }
+  noteRepair(
+    recipe,
+    'Sending your installed copy',
+    portable.map(({ title }) => title),
+  )
+  for (const { title } of foreign)
+    recipe.notes.push(
+      `The job lacks your R package ${title}, which is not compiled for Linux. To use it, put its source into the project, and run this in the job first: R CMD INSTALL FOLDER`,
+    )
 }

@@ -16,6 +16,7 @@ import {
 import type { FoundEnvironment } from './find-environment.ts'
 import { selectImported } from './imports.ts'
 import { addLooseModules, addPathFiles, addPythonPackages } from './python-packages.ts'
+import { addRPackagesBesideConda } from './r-library.ts'
 
 /** A job, as far as reproducing the user's packages depends on it. */
 export interface Reproduction extends ProjectOnLaptop {
@@ -42,6 +43,7 @@ export function reproduceEnvironment(
   addEnvironment(job, recipe, withInherited(job, environment, listed), `Using ${label}`)
   addLooseModules(job, recipe, environment)
   addPathFiles(job, recipe, environment)
+  addRPackagesBesideConda(job, recipe, environment)
   if (isConda) addLibraryPath(job, recipe, prefix)
   addStoredVariables(job, recipe, prefix)
 }
