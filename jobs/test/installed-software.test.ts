@@ -366,6 +366,13 @@ describe('without an environment', () => {
     expect((await plan('Rscript a.R')).key).not.toBe(chosen.key)
   })
 
+  test('her copy stands for a package that renv.lock takes from GitHub', async () => {
+    const { write, plan } = withR()
+    const lock = { R: { Version: '4.2.2' }, Packages: { mine: { Source: 'GitHub', Version: '1.0' } } }
+    write({ ...rPackage('library/mine', 'RemoteType: github\nbiocViews:'), 'local/renv.lock': JSON.stringify(lock) })
+    expect(listSent((await plan('Rscript a.R', { allow: ['../library'] })).software)).toContain('mine/DESCRIPTION')
+  })
+
   test('an R package that was compiled for a Mac is named, and the job gets what building it needs', async () => {
     const { write, plan } = withR()
     write({

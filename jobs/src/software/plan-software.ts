@@ -22,7 +22,7 @@ import {
   readRequirements,
   readScript,
 } from './python-project.ts'
-import { readDescription, readRenvLock } from './r-project.ts'
+import { readDescription, readRenvLock, refuseOwnSources } from './r-project.ts'
 import {
   badFile,
   emptyRecipe,
@@ -146,6 +146,7 @@ function chooseSoftware(request: SoftwareRequest, recipe: Recipe): Choice {
   const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
   recipe.notes.push(`Using the software of ${path}.${alternatives}`)
   readChosenSource(request, recipe, path)
+  refuseOwnSources(recipe, path)
   const inRoot = (name: string) => posix.join(recipe.settings.root, name)
   // A README then says `pip install -r requirements.txt` and `pip install -e .`.
   const listsItself = recipe.requirements.some((line) => /(^| )\.\/($|\[)/.test(line))
@@ -274,7 +275,7 @@ function readSource(project: Project, recipe: Recipe, path: string): void {
   else if (['pyproject.toml', 'uv.lock', 'poetry.lock'].includes(name))
     readPyproject(project, recipe, posix.join(path, '../pyproject.toml'), name === 'uv.lock')
   else if (name === 'renv.lock') readRenvLock(recipe, path, text)
-  else if (name === 'DESCRIPTION') readDescription(recipe, path, text)
+  else if (name === 'DESCRIPTION') readDescription(recipe, text)
   else if (name === 'Pipfile.lock') readPipfileLock(project, recipe, path, text)
   else if (/^setup\.(py|cfg)$/.test(name))
     readRequirements(project, recipe, path, `-e ./${posix.relative(recipe.settings.root, posix.dirname(path)) || '.'}`)

@@ -17,9 +17,10 @@ export function readRenvLock(recipe: Recipe, path: string, text: string): void {
   if (release === undefined) throw badFile(`${path} names no version of R`)
   const packages = Object.entries(tableAt(lock, 'Packages')).filter(([name]) => name !== 'renv' && !BASE.includes(name))
   const sourceOf = (record: unknown) => String(tableAt(record)['Source'])
-  refuseOwnSources(
-    path,
-    packages.filter(([, record]) => !/^(Repository|CRAN|Bioconductor)$/.test(sourceOf(record))).map(([name]) => name),
+  recipe.ownRPackages.push(
+    ...packages
+      .filter(([, record]) => !/^(Repository|CRAN|Bioconductor)$/.test(sourceOf(record)))
+      .map(([name]) => name),
   )
   const versions = packages.map(([name, record]) => {
     const isBioconductor = sourceOf(record) === 'Bioconductor' || /^bioc/i.test(String(tableAt(record)['Repository']))
@@ -33,14 +34,11 @@ export function readRenvLock(recipe: Recipe, path: string, text: string): void {
 }
 
 /** Reads the dependencies in a DESCRIPTION. */
-export function readDescription(recipe: Recipe, path: string, text: string): void {
+export function readDescription(recipe: Recipe, text: string): void {
   const listOf = (fields: string) => listFields(text, fields)
   const names = listOf('Depends|Imports|LinkingTo').filter((name) => !BASE.includes(name))
   const remotes = listOf('Remotes').flatMap((remote) => remote.split(/[/@=#]/))
-  refuseOwnSources(
-    path,
-    names.filter((name) => remotes.includes(name)),
-  )
+  recipe.ownRPackages.push(...names.filter((name) => remotes.includes(name)))
   addPackages(recipe, new Map([['r-base', ''], ...names.map((name) => [`r-${name.toLowerCase()}`, ''] as const)]))
 }
 
@@ -53,12 +51,12 @@ export function listFields(text: string, fields: string): readonly string[] {
     .flatMap((entry) => /[^\s(]+/.exec(entry)?.[0] ?? [])
 }
 
-/** A public package of the same name may be other code. */
-function refuseOwnSources(path: string, names: readonly string[]): void {
+/** Only her installed copy can stand for such a package: a public one of its name may be other code. @throws {CliError} bad-file */
+export function refuseOwnSources({ ownRPackages: names }: Recipe, path: string): void {
   if (names.length === 0) return
   throw badFile(
     printable(`${path} takes these from elsewhere than CRAN or Bioconductor: ${names.join(', ')}`),
-    'List the other packages in an environment.yml and install these in the job',
+    'Install all of its packages on this computer, and run without --software, so that the job gets your copies',
   )
 }
 

@@ -59,6 +59,8 @@ export interface Recipe {
   readonly constraints: string[]
   /** Requirements and index options that uv reads from the folder itself. */
   readonly declared: string[]
+  /** The R packages that the project's file takes from elsewhere than CRAN or Bioconductor. */
+  readonly ownRPackages: string[]
   /** Sources of packages that are not among the uploaded files, with their paths in the job. */
   readonly outside: PackageSource[]
   /** What else the recipe takes from outside the project. */
@@ -188,6 +190,7 @@ export function emptyRecipe(): Recipe {
     requirements: [],
     constraints: [],
     declared: [],
+    ownRPackages: [],
     outside: [],
     readOutside: [],
     storedVariables: new Map(),

@@ -96,15 +96,15 @@ function readRPackage(folder: string): readonly RPackage[] {
     /^[\d.-]+$/.test(version)
   if (!isValid || field('Built') === '' || BASE.includes(title)) return []
   const isCran = /^(CRAN|RSPM|P3M|PPM)$/i.test(field('Repository')) || field('Priority') === 'recommended'
-  const isBioconductor = !isCran && /^biocViews:/m.test(text)
+  const isRemote = /^(github|gitlab|bitbucket|git2r|x?git|local|url)$/.test(field('RemoteType'))
+  const isBioconductor = !isCran && !isRemote && /^biocViews:/m.test(text)
   return [
     {
       name: `${isBioconductor ? 'bioconductor' : 'r'}-${title.toLowerCase()}`,
       title,
       version: version.replaceAll('-', '_'),
       requires: listFields(text, 'Depends|Imports'),
-      isPublic:
-        (isCran || isBioconductor) && !/^(github|gitlab|bitbucket|git2r|x?git|local|url)$/.test(field('RemoteType')),
+      isPublic: isBioconductor || (isCran && !isRemote),
       location,
       isLinked: location !== folder,
       isPortable: !existsSync(join(location, 'libs')) || /^Built:[^;]*;[^;]*-linux/m.test(text),

@@ -38,9 +38,9 @@ const RUNS_UNNAMED_FILES = new RegExp(
   ].join('|'),
 )
 /** A start of R whose script is not written out, as in `Rscript $step` or `R CMD check`. */
-const STARTS_UNNAMED_SCRIPT = /(?<![\w.-])(Rscript|R)(?=\s|$)(?!.{0,200}\s-e\s|[^$*%{\n]{0,200}\w\.[Rr]\b)/m
+const STARTS_UNNAMED_SCRIPT = /(?<![\w.-]|^#!.{0,80})(Rscript|R)(?=\s|$)(?!.{0,200}\s-e\s|[^$*%{\n]{0,200}\w\.[Rr]\b)/m
 
-const listWords = (text: string) => text.split(/[^\w.]+/)
+const listTokens = (text: string) => text.split(/[^\w.]+/)
 const listMatches = (texts: readonly string[], pattern: RegExp) => texts.flatMap((text) => text.match(pattern) ?? [])
 
 /** Scans the R code that the command reaches. Where it cannot be followed, that is all of the project's. */
@@ -64,7 +64,7 @@ export function scanRUsage(project: Project): RUsage {
     reached.some((text) => RUNS_UNNAMED_FILES.test(text))
   const texts = isOpenEnded ? [...reached, ...[...unreached].map(read)] : reached
   const possible = texts.some((text) => LOADS_INDIRECTLY.test(text))
-    ? texts.flatMap(listWords)
+    ? texts.flatMap(listTokens)
     : [...listMatches(texts, LOADED), ...listMatches(texts, QUOTED)]
   return { loaded: new Set(listMatches(own, LOADED)), possible: new Set(possible) }
 }
