@@ -351,7 +351,7 @@ describe('without an environment', () => {
     })
     await expect(plan('Rscript a.R')).rejects.toThrow(/copy of lab.*copy of mine/)
     const job = await plan('Rscript a.R', { allow: ['../library', '../site'] })
-    expect(job.input.datasets.map(({ files }) => [...files.versions.keys()].toSorted())).toEqual([
+    expect(job.input?.datasets.map(({ files }) => [...files.versions.keys()].toSorted())).toEqual([
       ['lab/DESCRIPTION', 'lab/Meta/package.rds', 'lab/libs/code.so'],
       ['mine/DESCRIPTION', 'mine/Meta/package.rds'],
     ])
