@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Optional
 
 from muster.encoding import escape_path
-from muster.files import walk
+from muster.files import read_json, walk
 from muster.run import Run
 
 # The search only leads to a hint, so it must not delay the results.
@@ -25,11 +25,14 @@ def find_recorded_path(run: Run) -> Optional[str]:
         return None
     started_at, path = (run.folder / "started").stat().st_mtime, os.fsencode(run.files)
     folder = run.folder / "tasks" if run.is_sweep else run.files
+    # The job's environment stands at the paths of hers, and is no result.
+    aliases = read_json(run.software / "plan.json", {}).get("aliases", [])
 
     def is_skipped(name: str) -> bool:
         # Workflow tools keep their state in hidden folders, and cope with the path that all jobs of a project share.
         base = os.path.basename(name)
-        return base.startswith(".") or base.endswith(LOGS) or base in (*settings.cache_names, *settings.withheld_names)
+        is_no_result = name in aliases or base in (*settings.cache_names, *settings.withheld_names)
+        return base.startswith(".") or base.endswith(LOGS) or is_no_result
 
     entries = islice(walk(folder, is_skipped), MAX_ENTRIES)
     written = (name for name, stats in entries if stat.S_ISREG(stats.st_mode) and stats.st_mtime >= started_at)
