@@ -385,6 +385,15 @@ describe('without an environment', () => {
     expect(software.notes.at(-1)).toMatch(/mine.*R CMD INSTALL/)
   })
 
+  test('the other compilers are named if a package is for compiling against', async () => {
+    const { write, plan } = withR()
+    const notes = async () => (await plan('Rscript a.R')).software.notes.join()
+    write({ ...rPackage('library/Rcpp', 'Repository: CRAN'), 'local/a.R': 'library(Rcpp)' })
+    expect(await notes()).not.toContain('compilers')
+    write({ 'library/Rcpp/include/Rcpp.h': '' })
+    expect(await notes()).toContain('compilers')
+  })
+
   test('a planted R library sends no other folder', async () => {
     const { root, write, plan } = withR()
     write({ ...rPackage('local/private/mine'), 'local/.musterignore': 'private', 'local/a.R': 'library(mine)' })

@@ -22,10 +22,6 @@ export interface UploadOptions {
 }
 
 const MAX_NAMED = 6
-const SOFTWARE_NAMES: Partial<Record<MountRequest['kind'], string>> = {
-  packages: 'your installed packages',
-  library: 'your shared libraries',
-}
 
 /** Returns a project's folder on the cluster, relative to that of all runs. */
 export const projectTarget = (project: string) => `.projects/${project}`
@@ -116,13 +112,14 @@ function syncDataset(
   const target = `.data/${id}`
   const version = `v-${shortHash([...files.stamps, ...files.versions])}`
   const { name = '', inner, kind } = mounts[0] ?? {}
-  const software = kind && SOFTWARE_NAMES[kind]
-  const dataName = software ?? printable(name)
+  const names = (kind === 'library' ? mounts.map((one) => one.name) : [name]).join(', ')
+  const dataName = kind === 'packages' ? 'your installed packages' : printable(names)
   const isInProject = kind === 'link' && inner === '' && !name.startsWith('..')
   const formerly = isInProject ? `${projectTarget(project)}/upload/${name}` : undefined
   return withFolderLock(deps, target, async () => {
     if (await request(deps, connection, 'find_data', { target, version, formerly })) {
-      if (software === undefined) deps.terminal.note(`${dataName} is up to date on ${connection.host}.`)
+      if (kind !== 'packages' && kind !== 'library')
+        deps.terminal.note(`${dataName} is up to date on ${connection.host}.`)
     } else {
       await upload(deps, connection, { id, folder, files, store, target, dataName })
       await request(deps, connection, 'freeze_data', { target, version })

@@ -271,7 +271,11 @@ export function addPathFiles(project: ProjectOnLaptop, recipe: Recipe, environme
     `${[...paths.map(placeholderOf), ...names.map(formatEggPath)].join('\n')}\n`
   const small = pathsIn(join(prefix, 'bin')).filter((path) => lstatSync(path).size < 4096)
   addCommands(target, small, /# EASY-INSTALL-(ENTRY-)?SCRIPT/)
-  noteRepair(recipe, "Using the folders on your Python's path", paths)
+  noteRepair(
+    recipe,
+    "Using the folders on your Python's path",
+    paths.map((path) => `${path}/`),
+  )
 }
 
 /** The worker replaces this with the absolute path. */

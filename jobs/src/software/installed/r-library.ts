@@ -130,6 +130,9 @@ export function reproduceRLibrary(
   recipe.notes.push(
     `Using what this command can load from your R library: R ${release}, ${formatCount(needed.length, 'package')}.`,
   )
+  // Such a package, like Rcpp or TMB, has headers because its users compile their own code.
+  if (used.some(({ location }) => existsSync(join(location, 'include'))))
+    recipe.notes.push("If R compiles code in the job, it uses conda-forge's compilers, and not yours.")
   sendCopies(project, recipe, own)
   settings.rPackages = pin(available, required)
 
