@@ -66,6 +66,10 @@ export interface ApplyRequest {
   readonly isUndo?: boolean
   /** Whether the machine was launched with this context, so that its scripts and disks need no consent. @default false */
   readonly isUserData?: boolean
+  /** Whether nobody has seen the plan. If it needs an answer, the apply then only withdraws access. @default false */
+  readonly isAutomatic?: boolean
+  /** Only withdraw the keys, passwords and sudo rules that the context drops, and keep the current one. @default false */
+  readonly onlyWithdraws?: boolean
   /** The owner's answers to the prompts in the plan. Without a yes, nothing reruns and nothing is erased. */
   readonly decisions?: readonly Decision[] | undefined
   /**

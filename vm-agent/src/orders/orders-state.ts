@@ -3,7 +3,12 @@ import type { ContextReference } from '@muster/protocol/wire/machines/machines.t
 import type { MachineReply, OrderRequest } from '@muster/protocol/wire/orders/order-messages.ts'
 
 /** A context sent in an order, or the previous context for an undo. */
-export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'> & { readonly isUndo?: boolean }
+export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'> & {
+  /** These three are as in `ApplyRequest`. */
+  readonly isUndo?: boolean
+  readonly isAutomatic?: boolean
+  readonly onlyWithdraws?: boolean
+}
 
 /** Ids of this machine and its owner's account. */
 export interface OwnedMachine {
