@@ -7,7 +7,7 @@ import type { CliDeps } from '../deps.ts'
 /** Adds `--rerun` and `--no-rerun`. */
 export function withRerunOptions(command: Command): Command {
   return command
-    .option('--rerun', 'Run scripts again that have changed, or whose context returns')
+    .option('--rerun', 'Run scripts again that have changed or failed, or whose context returns')
     .option('--no-rerun', 'Accept those scripts without running them')
 }
 

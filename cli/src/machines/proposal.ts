@@ -11,6 +11,7 @@ export interface ContextChoice extends ParameterOptions {
   readonly context: string
   readonly passphraseFile?: string | undefined
   readonly strict?: boolean | undefined
+  readonly force?: boolean | undefined
 }
 
 /** A proposal, and whether its text is stored sealed and must therefore not be printed. */
@@ -26,5 +27,12 @@ export async function readProposal(deps: CliDeps, api: ApiClient, choice: Contex
   const context = { id, name, version: number, digest: digestText(text) }
   const parameters = await readParameterOptions(deps, text, choice)
   rejectInvalidValues(text, parameters)
-  return { context, text, isStrict: choice.strict === true, parameters, isSealed: text !== version.body }
+  return {
+    context,
+    text,
+    isStrict: choice.strict === true,
+    parameters,
+    isSealed: text !== version.body,
+    ...(choice.force === true && { isForced: true }),
+  }
 }

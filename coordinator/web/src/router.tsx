@@ -172,12 +172,13 @@ const applying = createRoute({
   path: '/machines/$id/apply',
   validateSearch: (
     search: Search,
-  ): { readonly context?: string; readonly version?: number; readonly cluster?: string } => {
+  ): { readonly context?: string; readonly version?: number; readonly cluster?: string; readonly repair?: true } => {
     const version = decodeVersion(search['version'])
     return {
       ...(typeof search['context'] === 'string' ? { context: search['context'] } : {}),
       ...(version === undefined ? {} : { version }),
       ...(typeof search['cluster'] === 'string' ? { cluster: search['cluster'] } : {}),
+      ...(search['repair'] === true ? { repair: true } : {}),
     }
   },
   component: pages.applying,

@@ -105,3 +105,13 @@ export const NEEDS_ANSWER = 'needs-answer'
 export function waitsForValues(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
   return lastApply?.errorCode === PARAMETERS_MISSING
 }
+
+/** Whether an automatic update waits until the owner decides about a script, a disk or an edited file. */
+export function needsDecision(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
+  return lastApply?.errorCode === NEEDS_ANSWER
+}
+
+/** Whether a new version waits for the owner, while the machine keeps working with the one that it has. */
+export function waitsForOwner(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
+  return waitsForValues(lastApply) || needsDecision(lastApply)
+}

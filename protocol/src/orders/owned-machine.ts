@@ -27,6 +27,8 @@ export interface Proposal {
   readonly isStrict: boolean
   /** Parameter values. The machine keeps those from earlier versions. */
   readonly parameters?: ParameterRecord
+  /** Whether to plan a full repair, which also restores what has changed on the machine. @default false */
+  readonly isForced?: boolean
 }
 
 /** A progress update during an apply. */

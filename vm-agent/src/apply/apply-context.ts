@@ -29,7 +29,7 @@ import { findHandledAtBoot, isLeftToAgent } from './cloud-init/handled-at-boot.t
 import { withHostsTemplate } from './cloud-init/hosts-template.ts'
 import { commitApply, encodeMachineState } from './commit-apply.ts'
 import { createApplyMachine, createPreviewMachine, type RecordingMachine, runTool } from './create-machine.ts'
-import { type ExecuteOptions, type Execution, executePlan } from './executor.ts'
+import { type ExecuteOptions, type Execution, executePlan, withdrawAccess } from './executor.ts'
 import { createDiskTree } from './filesystem/disk-tree.ts'
 import { reportLines } from './format-report.ts'
 import { incompleteReason } from './inventory/incomplete-plan.ts'
@@ -38,7 +38,7 @@ import { createJournal } from './journal/journal.ts'
 import { recoverJournal } from './journal/recover-journal.ts'
 import type { TransactionTitle } from './journal/transaction.ts'
 import { createTransaction, type Transaction, type TransactionDeps } from './journal/transaction.ts'
-import type { ApplySetting } from './machine.ts'
+import { type ApplySetting, isUnattended } from './machine.ts'
 import type { Uncommitted } from './openings/reconcile-openings.ts'
 import { closeUncommitted, findStoppedPrograms } from './openings/reconcile-openings.ts'
 import { notCarriedOut, problemsOf } from './outcome.ts'
@@ -47,6 +47,7 @@ import { postponePackages } from './packages/interrupted.ts'
 import type { PackageHost } from './packages/package-manager.ts'
 import { undoPackages } from './packages/remove.ts'
 import { findProgram } from './programs/find-program.ts'
+import { withEarlierDigests } from './scripts/script-inputs.ts'
 import { withRestarts } from './services/configured-daemons.ts'
 import { daemonCheck } from './services/daemon-check.ts'
 import { serviceCheck } from './services/service-check.ts'
@@ -57,6 +58,8 @@ import { recordRefusal } from './state/record-refusal.ts'
 import { readUsage } from './state/saved-usage.ts'
 import { prepareStateDirectory } from './state/state-directory.ts'
 import { type UnfinishedApply, writeUnfinishedApply } from './state/unfinished-apply.ts'
+import { findDrift } from './updates/drift.ts'
+import { findOpenDecisions } from './updates/open-decisions.ts'
 
 /** Options of a preview. */
 export type PreviewRequest = Pick<
@@ -108,8 +111,24 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
     const transactionDeps = transactionDepsOf(deps, setting)
     const recovery = await recoverJournal(transactionDeps)
     if (request.isUndo === true) await refuseStaleUndo(deps, request)
-    await writeUnfinishedApply(deps.stateDirectory, setting.isLive ? resumableOf(request, plan) : undefined)
-    const result = await applyLocked(deps, request, { setting, transactionDeps, plan, planned })
+    const work = { ...(await compareWithMachine(deps, plan, setting)), setting, transactionDeps, planned }
+    if (request.onlyWithdraws === true) {
+      // It stays out of the history, whose last entry is the state of the machine's own context.
+      const withdrawn = await withdrawLocked(deps, request, work)
+      const report = await closeReport(deps, request, {
+        ...withdrawn,
+        ...planned,
+        diagnostics: [],
+        recovery,
+        startedAt,
+      })
+      deps.log.info({ outcome: report.summary.outcome, changes: report.summary.changes }, 'access withdrawn')
+      return report
+    }
+    const waiting = await waitForOwner(deps, request, work)
+    const isResumable = setting.isLive && waiting === undefined
+    await writeUnfinishedApply(deps.stateDirectory, isResumable ? resumableOf(request, plan) : undefined)
+    const result = waiting ?? (await applyLocked(deps, request, work))
     await writeUnfinishedApply(deps.stateDirectory, undefined)
     const report = await closeReport(deps, request, { ...result, ...planned, recovery, startedAt })
     await remember(deps, report, request.isUndo === true ? 'undo' : 'apply')
@@ -128,11 +147,32 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
   const { plan, target, diagnostics, waitingFor, origins } = await planFor(deps, request)
   const planned = { diagnostics, waitingFor, parameters: origins.map(stateOf) }
   if (plan === undefined) return { changes: undefined, prompts: [], ...problemsOf(newExecution()), ...planned }
-  const machine = createPreviewMachine(
-    { ...settingOf(deps, request, plan), ...target },
-    await loadPriorState(deps, { isPreview: true }),
-  )
-  const execution = newExecution(diagnostics)
+  const setting = { ...settingOf(deps, request, plan), ...target }
+  const work = { ...(await compareWithMachine(deps, plan, setting)), setting, planned: { diagnostics, waitingFor } }
+  const { execution, prompts } = await rehearse(deps, request, work)
+  return { changes: execution.changes, prompts, ...problemsOf(execution), ...planned }
+}
+
+async function openPreview(deps: ApplyDeps, setting: ApplySetting): Promise<RecordingMachine> {
+  return createPreviewMachine(setting, await loadPriorState(deps, { isPreview: true }))
+}
+
+/** Finds what an update leaves alone: scripts that its edit does not concern, and resources that have drifted. */
+async function compareWithMachine(deps: ApplyDeps, plan: Plan, setting: ApplySetting) {
+  const machine = await openPreview(deps, setting)
+  return { plan: withEarlierDigests(plan, machine), drift: await findDrift(plan, machine) }
+}
+
+async function rehearse(
+  deps: ApplyDeps,
+  request: PreviewRequest,
+  work: Pick<ApplyWork, 'plan' | 'drift' | 'setting'> & {
+    readonly planned: Pick<PlanResult, 'diagnostics' | 'waitingFor'>
+  },
+) {
+  const { plan, drift, setting, planned } = work
+  const machine = await openPreview(deps, setting)
+  const execution = newExecution(planned.diagnostics)
   const incomplete = incompleteReason(planned, request)
   const isBareTree = !request.isStrict && (await hasNoSystem(machine))
   await executePlan(await withRestarts(plan, machine), machine, execution, {
@@ -140,8 +180,46 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
     incomplete,
     canLeaveOut: true,
     isBareTree,
+    drift,
   })
-  return { changes: execution.changes, prompts: machine.prompts, ...problemsOf(execution), ...planned }
+  return { execution, prompts: machine.prompts }
+}
+
+/** An automatic update does everything or waits. @returns undefined if the apply can go ahead */
+async function waitForOwner(deps: ApplyDeps, request: ApplyRequest, work: ApplyWork): Promise<ApplyResult | undefined> {
+  if (request.isAutomatic !== true || isUnattended(work.setting)) return undefined
+  const rehearsal = await rehearse(deps, request, work)
+  const open = await findOpenDecisions(rehearsal.execution, await openPreview(deps, work.setting))
+  if (open.length === 0) return undefined
+  const withdrawn = await withdrawLocked(deps, request, work)
+  withdrawn.execution.notDone.push(...open)
+  if (withdrawn.error !== undefined) return withdrawn
+  const error = new ApplyError('needs-answer', "the update needs its owner's decision", {
+    hint: 'Apply it from the machine\'s page in the web UI, or with "muster machine apply".',
+  })
+  return { ...withdrawn, outcome: 'refused', error }
+}
+
+/** Commits what `withdrawAccess` does. The machine keeps its context, and the one that an undo leads to. */
+async function withdrawLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWork): Promise<ApplyResult> {
+  const { plan, setting, transactionDeps, planned } = work
+  const transaction = createTransaction(transactionDeps, titleOf(deps, request, setting))
+  const machine = createApplyMachine(setting, await loadPriorState(deps, { isPreview: false }), transaction)
+  const execution = newExecution()
+  try {
+    const options = { isStrict: false, canLeaveOut: true, incomplete: incompleteReason(planned, request) }
+    await withdrawAccess(plan, machine, execution, options)
+    await transaction.commit(encodeMachineState(machine, machine.inventory.context), deps.clock.now())
+    return { execution, runs: [], outcome: hasEffect(execution.changes) ? 'applied' : 'unchanged', error: undefined }
+  } catch (error) {
+    const outcome = await rollBack(transaction, execution)
+    if (!(error instanceof ApplyError) && systemCode(error) === undefined) throw error
+    return { execution, runs: [], outcome, error: toApplyError(error, deps.stateDirectory, 'used') }
+  }
+}
+
+function titleOf({ clock }: ApplyDeps, { context }: ApplyRequest, { contextDigest }: ApplySetting): TransactionTitle {
+  return { contextDigest, contextName: context.name, startedAt: clock.now() }
 }
 
 /** @throws {ApplyError} refused - another apply has finished since the undo was requested */
@@ -157,7 +235,7 @@ async function hasNoSystem({ setting, tree }: RecordingMachine): Promise<boolean
 }
 
 function resumableOf(request: ApplyRequest, plan: Plan): UnfinishedApply | undefined {
-  const { text, context, parameters, isStrict, isUndo, resumptions } = request
+  const { text, context, parameters, isStrict, isUndo, isAutomatic, resumptions } = request
   if (resumptions === undefined || !plan.resources.some(({ kind }) => kind === 'package')) return undefined
   return {
     text,
@@ -166,6 +244,7 @@ function resumableOf(request: ApplyRequest, plan: Plan): UnfinishedApply | undef
     resumptions,
     ...(parameters && { parameters }),
     ...(isUndo && { isUndo }),
+    ...(isAutomatic && { isAutomatic }),
   }
 }
 
@@ -173,6 +252,8 @@ interface ApplyWork {
   readonly setting: ApplySetting
   readonly transactionDeps: TransactionDeps
   readonly plan: Plan
+  /** See `findDrift`. */
+  readonly drift: ReadonlySet<string>
   readonly planned: PlannedApply
 }
 
@@ -198,18 +279,15 @@ async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWo
     onProgress,
     incomplete: incompleteReason(planned, request),
     canLeaveOut: !request.isStrict,
+    drift: work.drift,
   }
   const execution = newExecution(planned.diagnostics)
   if (request.isStrict) {
-    const rehearsal = createPreviewMachine(setting, await loadPriorState(deps, { isPreview: true }))
+    const rehearsal = await openPreview(deps, setting)
     const refusal = await strictRefusal(work.plan, rehearsal, { execution, options })
     if (refusal !== undefined) return { execution, runs: [], outcome: 'refused', error: refusal }
   }
-  const title = {
-    contextDigest: setting.contextDigest,
-    contextName: request.context.name,
-    startedAt: deps.clock.now(),
-  }
+  const title = titleOf(deps, request, setting)
   const transaction = createTransaction(transactionDeps, title)
   const priorState = await loadPriorState(deps, { isPreview: false })
   const machine = createApplyMachine(setting, priorState, transaction)

@@ -6,6 +6,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
  * Why an apply or rollback failed.
  * - `refused`: the context has errors
  * - `parameters-missing`: a required parameter has no value
+ * - `needs-answer`: an automatic update waits for the owner's decision
  * - `locked`: another apply holds the lock
  * - `not-permitted`: the process lacks read or write permission
  * - `not-done`: something could not be done in strict mode
@@ -26,6 +27,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 export type ApplyErrorCode =
   | 'refused'
   | 'parameters-missing'
+  | 'needs-answer'
   | 'locked'
   | 'not-permitted'
   | 'not-done'
@@ -50,6 +52,7 @@ export class ApplyError extends CodedError<ApplyErrorCode> {}
 export const EXIT_BY_CODE: Readonly<Record<ApplyErrorCode, ExitCode>> = {
   refused: EXIT.badInput,
   'parameters-missing': EXIT.badInput,
+  'needs-answer': EXIT.badInput,
   locked: EXIT.tryAgain,
   'not-permitted': EXIT.notPermitted,
   'not-done': EXIT.notPermitted,

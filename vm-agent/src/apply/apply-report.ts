@@ -60,7 +60,7 @@ export interface ApplyRequest {
   readonly isStrict: boolean
   /** How long to wait for another apply to finish. @default 0 */
   readonly waitSeconds?: number
-  /** Run scripts and once-only commands again even if they ran for this context. @default false */
+  /** A full repair: revert drift, repeat once-only commands, and offer to run each script again. @default false */
   readonly isForced?: boolean
   /** Whether this is the switch to the previous context; see `readUndoRequest`. @default false */
   readonly isUndo?: boolean

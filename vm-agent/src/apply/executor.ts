@@ -23,7 +23,7 @@ import type { IncompleteReason } from './inventory/incomplete-plan.ts'
 import { mayBeDeclared } from './inventory/incomplete-plan.ts'
 import type { ManagedResource } from './inventory/inventory.ts'
 import { inspectPruned, resourcesToPrune } from './inventory/prune.ts'
-import { performAndRecord, recordResult, recordUnchanged } from './inventory/record-change.ts'
+import { digestDeclaration, performAndRecord, recordResult, recordUnchanged } from './inventory/record-change.ts'
 import { removeEmptyParents } from './inventory/release-path.ts'
 import { planClosing, planReopening } from './openings/reconcile-openings.ts'
 import { skipWhatIsMissing, stepEnding, withPatience } from './outcome.ts'
@@ -31,8 +31,11 @@ import { excuseAbsentSoftware, skipWithoutPackages } from './packages/absent-sof
 import { createSoftware, type Software } from './packages/software.ts'
 import { withFileEdits } from './scripts/file-edits.ts'
 import { guardScript } from './scripts/guard-script.ts'
+import { digestFiles, type FileDigests } from './scripts/script-inputs.ts'
 import { hasSystemd } from './services/live-service.ts'
 import { isRunning, readUnitState } from './services/unit-state.ts'
+import { controlsAccess } from './updates/access.ts'
+import { canDrift, isAffected } from './updates/drift.ts'
 import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 
 /** Maximum displayed length of a resource address. SSH key addresses exceed it. */
@@ -56,6 +59,8 @@ export interface ExecuteOptions {
   readonly canLeaveOut?: boolean
   /** Whether the target has no operating system, so that steps which need one are skipped. @default false */
   readonly isBareTree?: boolean
+  /** Addresses of the resources to leave alone; see `findDrift`. @default none */
+  readonly drift?: ReadonlySet<string>
   /** A step to run after all changes, and before the plan's checks. */
   readonly beforeChecks?: Step | undefined
   /** A step that follows `beforeChecks`, once the daemons of new packages have been started. */
@@ -101,6 +106,9 @@ interface PlanRun {
   readonly failed: Set<string>
   /** Addresses of the resources that were skipped so far. */
   readonly skipped: Set<string>
+  /** Addresses of the resources that were left alone so far, because they have drifted. */
+  readonly drifted: Set<string>
+  readonly files: FileDigests
   /** `runcmd`, and the other scripts that cloud-init would run with it. */
   readonly scripts: readonly ScriptResource[]
 }
@@ -117,12 +125,8 @@ export async function executePlan(
   execution: Execution,
   options: ExecuteOptions,
 ): Promise<void> {
-  const failed = new Set<string>()
-  const software = createSoftware(plan.resources, (resource) => findUnmetNeed(resource, failed))
-  const scripts = plan.resources
-    .filter((one) => one.kind === 'script')
-    .filter(({ name, phase, isOnce }) => name !== undefined && phase === 'after' && isOnce !== true)
-  const planRun = { scripts, execution, options, software, failed, skipped: new Set<string>() }
+  const planRun = startRun(plan, machine, execution, options)
+  const { software } = planRun
   const total = plan.resources.length
   const reportRepair = (detail: string) =>
     options.onProgress?.({ index: 1, total, address: 'packages', phase: 'started', detail })
@@ -171,7 +175,73 @@ export async function executePlan(
   note(execution, 'packages', [], await software.startDaemons(machine))
   execution.notDone.push(...(await findMissingShells(plan.resources, machine)))
   execution.notDone.push(...(await findHiddenHomes(plan.resources, machine)))
-  await recordResult(plan.resources, machine)
+  // A file that has drifted must still count as edited at the next apply.
+  await recordResult(
+    plan.resources.filter((one) => !planRun.drifted.has(addressOf(one))),
+    machine,
+  )
+  recordApplied(plan, machine, planRun)
+}
+
+/**
+ * Takes away the keys, passwords and sudo rules that a plan drops or replaces, and locks the accounts that it drops. The
+ * rest of the plan is not applied.
+ * @throws {ApplyError} as `executePlan`
+ */
+export async function withdrawAccess(
+  plan: Plan,
+  machine: RecordingMachine,
+  execution: Execution,
+  options: ExecuteOptions,
+): Promise<void> {
+  const planRun = startRun(plan, machine, execution, options)
+  const declared = new Set(plan.resources.map(addressOf))
+  if (!mayBeDeclared('script', options.incomplete)) {
+    for (const { address, run } of planClosing(plan, machine, execution))
+      if (/^(?:account|member|password):/.test(address) || controlsAccess({ kind: 'edit', address })) await run(machine)
+  }
+  const dropped = resourcesToPrune(machine, plan).filter(
+    (one) => (controlsAccess(one) || one.kind === 'user') && !declared.has(one.address),
+  )
+  for (const managed of chooseRemovals(dropped, options.incomplete, execution))
+    await prune(managed, dropped, machine, planRun)
+  // A key has an address of its own, but the others are withdrawn by replacing them.
+  const replacing = plan.resources.filter((one) => {
+    const known = machine.inventory.resources.get(addressOf(one))
+    return known?.kind === one.kind && one.kind !== 'ssh-key' && controlsAccess(known)
+  })
+  for (const resource of replacing) await executeResource(resource, machine, planRun)
+  await recordResult(replacing, machine)
+}
+
+function startRun(
+  { resources }: Plan,
+  machine: RecordingMachine,
+  execution: Execution,
+  options: ExecuteOptions,
+): PlanRun {
+  const failed = new Set<string>()
+  // Packages are installed together, so one that someone has removed must not be among them.
+  const desired = resources.filter((one) => options.drift?.has(addressOf(one)) !== true)
+  const software = createSoftware(desired, (resource) => findUnmetNeed(resource, failed))
+  const scripts = resources
+    .filter((one) => one.kind === 'script')
+    .filter(({ name, phase, isOnce }) => name !== undefined && phase === 'after' && isOnce !== true)
+  const files = machine.setting.isMember ? {} : digestFiles(resources, machine)
+  return { scripts, files, execution, options, software, failed, skipped: new Set(), drifted: new Set() }
+}
+
+/** Records which declarations the next update may leave alone. A step that was not done is tried again. */
+function recordApplied({ resources }: Plan, { inventory, setting }: RecordingMachine, planRun: PlanRun): void {
+  const { execution, options } = planRun
+  if (options.incomplete === undefined || setting.isMember) inventory.applied.clear()
+  if (setting.isMember) return
+  const notDone = new Set([...execution.notDone, ...execution.warnings.filter(isFailure)].map(({ address }) => address))
+  for (const resource of resources.filter(canDrift)) {
+    const address = addressOf(resource)
+    if (notDone.has(shownAddress(address))) inventory.applied.delete(address)
+    else inventory.applied.set(address, digestDeclaration(resource, inventory))
+  }
 }
 
 interface StepPosition {
@@ -224,7 +294,7 @@ async function executeResource(resource: Resource, machine: RecordingMachine, pl
   const { execution, options, software, failed } = planRun
   const address = shownAddress(addressOf(resource))
   if (expectsDaemons(resource)) note(execution, 'packages', [], await software.startDaemons(machine))
-  const finding = await guardScript(resource, await inspectStep(resource, machine, planRun), machine)
+  const finding = await guardScript(resource, await inspectStep(resource, machine, planRun), machine, planRun.files)
   // Programs often run a package manager themselves.
   // A cloud-init that is still booting would run a script in its folders too.
   if (finding.action === 'run' || (finding.action !== 'none' && 'path' in resource && resource.path.startsWith(CLOUD)))
@@ -280,9 +350,19 @@ async function staysStopped(resource: Resource, machine: RecordingMachine, { exe
   return (await hasSystemd(machine)) && !isRunning(await readUnitState(machine, resource.unit))
 }
 
+const DRIFT: HandlerWarning = {
+  code: 'drift',
+  message: 'has changed on the machine, and is left alone',
+  hint: 'To restore it, repair the machine (--force).',
+}
+
 /** Returns the change that a resource needs. Packages are installed here, since they share one transaction. */
 async function inspectStep(resource: Resource, machine: RecordingMachine, planRun: PlanRun): Promise<Finding> {
   const { software, options, failed } = planRun
+  if (options.drift?.has(addressOf(resource)) === true && !isAffected(resource, machine)) {
+    planRun.drifted.add(addressOf(resource))
+    return { ...UP_TO_DATE, warnings: [DRIFT] }
+  }
   if (resource.kind === 'package') return software.install(resource, machine)
   const kept = await keepAsRuncmdLeftIt(resource, planRun.scripts, machine)
   if (kept !== undefined) return kept
@@ -341,6 +421,7 @@ async function prune(
   { execution, software }: PlanRun,
 ): Promise<void> {
   const address = shownAddress(managed.address)
+  machine.inventory.applied.delete(managed.address)
   try {
     // Empty parents of other resources may be all that the directory still contains.
     if (managed.kind === 'directory') await removeEmptyParents(machine)

@@ -3,7 +3,7 @@ import { countChanges, isChange } from '@muster/contexts/resources/change.ts'
 import { renderChange } from '@muster/contexts/resources/render-change.ts'
 import { isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { isCanceled, isKept, NOT_DONE_PREFIX } from '@muster/protocol/format/apply-result.ts'
+import { isCanceled, isKept, NOT_DONE_PREFIX, needsDecision } from '@muster/protocol/format/apply-result.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ApplyProblems, ApplyReport, NotDone } from './apply-report.ts'
 import { describeRun } from './programs/program-output.ts'
@@ -28,13 +28,16 @@ export function reportLines(report: Omit<ApplyReport, 'lines'>): readonly string
   const lines: string[] = []
   if (report.recovery !== undefined) lines.push(...recoveryLines(report.recovery))
   const made = report.changes.filter(isChange)
-  if (hasChanges(report)) lines.push(...bounded(made.flatMap((change) => renderChange(change).split('\n'))))
+  const isWaiting = needsDecision(summary)
+  if (hasChanges(report) || isWaiting)
+    lines.push(...bounded(made.flatMap((change) => renderChange(change).split('\n'))))
   lines.push(...report.runs.map((run) => `${formatProgramAddress(run.address)} ${describeRun(run)}`))
   lines.push(...passedLines(report), ...problemLines(report), ...bounded(leftOutLines(report)))
   lines.push(...report.waitingFor.map((text) => `waiting for ${text}`))
   if (error !== undefined) lines.push(`error: ${error.message} [${error.code}]`)
   if (error?.hint !== undefined) lines.push(`hint: ${error.hint}`)
-  lines.push(`${isCanceled(summary) ? 'Canceled and rolled back' : OUTCOME[summary.outcome]}.${sumOf(report)}`)
+  const outcome = isWaiting ? 'Waiting for a decision' : OUTCOME[summary.outcome]
+  lines.push(`${isCanceled(summary) ? 'Canceled and rolled back' : outcome}.${sumOf(report)}`)
   return lines
 }
 

@@ -30,7 +30,7 @@ export interface ApplySetting {
   /** As in `ApplyRequest`. */
   readonly isUserData: boolean
   readonly decisions: readonly Decision[]
-  /** Whether to rerun scripts and commands that normally run once. */
+  /** As in `ApplyRequest`. */
   readonly isForced: boolean
   readonly clock: Clock
   readonly random: Random

@@ -34,6 +34,7 @@ const WARNINGS = {
   'unverified-repository': REMARK,
   'daemon-failed': REMARK,
   kept: REMARK,
+  drift: REMARK,
   'not-repeated': REMARK,
   'nothing-removed': REMARK,
 } as const satisfies Readonly<Record<string, WarningMeaning>>

@@ -5,6 +5,7 @@ import {
   formatOutcome,
   interruptedApply,
   notDoneReasons,
+  needsDecision,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
@@ -22,7 +23,7 @@ import type { AssignmentRecord, PendingMove } from '../assignment/assignment-sta
 import { readAssignment } from '../assignment/assignment-store.ts'
 import { assignmentViewOf } from '../assignment/assignment-view.ts'
 import type { ClusterStatus } from '../cluster/cluster-status.ts'
-import { MISSING_PARAMETER_MESSAGE } from '../console/format.ts'
+import { MISSING_PARAMETER_MESSAGE, NEEDS_DECISION_MESSAGE } from '../console/format.ts'
 import { type AgentLocation, requestAgent, runningAgent } from '../control/control-client.ts'
 import { AgentConnectionError } from '../control/control-errors.ts'
 import type { StatusMessage } from '../control/messages.ts'
@@ -204,6 +205,7 @@ function agentLines(
 
 function endOf(summary: ApplySummary): string {
   const { outcome, finishedAt } = summary
+  if (needsDecision(summary)) return NEEDS_DECISION_MESSAGE
   if (waitsForValues(summary)) return MISSING_PARAMETER_MESSAGE
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined)

@@ -4,6 +4,7 @@ import {
   formatInterruptedApply,
   type InterruptedApply,
   interruptedApply,
+  needsDecision,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -86,10 +87,15 @@ const OUTCOMES: Readonly<Record<ApplySummary['outcome'], string>> = {
 export const MISSING_PARAMETER_MESSAGE =
   'a parameter is missing, so nothing was changed. The owner can set it on this machine\'s page, or with "muster machine apply".'
 
+/** Shown while an automatic update waits for the owner. */
+export const NEEDS_DECISION_MESSAGE =
+  'an update waits for a decision. The owner can make it on this machine\'s page, or with "muster machine apply".'
+
 /** Formats the result of an apply as one sentence. */
 export function formatApply(summary: ApplySummary): string {
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined) return interruptedTimes(interrupted)
+  if (needsDecision(summary)) return NEEDS_DECISION_MESSAGE
   if (waitsForValues(summary)) return MISSING_PARAMETER_MESSAGE
   const parts = [OUTCOMES[summary.outcome]]
   if (summary.errorCode !== undefined) parts.push(`(${summary.errorCode})`)

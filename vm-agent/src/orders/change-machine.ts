@@ -24,14 +24,23 @@ const MAX_REPORT_CHARS = 20_000
 /** Applies a context. Never rejects: failures are in the summary. */
 export async function applyProposal(
   { applyDeps, gate, signal, decisions }: ChangeDeps,
-  { text, context, isStrict, parameters, isUndo = false }: Proposal,
+  {
+    text,
+    context,
+    isStrict,
+    parameters,
+    isUndo = false,
+    isForced = false,
+    isAutomatic = false,
+    onlyWithdraws = false,
+  }: Proposal,
   onProgress: (progress: Reply<'progress'>) => void,
 ): Promise<Reply<'finished'>> {
   const end = startSummary(applyDeps)
   const ended = new AbortController()
   try {
     const { summary, lines, usage } = await gate.applyContext(applyDeps, {
-      ...{ text, context, isStrict, parameters, isUndo, decisions },
+      ...{ text, context, isStrict, parameters, isUndo, isForced, isAutomatic, onlyWithdraws, decisions },
       ...{ signal, waitSeconds: LOCK_WAIT_SECONDS, resumptions: 0 },
       onProgress: paceProgress(applyDeps.clock, (one) => onProgress({ type: 'progress', ...one }), ended.signal),
     })

@@ -23,8 +23,9 @@ export function startWork(state: OrdersState, effect: ChangeEffect): OrdersStep 
   const { context } = proposal
   const type = proposal.isUndo === true ? 'undo' : 'apply'
   const begun = changePending(state, orderId, (pending) => ({ ...pending, isChange: true }))
-  const versions = withVersion(state.versions, context)
-  const work: OrderWork = { orderId, type, context, progress: undefined }
+  const { onlyWithdraws } = proposal
+  const versions = onlyWithdraws === true ? state.versions : withVersion(state.versions, context)
+  const work: OrderWork = { orderId, type, context, progress: undefined, ...(onlyWithdraws && { onlyWithdraws }) }
   return { state: { ...begun, tickets: [], versions, work }, effects: [effect] }
 }
 
@@ -36,9 +37,11 @@ export function update(state: OrdersState, queued: WaitingUpdate, snapshot: Mach
   const isFollowed = id !== undefined && id === snapshot.context?.id && isFollowing(state, snapshot.context)
   if (!isFollowed || version === undefined) return stay(respond(state, orderId, { reply: refusal('not-following') }))
   const highest = state.versions.find(({ contextId }) => contextId === id)?.version ?? 0
-  if (version <= Math.max(highest, snapshot.context?.version ?? 0))
+  // Access is withdrawn even if the update to this version came first, and has failed.
+  const isOld = proposal.onlyWithdraws === true ? version < highest : version <= highest
+  if (isOld || version <= (snapshot.context?.version ?? 0))
     return stay(respond(state, orderId, { reply: refusal('version-old') }))
-  return startWork(state, { type: 'apply', orderId, proposal })
+  return startWork(state, { type: 'apply', orderId, proposal: { ...proposal, isAutomatic: true } })
 }
 
 /** Responds to a finished change, then processes the waiting updates, highest version first. */
@@ -63,12 +66,12 @@ export function endWork(state: OrdersState, { orderId, reply, snapshot }: OrderE
  */
 function followingAfter(
   { following }: OrdersState,
-  { type, context }: OrderWork,
+  { type, context, onlyWithdraws }: OrderWork,
   outcome: ApplySummary['outcome'],
 ): Following | undefined {
   if (type === 'undo') return undefined
   const isTaken = isKept({ outcome }) || outcome === 'waiting'
-  if (!isTaken || following === undefined) return following
+  if (!isTaken || onlyWithdraws === true || following === undefined) return following
   const { id, version = 0 } = context
   return id === following.contextId && version >= following.version ? { contextId: id, version } : undefined
 }

@@ -75,7 +75,9 @@ export function createOrderEffects(deps: OrderEffectsDeps): OrderEffects {
         decisions: effect.decisions,
       })
       const snapshot = await work.snapshot()
-      if (reply.type === 'finished') deps.onEnded({ context: snapshot.context, summary: reply.summary })
+      // A withdrawal says nothing about the state of the machine's own context.
+      if (reply.type === 'finished' && effect.proposal.onlyWithdraws !== true)
+        deps.onEnded({ context: snapshot.context, summary: reply.summary })
       isChanging = false
       dispatch({ type: 'ended', orderId, reply, snapshot })
     })

@@ -78,6 +78,8 @@ export interface OrderWork {
   readonly type: 'apply' | 'undo'
   /** The context being applied. */
   readonly context: ContextReference
+  /** As in `ApplyRequest`. */
+  readonly onlyWithdraws?: boolean
   readonly progress: { readonly done: number; readonly total: number } | undefined
 }
 

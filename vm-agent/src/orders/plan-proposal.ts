@@ -43,6 +43,9 @@ function planResult(preview: ApplyPreview): PlanOutcome {
   const { shown, total, leftOut } = fitting
   const problems = [
     ...warnings.filter(({ code }) => code === 'nothing-removed').map(({ code, message }) => note(code, message)),
+    ...warnings
+      .filter(({ code }) => code === 'drift')
+      .map(({ code, address, message }) => note(code, `drift: ${address} ${message}`)),
     ...notDone
       .filter(({ code }) => code !== 'needs-consent')
       .map(({ address, reason }) => note('not-done', `expected to fail: ${address}: ${reason}`)),

@@ -1,4 +1,4 @@
-import { waitsForValues } from '@muster/protocol/format/apply-result.ts'
+import { waitsForOwner } from '@muster/protocol/format/apply-result.ts'
 import { formatPin } from '@muster/protocol/pairing/pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type {
@@ -95,8 +95,7 @@ function restingState(
   context: ContextReference | undefined,
 ): MachineStatus['state'] {
   if (lastApply === undefined || lastApply.outcome === 'waiting') return 'paired'
-  if (lastApply.outcome === 'undone' || waitsForValues(lastApply))
-    return context === undefined ? 'paired' : 'configured'
+  if (lastApply.outcome === 'undone' || waitsForOwner(lastApply)) return context === undefined ? 'paired' : 'configured'
   if (lastApply.outcome === 'partial') return 'partial'
   return lastApply.outcome === 'applied' || lastApply.outcome === 'unchanged' ? 'configured' : 'failed'
 }

@@ -147,20 +147,31 @@ describe('a script on a live system', { tags: ['namespaces', 'ps'] }, () => {
     expect(log()).toBe('a')
   })
 
-  test('is retried after a failure, which is no consent for another version', async () => {
+  test('runs again after a failure only with consent, which is none for another version', async () => {
     const { apply, log } = createMachine()
-    for (const value of 'xa') await apply(value)
+    for (const value of 'xxa') expect((await apply(value)).warnings).not.toEqual([])
+    expect(log()).toBe('x')
     await apply('x', RERUN)
     for (const value of 'xab') await apply(value)
-    expect(log()).toBe('xaxx')
+    expect(log()).toBe('xx')
   })
 
-  test('is not retried once its owner has declined that', async () => {
-    const { apply, log } = createMachine()
-    await apply('x')
-    await apply('x', { decisions: decisionsOf({ rerun: false }) })
-    await apply('x')
-    expect(log()).toBe('x')
+  test.each([{ isMember: true }, { isUserData: true }])('is retried after a failure with %j', async (setting) => {
+    const { apply, log } = createMachine(setting)
+    for (const value of 'xx') await apply(value)
+    expect(log()).toBe('xx')
+  })
+
+  test('does not run twice if the power fails while it runs', async () => {
+    const { deps, log } = createMachine()
+    // The copy is what a power failure at that moment would leave on the disk.
+    const snapshot = join(deps.root, 'snapshot')
+    const text = `printf a >>'${deps.root}/log'; mkdir '${snapshot}'; cp '${deps.stateDirectory}'/*.json '${snapshot}'`
+    const scripts = [toScript('runcmd', 'after', text, ORIGIN)]
+    await applyAs(deps, 'test', scripts, { isLive: true })
+    const { warnings } = await applyAs({ ...deps, stateDirectory: snapshot }, 'test', scripts, { isLive: true })
+    expect(log()).toBe('a')
+    expect(warnings).toMatchObject([{ code: 'needs-consent', message: expect.stringContaining('interrupted') }])
   })
 
   test("follows its values on a cluster's machine", async () => {

@@ -203,6 +203,19 @@ describe('a machine that follows its context', () => {
     for (const version of [4, 5]) expect(house.responseTo(update(version))).toEqual(refused('version-old'))
   })
 
+  test('withdraws access before or after the update to a version, but not for an older one', () => {
+    follow(1)
+    const update = (version: number, onlyWithdraws: boolean) =>
+      house.order(house.alice, { type: 'update', ...proposalOf(version), onlyWithdraws })
+    update(3, true)
+    house.end('applied', contextOf(1))
+    expect(follows()).toBe(true)
+    expect(house.responseTo(update(3, false))).toBeUndefined()
+    house.end('rolled-back')
+    expect(house.responseTo(update(2, true))).toEqual(refused('version-old'))
+    expect(house.responseTo(update(3, true))).toBeUndefined()
+  })
+
   test('does not retry a version that failed', () => {
     follow(1)
     house.order(house.alice, { type: 'update', ...proposalOf(2) })
@@ -217,7 +230,9 @@ describe('a machine that follows its context', () => {
     house.order(house.alice, { type: 'update', ...proposalOf(2) })
     const waiting = [3, 5, 4].map((version) => house.order(house.alice, { type: 'update', ...proposalOf(version) }))
     expect(waiting.map(house.responseTo)).toEqual([undefined, undefined, undefined])
-    expect(house.end()).toEqual([{ type: 'apply', orderId: waiting[1], proposal: proposalOf(5) }])
+    expect(house.end()).toEqual([
+      { type: 'apply', orderId: waiting[1], proposal: { ...proposalOf(5), isAutomatic: true } },
+    ])
     house.end()
     expect([waiting[0], waiting[2]].map((id) => house.responseTo(id ?? ''))).toEqual([
       refused('version-old'),

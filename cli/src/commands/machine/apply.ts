@@ -28,6 +28,7 @@ interface ApplyOptions extends ParameterOptions, DecisionOptions {
   readonly allWith?: string
   readonly passphraseFile?: string
   readonly strict?: boolean
+  readonly force?: boolean
   readonly yes?: boolean
 }
 
@@ -51,6 +52,7 @@ export function addMachineApply(parent: Command, host: CommandHost): void {
     .option('--all-with <context>', 'Update all machines that use any version of this context')
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
     .option('--strict', 'Reject the context if it has warnings')
+    .option('--force', 'Repair: also restore what has changed on the machine, and ask about every script')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
   command.action((first: string, second: string | undefined, options: ApplyOptions) =>

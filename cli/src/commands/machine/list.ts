@@ -2,7 +2,7 @@ import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { formatOutcome, waitsForValues } from '@muster/protocol/format/apply-result.ts'
+import { formatOutcome, waitsForOwner } from '@muster/protocol/format/apply-result.ts'
 import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
@@ -74,7 +74,7 @@ function formatContext(machine: Machine, contexts: readonly Context[]): string {
 function formatState({ isOnline, status }: Machine): string {
   if (!isOnline) return 'offline'
   if (status.isComputer === true) return 'runs VMs'
-  return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : formatOutcome(status.state)
+  return status.state !== 'applying' && waitsForOwner(status.lastApply) ? 'needs input' : formatOutcome(status.state)
 }
 
 function clusterRows(deps: CliDeps, { name, machines }: ClusterMachines): (readonly string[])[] {

@@ -8,6 +8,7 @@ import {
   formatInterruptedApply,
   formatOutcome,
   interruptedApply,
+  needsDecision,
   notDoneReasons,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
@@ -76,11 +77,11 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
 /** Requests what the coordinator must not know from the machine itself, if there is any. The status needs none of it. */
 async function detailsOf(deps: CliDeps, api: ApiClient, machine: Machine): Promise<View | undefined> {
   const { state, lastApply } = machine.status
-  const isPartial = state === 'partial'
-  if (!machine.isOnline || state === 'applying' || !(isPartial || lastApply?.hasUsage === true)) return undefined
+  const hasReasons = state === 'partial' || needsDecision(lastApply)
+  if (!machine.isOnline || state === 'applying' || !(hasReasons || lastApply?.hasUsage === true)) return undefined
   try {
     const client = await openOwnerClient(deps, api)
-    return await connectToMachine(deps, client, machine).inspect(isPartial ? ['history'] : [])
+    return await connectToMachine(deps, client, machine).inspect(hasReasons ? ['history'] : [])
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     deps.terminal.note(`Cannot read the details from the machine: ${printable(error.message)}`)
@@ -105,6 +106,7 @@ function describeApply(deps: CliDeps, machine: Machine, context: Context | undef
     const begun = startedAt === undefined ? '' : `started ${formatTime(startedAt)}, `
     return `${last.outcome}: ${formatInterruptedApply(interrupted)} (${begun}rolled back ${formatTime(takenBackAt)})`
   }
+  if (needsDecision(last)) return `an update waits for your decision. Make it with: ${applyCommand(machine, context)}`
   if (waitsForValues(last)) {
     return `rejected because the context requires a parameter value. Provide it with: ${applyCommand(machine, context)}`
   }

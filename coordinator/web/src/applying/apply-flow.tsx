@@ -19,6 +19,8 @@ interface ApplyFlowProps {
   readonly owner: Owner
   readonly machine: Machine
   readonly initial: InitialContext
+  /** Whether the plan also restores what has changed on the machine. */
+  readonly isRepair: boolean
   /** What else the machine could be used for. It is shown while she chooses a context. */
   readonly alternative: ReactNode
   /** Called with the selected context, so that the page can keep it in the URL. */
@@ -36,8 +38,8 @@ const POSITION: Readonly<Record<ApplyState['step'], number>> = {
 }
 
 /** Wizard that takes the user from choosing a context to applying it on a machine. */
-export function ApplyFlow({ owner, machine, initial, alternative, onProposed }: ApplyFlowProps) {
-  const [state, actions] = useApplying(owner, machine)
+export function ApplyFlow({ owner, machine, initial, isRepair, alternative, onProposed }: ApplyFlowProps) {
+  const [state, actions] = useApplying(owner, machine, isRepair)
   const filling = fillingOf(state)
   return (
     <Stack>

@@ -20,7 +20,7 @@ export interface ApplyActions {
 }
 
 /** Runs the apply wizard for a machine. Leaving the page does not cancel an apply that has started. */
-export function useApplying(owner: Owner, machine: Machine): readonly [ApplyState, ApplyActions] {
+export function useApplying(owner: Owner, machine: Machine, isRepair: boolean): readonly [ApplyState, ApplyActions] {
   const [state, dispatch] = useReducer(nextApplyState, { step: 'context' })
   const ticket = useRef('')
   const life = useRef<AbortController>(null)
@@ -48,7 +48,13 @@ export function useApplying(owner: Owner, machine: Machine): readonly [ApplyStat
         dispatch({ type: 'proposed', choice })
         run(async (owned) => {
           const context = { id, name, version, digest: digestText(text) }
-          const response = await owned.plan({ context, text, isStrict: false, ...(parameters && { parameters }) })
+          const response = await owned.plan({
+            context,
+            text,
+            isStrict: false,
+            isForced: isRepair,
+            ...(parameters && { parameters }),
+          })
           if (response.type === 'planned') ticket.current = response.ticket
           dispatch({ type: 'responded', response })
         })
@@ -65,7 +71,7 @@ export function useApplying(owner: Owner, machine: Machine): readonly [ApplyStat
         dispatch({ type: 'restarted' })
       },
     }
-  }, [owner, machine])
+  }, [owner, machine, isRepair])
 
   return [state, actions]
 }

@@ -2,6 +2,7 @@ import {
   formatInterruptedApply,
   interruptedApply,
   isCanceled,
+  needsDecision,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -51,6 +52,12 @@ const NOT_FILLED_IN: OutcomeMessage = {
   color: 'yellow',
 }
 
+const NOT_DECIDED: OutcomeMessage = {
+  title: 'Waiting for your decision',
+  text: 'Apply this version manually to decide. Until then, only the keys, passwords and sudo rules that it drops are withdrawn.',
+  color: 'yellow',
+}
+
 /** Returns the message for an apply summary. */
 export function describeOutcome(summary: ApplySummary): OutcomeMessage {
   const interrupted = interruptedApply(summary)
@@ -64,6 +71,7 @@ export function describeOutcome(summary: ApplySummary): OutcomeMessage {
       text: 'The apply was stopped, and its changes were rolled back, except what commands have done.',
       color: 'red',
     }
+  if (needsDecision(summary)) return NOT_DECIDED
   if (waitsForValues(summary)) return NOT_FILLED_IN
   const outcome = MESSAGES[summary.outcome]
   const { skipped = 0 } = summary

@@ -1,7 +1,7 @@
 import { Alert, Button, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
-import { notDoneReasons, waitsForValues } from '@muster/protocol/format/apply-result.ts'
+import { needsDecision, notDoneReasons, waitsForOwner, waitsForValues } from '@muster/protocol/format/apply-result.ts'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import type { ApplySummary, Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
 import type { View } from '@muster/protocol/wire/orders/order-messages.ts'
 import { IconArrowUp, IconForms, IconSwitchHorizontal } from '@tabler/icons-react'
@@ -29,7 +29,8 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
   const { data: contexts } = useQuery(usableContextsQuery)
   const { context } = machine.status
   const latest = newerVersion(machine, contexts)
-  const isUnfilled = waitsForValues(machine.status.lastApply)
+  const { lastApply } = machine.status
+  const reasons = notDoneReasons(view?.history?.[0]?.warnings ?? [])
   // New versions are sent by the client that saves them, so only contexts that the user can edit can be applied
   // automatically.
   const known = contexts?.find(({ id }) => id === context?.id)
@@ -47,6 +48,21 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
             {connection !== undefined && view?.undo !== undefined && (
               <UndoApply connection={connection} undo={view.undo} />
             )}
+            {connection !== undefined && context?.id !== undefined && context.version !== undefined && (
+              <Button
+                variant="default"
+                renderRoot={(props) => (
+                  <Link
+                    to="/machines/$id/apply"
+                    params={{ id: machine.id }}
+                    search={{ context: context.id, version: context.version, repair: true }}
+                    {...props}
+                  />
+                )}
+              >
+                Repair
+              </Button>
+            )}
             <Button
               variant={context === undefined ? 'filled' : 'default'}
               leftSection={<IconSwitchHorizontal size={16} />}
@@ -59,13 +75,19 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
           </Group>
         </Group>
         {latest !== undefined && context?.id !== undefined && (
-          <NewVersion machineId={machine.id} contextId={context.id} version={latest} isRefused={isUnfilled} />
+          <NewVersion
+            machineId={machine.id}
+            contextId={context.id}
+            version={latest}
+            lastApply={lastApply}
+            reasons={reasons}
+          />
         )}
-        {!(isUnfilled && latest !== undefined) && (
-          <LastApply summary={machine.status.lastApply}>
+        {!(waitsForOwner(lastApply) && latest !== undefined) && (
+          <LastApply summary={lastApply}>
             {machine.status.state === 'partial' && (
               <>
-                <NotDoneList reasons={notDoneReasons(view?.history?.[0]?.warnings ?? [])} />
+                <NotDoneList reasons={reasons} />
                 {connection !== undefined && <TryAgain machine={machine} />}
               </>
             )}
@@ -101,8 +123,9 @@ interface NewVersionProps {
   readonly machineId: string
   readonly contextId: string
   readonly version: number
-  /** Whether the machine received this version but is missing a parameter value. */
-  readonly isRefused: boolean
+  readonly lastApply: ApplySummary | undefined
+  /** What the last apply did not do, and why. */
+  readonly reasons: readonly string[]
 }
 
 const AVAILABLE = {
@@ -113,9 +136,17 @@ const TO_FILL_IN = {
   ...{ color: 'yellow', icon: <IconForms />, title: 'needs parameter values', button: 'Enter values' },
   text: 'This version requires a parameter that is not set on this machine. The machine stays unchanged until you enter a value.',
 }
+const TO_DECIDE = {
+  ...{ color: 'yellow', icon: <IconForms />, title: 'needs your decision', button: 'Review and decide' },
+  text: 'Until you decide, the machine only withdraws the keys, passwords and sudo rules that this version drops.',
+}
 
-function NewVersion({ machineId, contextId, version, isRefused }: NewVersionProps) {
-  const { color, icon, title, button, text } = isRefused ? TO_FILL_IN : AVAILABLE
+function NewVersion({ machineId, contextId, version, lastApply, reasons }: NewVersionProps) {
+  const { color, icon, title, button, text } = needsDecision(lastApply)
+    ? TO_DECIDE
+    : waitsForValues(lastApply)
+      ? TO_FILL_IN
+      : AVAILABLE
   return (
     <Alert color={color} variant="light" icon={icon} title={`Version ${version} ${title}`}>
       <Group justify="space-between">
@@ -134,6 +165,7 @@ function NewVersion({ machineId, contextId, version, isRefused }: NewVersionProp
           {button}
         </Button>
       </Group>
+      {needsDecision(lastApply) && <NotDoneList reasons={reasons} />}
     </Alert>
   )
 }

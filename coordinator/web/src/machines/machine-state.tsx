@@ -1,5 +1,5 @@
 import { Badge, Group } from '@mantine/core'
-import { waitsForValues } from '@muster/protocol/format/apply-result.ts'
+import { needsDecision, waitsForOwner } from '@muster/protocol/format/apply-result.ts'
 import type { Machine, MachineState, MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import {
   IconAlertTriangle,
@@ -20,14 +20,16 @@ const STYLES: Readonly<Record<MachineState, StatusStyle>> = {
 }
 
 const TO_FILL_IN: StatusStyle = { label: 'Needs parameters', color: 'yellow', icon: IconForms }
+const TO_DECIDE: StatusStyle = { ...TO_FILL_IN, label: 'Needs a decision' }
 
-/** Whether a machine needs its owner's attention, because its apply failed, even in part, or a parameter value is missing. */
+/** Whether a machine needs its owner's attention, because its apply failed, even in part, or an update waits for her. */
 export function needsAttention({ status }: Machine): boolean {
-  return status.state === 'failed' || status.state === 'partial' || waitsForValues(status.lastApply)
+  return status.state === 'failed' || status.state === 'partial' || waitsForOwner(status.lastApply)
 }
 
 function styleOf({ state, lastApply }: MachineStatus): StatusStyle {
-  return state !== 'applying' && waitsForValues(lastApply) ? TO_FILL_IN : STYLES[state]
+  if (state === 'applying' || !waitsForOwner(lastApply)) return STYLES[state]
+  return needsDecision(lastApply) ? TO_DECIDE : TO_FILL_IN
 }
 
 /** Badge for a machine's state, with an additional badge if it is offline. */

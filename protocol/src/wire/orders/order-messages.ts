@@ -75,7 +75,7 @@ export function decisionOn({ kind, subject }: Prompt, decisions: readonly Decisi
  * The requests that an order can carry.
  *
  * - `inspect`: read the machine's state
- * - `plan`: compute what a context would change
+ * - `plan`: compute what a context would change. With `isForced`, it is the plan of a full repair
  * - `plan-undo`: the same for the previous context, which the machine has kept
  * - `apply`: apply the planned context
  * - `cancel`: stop the apply in progress, and roll it back
@@ -87,7 +87,7 @@ export function decisionOn({ kind, subject }: Prompt, decisions: readonly Decisi
  */
 export const OrderRequest = Type.Union([
   Type.Object({ type: Type.Literal('inspect'), parts: Type.Array(ViewPart, { maxItems: 3 }) }),
-  Type.Object({ type: Type.Literal('plan'), ...Proposed }),
+  Type.Object({ type: Type.Literal('plan'), ...Proposed, isForced: Type.Optional(Type.Boolean()) }),
   Type.Object({ type: Type.Literal('plan-undo') }),
   Type.Object({ type: Type.Literal('apply'), ticket: Nonce, decisions: Type.Optional(Decisions) }),
   Type.Object({ type: Type.Literal('cancel'), ticket: Nonce }),

@@ -30,7 +30,7 @@ type Script = ResourceOf<'script'>
  */
 const WRAPPER = ['/bin/sh', '-c', '"$@"; exit $?', 'amiconfig'] as const
 const SCRIPT_NAME = 'amiconfig-user-data.sh'
-/** Runs a script until it has succeeded once with its text and inputs. The script text never appears in a command line. */
+/** Runs a script that has not succeeded with its text and inputs, if `guardScript` lets it. The script text never appears in a command line. */
 export const scriptHandler: ResourceHandler<'script'> = {
   kind: 'script',
   async inspect(desired, machine) {

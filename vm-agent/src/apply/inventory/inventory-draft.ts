@@ -16,7 +16,8 @@ export interface InventoryDraft {
   readonly context: ContextReference | undefined
   /** Keyed by address, in creation order. */
   readonly resources: Map<string, ManagedResource>
-  /** See `Inventory`. */
+  /** These two are as in `Inventory`. */
+  readonly applied: Map<string, string>
   readonly parents: Set<string>
   /** Returns a short keyed digest that identifies a line. */
   readonly hashLine: LineHasher
@@ -42,11 +43,13 @@ export function createInventoryDraft(
 ): InventoryDraft {
   const salt = before?.salt ?? Buffer.from(random.bytes(SALT_BYTES)).toString('hex')
   const resources = new Map(before?.resources.map((one) => [one.address, one]))
+  const applied = new Map(Object.entries(before?.applied ?? {}))
   const parents = new Set(before?.parents)
   const digestBytes = (content: Uint8Array | string) => createHmac('sha256', salt).update(content).digest('hex')
   return {
     context: before?.context ?? undefined,
     resources,
+    applied,
     parents,
     digestBytes,
     hashLine: (line) => createHmac('sha256', salt).update(line).digest('base64').slice(0, LINE_DIGEST_LENGTH),
@@ -61,6 +64,7 @@ export function createInventoryDraft(
       context: context ?? null,
       salt,
       resources: [...resources.values()],
+      applied: Object.fromEntries(applied),
       parents: [...parents],
     }),
   }

@@ -119,6 +119,8 @@ const Inventory = Type.Object({
   /** Salt for all digests, so that they cannot be looked up in precomputed tables. */
   salt: Type.String(),
   resources: Type.Array(ManagedResource),
+  /** The declarations that were applied in full, by address; see `digestDeclaration`. */
+  applied: Type.Optional(Type.Record(Type.String(), Type.String())),
   /** Parent directories, and files for edited lines, that were created implicitly. They are removed once empty. */
   parents: Type.Array(Type.String()),
 })

@@ -3,11 +3,12 @@ import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts
 import { compareTexts, revertTextChange } from '@muster/contexts/resources/text-change.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
-import type { Mutation } from '../filesystem/entry.ts'
+import { type Mutation, nameOf } from '../filesystem/entry.ts'
 import type { Performed } from '../handlers/handler.ts'
 import type { TargetMachine } from '../machine.ts'
 import { isUnattended } from '../machine.ts'
 import { saveCopy, savedPathOf } from '../state/saved-files.ts'
+import { copyForUser } from '../updates/user-copy.ts'
 import { fingerprintEntry } from './fingerprint-entry.ts'
 import type { EffectTrace, EntryTrace, LinesTrace, ManagedResource, Trace } from './inventory.ts'
 import type { InventoryDraft } from './inventory-draft.ts'
@@ -122,6 +123,18 @@ export function specDigestOf(resource: Resource, inventory: InventoryDraft): str
   }
 }
 
+/** Returns a short digest of all that a resource declares, regardless of its position in the context. */
+export function digestDeclaration(resource: Resource, inventory: InventoryDraft): string {
+  const { origin: _origin, secrets: _secrets, needs: _needs, stage: _stage, ...declared } = resource
+  // `value` has already passed through `toJSON`, which masks a secret.
+  const text = JSON.stringify(declared, function (this: Record<string, unknown>, key, value: unknown) {
+    const original = this[key]
+    if (original instanceof Secret) return inventory.digestBytes(original.reveal())
+    return original instanceof Uint8Array ? inventory.digestBytes(original) : value
+  })
+  return inventory.digestBytes(text).slice(0, 16)
+}
+
 /** Returns a file's content without the lines that an earlier context added through different edits. */
 export function withoutEarlierLines(
   resource: Extract<Resource, { kind: 'edit' | 'append' }>,
@@ -183,9 +196,17 @@ async function saveReplacedFile(
   const known = traces.filter((trace) => trace.of === 'entry').find((trace) => trace.path === path)
   // A new machine has only the files of its image.
   if (known === undefined && isUnattended(machine.setting)) return []
-  if (known?.written === (await fingerprintEntry(machine, path, kind))) return []
+  const now = await fingerprintEntry(machine, path, kind)
+  if (known?.written === now) return []
   const copy = await (machine.isPreview ? savedPathOf : saveCopy)(machine.setting, path)
-  return [`the ${known === undefined ? 'existing' : 'edited'} file is saved as ${copy}`]
+  // A new account's files come from /etc/skel, and a script's edits are nobody's work either.
+  const isWork =
+    known === undefined ? (await machine.tree.entry(`/etc/skel/${nameOf(path)}`)) === undefined : known.after !== now
+  const ownCopy = kind === 'file' && isWork && !machine.setting.isMember ? await copyForUser(machine, path) : undefined
+  return [
+    `the ${known === undefined ? 'existing' : 'edited'} file is saved as ${copy}`,
+    ...(ownCopy === undefined ? [] : [`its user gets a note, and a copy as ${ownCopy}`]),
+  ]
 }
 
 async function noteWritten({ kind }: Resource, machine: TargetMachine, made: readonly Mutation[], traces: Trace[]) {

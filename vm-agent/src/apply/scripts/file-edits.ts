@@ -74,7 +74,7 @@ export function withFileEdits(
   for (const script of scripts
     .filter((one) => !willRun(one, machine))
     .flatMap((one) => ownerScriptOf(one, machine) ?? [])) {
-    const runs = runsOf(script, machine).filter(({ result }) => result === 'succeeded')
+    const runs = runsOf(script, machine).filter(({ result }) => result === 'succeeded' || result === 'failed')
     const run = runs.findLast(({ key }) => key === script.key) ?? runs.at(-1)
     const edit = run?.edits.find(({ address }) => address === addressOf(file))
     const isSame = edit?.specDigest === specDigest

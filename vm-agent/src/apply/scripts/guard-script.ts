@@ -1,3 +1,4 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { decisionOn } from '@muster/protocol/wire/orders/order-messages.ts'
 import { runTool } from '../create-machine.ts'
@@ -15,26 +16,32 @@ import type { OwnerScript } from './owner-script.ts'
 import { ownerScriptOf } from './owner-script.ts'
 import type { PastRun } from './past-runs.ts'
 import { rememberRun } from './past-runs.ts'
-import { findRerun, isRetry } from './reruns.ts'
+import { findRerun } from './reruns.ts'
+import type { FileDigests } from './script-inputs.ts'
+
+/** A script, with the files of its plan. */
+type PlannedScript = OwnerScript & { readonly files: FileDigests }
 
 const RERUN_HINT = 'Repeat the apply or undo, and choose whether to run it (--rerun or --no-rerun).'
-const RETRY_NOTE = 'failed the last time, and starts again from its first command; --no-rerun skips it'
 
 /**
  * Lets an owner's script run again only with her consent, and records what each run opens. The findings of other
  * resources are returned as they are.
  */
-export async function guardScript(resource: Resource, finding: Finding, machine: TargetMachine): Promise<Finding> {
+export async function guardScript(
+  resource: Resource,
+  finding: Finding,
+  machine: TargetMachine,
+  files: FileDigests,
+): Promise<Finding> {
   const { perform } = finding
-  const script = finding.action === 'run' ? ownerScriptOf(resource, machine) : undefined
-  if (script === undefined || perform === undefined) return finding
+  const own = finding.action === 'run' ? ownerScriptOf(resource, machine) : undefined
+  if (own === undefined || perform === undefined) return finding
+  const script = { ...own, files }
   const rerun = findRerun(script, machine)
   const decision = rerun && decisionOn(rerun.prompt, machine.setting.decisions)
-  if (rerun === undefined || decision === true) {
-    const canDecline = isRetry(script, machine) && !script.isRepeatable && !machine.setting.isUserData
-    const notes = [...(finding.notes ?? []), ...(canDecline ? [RETRY_NOTE] : [])]
-    return { ...finding, notes, perform: (target) => observe(script, target, perform) }
-  }
+  if (rerun === undefined || decision === true)
+    return { ...finding, perform: (target) => observe(script, target, perform) }
 
   // The script belongs to the context even if it does not run, so leaving the context reports what remains of it.
   await performAndRecord(resource, machine, async () => undefined)
@@ -59,7 +66,7 @@ async function findBackground(script: OwnerScript, machine: TargetMachine): Prom
 }
 
 async function observe(
-  script: OwnerScript,
+  script: PlannedScript,
   machine: TargetMachine,
   perform: NonNullable<Finding['perform']>,
 ): Promise<Performed | undefined> {
@@ -79,6 +86,8 @@ async function observe(
   const findEdits = await watchFileEdits(machine)
   const findOpenings = await watchOpenings(script, observer)
   machine.recordFailure(script.address)
+  // It is saved first, so that the script does not run a second time after a power failure.
+  await record(script, machine, { result: 'started', edits: [], openings: inherited })
   try {
     return { ...(await perform(machine)), notes }
   } finally {
@@ -93,9 +102,11 @@ async function observe(
 }
 
 function record(
-  { address, key, lines }: OwnerScript,
+  { address, key, lines, text, files }: PlannedScript,
   machine: TargetMachine,
   outcome: Pick<PastRun, 'result' | 'edits' | 'openings'>,
 ): Promise<void> {
-  return rememberRun(machine, { context: machine.setting.contextKey, address, key, lines: [...lines], ...outcome })
+  const { contextKey: context, contextDigest } = machine.setting
+  const declared = { context: contextDigest, text: digestText(text), files }
+  return rememberRun(machine, { context, address, key, lines: [...lines], declared, ...outcome })
 }

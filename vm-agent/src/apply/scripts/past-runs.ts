@@ -36,8 +36,12 @@ const PastRun = Type.Object({
   address: Type.String(),
   key: Type.String(),
   lines: Type.Array(Type.String()),
-  /** `declined`: the owner decided not to run this version. */
-  result: Type.Enum(['succeeded', 'failed', 'declined']),
+  /** Digests of the context, of the script's text and of the context's files, by address. */
+  declared: Type.Optional(
+    Type.Object({ context: Type.String(), text: Type.String(), files: Type.Record(Type.String(), Type.String()) }),
+  ),
+  /** `started`: the agent did not see it end. `declined`: the owner decided not to run this version. */
+  result: Type.Enum(['started', 'succeeded', 'failed', 'declined']),
   edits: Type.Array(FileEdit),
   /** What it has opened, including what it took over from its earlier versions. */
   openings: Type.Array(Opening),
@@ -62,11 +66,13 @@ export function encodePastRuns(runs: readonly PastRun[]): string | null {
 
 /** Records a run. On a live system it is saved at once, because no rollback reverts it. @throws {ApplyError} */
 export async function rememberRun({ pastRuns, setting, isPreview }: TargetMachine, run: PastRun): Promise<void> {
-  const same = pastRuns.findIndex(
-    ({ context, address, key, result }) =>
-      context === run.context && address === run.address && key === run.key && result === run.result,
-  )
-  if (same !== -1) pastRuns.splice(same, 1)
+  for (const replaced of run.result === 'declined' ? [run.result] : [run.result, 'started']) {
+    const same = pastRuns.findIndex(
+      ({ context, address, key, result }) =>
+        context === run.context && address === run.address && key === run.key && result === replaced,
+    )
+    if (same !== -1) pastRuns.splice(same, 1)
+  }
   pastRuns.push(run)
   if (setting.isLive && !isPreview)
     await writeStateText(join(setting.stateDirectory, PAST_RUNS_FILE), encodePastRuns(pastRuns))

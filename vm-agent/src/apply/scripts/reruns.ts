@@ -4,7 +4,6 @@ import { decisionOn } from '@muster/protocol/wire/orders/order-messages.ts'
 import type { TargetMachine } from '../machine.ts'
 import { openingKey } from '../openings/opening.ts'
 import { formatNames } from '../packages/package-manager.ts'
-import { FAILED } from '../state/run-state.ts'
 import type { OwnerScript, ProgramResource } from './owner-script.ts'
 import { hasRun, ownerScriptOf } from './owner-script.ts'
 import type { PastRun } from './past-runs.ts'
@@ -25,27 +24,27 @@ export function willRun(program: ProgramResource, machine: TargetMachine): boole
   return rerun === undefined || decisionOn(rerun.prompt, machine.setting.decisions) === true
 }
 
-/** Returns undefined if a script is new to this machine, is a retry that nobody has declined, or may be repeated. */
+/** Returns undefined if a script has never started on this machine, or may be repeated. */
 export function findRerun(script: OwnerScript, machine: TargetMachine): Rerun | undefined {
   const { address, key, isRepeatable } = script
-  if (isRepeatable || machine.setting.isForced || machine.setting.isUserData) return undefined
+  if (isRepeatable || machine.setting.isUserData) return undefined
   const runs = runsOf(script, machine)
   const name = formatScript(address)
   const because = (text: string, isNeeded: boolean): Rerun => ({
     prompt: { kind: 'rerun', subject: address, text },
     isNeeded,
   })
-  if (isRetry(script, machine)) {
-    const retry = because(`${name} failed the last time.`, true)
-    return decisionOn(retry.prompt, machine.setting.decisions) === false ? retry : undefined
-  }
-  const last = runs.findLast(({ result }) => result !== 'failed')
+  const last = runs.at(-1)
   if (last === undefined) return undefined
-  const same = runs.findLast((run) => run.key === key && run.result !== 'failed')
+  const same = runs.findLast((run) => run.key === key)
   if (same === undefined)
     return because(`${name} ran on this machine before, ${formatChange(script, last, machine)}`, true)
   if (runs.slice(runs.indexOf(same)).some((run) => run.key !== key && run.result !== 'declined'))
     return because(`${name} has since run in another version, whose changes remain.`, true)
+  if (same.result === 'started') return because(`${name} was interrupted the last time.`, true)
+  // The version in which it failed stays partly applied, but the failure does not block later versions.
+  if (same.result === 'failed')
+    return because(`${name} failed the last time.`, same.declared?.context === machine.setting.contextDigest)
   const isStopped = same.openings.some(
     (one) => one.type === 'programs' && machine.runState.get(openingKey(one)) !== 'open',
   )
@@ -53,13 +52,8 @@ export function findRerun(script: OwnerScript, machine: TargetMachine): Rerun | 
   return because(`${name} ran on this machine before, but its background programs have been stopped.`, true)
 }
 
-/** Whether the last run of a script was of this version, and failed. */
-export function isRetry(script: OwnerScript, machine: TargetMachine): boolean {
-  return machine.runState.get(script.address) === FAILED && runsOf(script, machine).at(-1)?.key === script.key
-}
-
 function formatChange({ lines }: OwnerScript, last: PastRun, { inventory }: TargetMachine): string {
-  const change = `and ${lines.join() === last.lines.join() ? 'the files or values that it may read' : 'its commands'} have changed.`
+  const change = `and ${lines.join() === last.lines.join() ? 'the files or values that it uses' : 'its commands'} have changed.`
   const rewritten = last.edits.filter(({ address, specDigest, result }) => {
     const file = inventory.resources.get(address)
     return result?.content !== undefined && file !== undefined && file.specDigest !== specDigest

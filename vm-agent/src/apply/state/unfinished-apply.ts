@@ -12,6 +12,7 @@ const UnfinishedApply = Type.Object({
   parameters: Type.Optional(Type.Record(Type.String(), Type.String())),
   isStrict: Type.Boolean(),
   isUndo: Type.Optional(Type.Boolean()),
+  isAutomatic: Type.Optional(Type.Boolean()),
   /** How often the agent has resumed it. */
   resumptions: Type.Integer(),
 })

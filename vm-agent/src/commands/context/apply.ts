@@ -62,7 +62,7 @@ export function registerApply(program: Command, io: CommandIo): void {
     .argument('<file>', 'context file, or - for standard input')
   withParameterOptions(withApplyOptions(command))
     .option('--strict', 'treat warnings as errors, and fail if anything cannot be done')
-    .option('--force', 'run all scripts and run-once commands again, even unchanged ones')
+    .option('--force', 'repair: also restore what has changed on the machine; with --rerun, run all scripts again')
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: ApplyFlags & ParameterFlags) =>
       runCommand(io, flags.json === true, async () => {
@@ -77,7 +77,7 @@ export function registerApply(program: Command, io: CommandIo): void {
 export function withApplyOptions(command: Command): Command {
   return withMachineOptions(command)
     .option('--dry-run', 'show what would change without writing anything')
-    .option('--rerun', 'run scripts again that have changed, or whose context returns')
+    .option('--rerun', 'run scripts again that have changed or failed, or whose context returns')
     .option('--no-rerun', 'accept those scripts without running them')
     .option(
       '--erase <disk>',

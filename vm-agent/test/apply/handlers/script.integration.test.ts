@@ -149,7 +149,7 @@ describe('a script in a tree', { tags: ['namespaces', 'ps'] }, () => {
     expect(first.summary.outcome).toBe('applied')
     expect((await applyText(deps, text)).summary.outcome).toBe('unchanged')
     expect(readTree(root, 'runs')).toBe('run\n')
-    await applyText(deps, text, { isForced: true })
+    await applyText(deps, text, { isForced: true, decisions: [{ kind: 'rerun', subject: '*', isYes: true }] })
     expect(readTree(root, 'runs')).toBe('run\nrun\n')
     await applyText(deps, `${text}# another version\n`)
     expect(readTree(root, 'runs')).toBe('run\nrun\n')

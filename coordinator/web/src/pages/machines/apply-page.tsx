@@ -16,15 +16,21 @@ import { QueryView } from '../../shell/query-view.tsx'
  */
 export function ApplyPage() {
   const { id } = useParams({ from: '/signed-in/machines/$id/apply' })
-  const { context, version, cluster } = useSearch({ from: '/signed-in/machines/$id/apply' })
+  const { context, version, cluster, repair } = useSearch({ from: '/signed-in/machines/$id/apply' })
   const navigate = useNavigate()
   const machine = useQuery(machineQuery(id))
   const owner = useOwner()
   if (machine.data?.value.status.isComputer === true) return <Navigate to="/machines" replace />
   const name = machine.data?.value.name
   const select = (search: { readonly context?: string; readonly version?: number; readonly cluster?: string }) =>
-    void navigate({ to: '/machines/$id/apply', params: { id }, search, replace: true })
-  const contextTitle = name === undefined ? 'Choose a context' : `Choose a context for ${name}`
+    void navigate({
+      to: '/machines/$id/apply',
+      params: { id },
+      search: { ...search, ...(repair && { repair }) },
+      replace: true,
+    })
+  const choiceTitle = name === undefined ? 'Choose a context' : `Choose a context for ${name}`
+  const contextTitle = repair === true ? `Repair ${name ?? 'a machine'}` : choiceTitle
   return (
     <Page
       title={cluster === undefined ? contextTitle : `Add ${name ?? 'a machine'} to a cluster`}
@@ -41,6 +47,7 @@ export function ApplyPage() {
                     owner={self}
                     machine={value}
                     initial={{ id: context, version }}
+                    isRepair={repair === true}
                     alternative={<ClusterChoice onChoose={(chosen) => select({ cluster: chosen })} />}
                     onProposed={(initial) =>
                       select(withoutUndefined({ context: initial.id, version: initial.version }))

@@ -1,0 +1,36 @@
+import type { Change } from '@muster/contexts/resources/change.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { NotDone } from '../apply-report.ts'
+import type { Execution } from '../executor.ts'
+import { fingerprintEntry, NOTHING_THERE } from '../inventory/fingerprint-entry.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
+import { problemsOf } from '../outcome.ts'
+import { controlsAccess } from './access.ts'
+import { findPerson } from './user-copy.ts'
+
+/**
+ * Returns what the owner has to decide before an update can be applied in full.
+ * @param rehearsal - a dry run of the update
+ * @param before - the machine without the changes of that dry run
+ */
+export async function findOpenDecisions(rehearsal: Execution, before: TargetMachine): Promise<readonly NotDone[]> {
+  const open = problemsOf(rehearsal).notDone.filter(({ code }) => code === 'needs-consent')
+  for (const change of rehearsal.changes) {
+    if (!(await replacesEditedFile(change, before))) continue
+    const reason = 'someone has edited this file, and the new version would replace it'
+    open.push({ address: printable(change.address), reason, needsRoot: false, code: 'needs-consent' })
+  }
+  return open
+}
+
+async function replacesEditedFile(change: Change, machine: TargetMachine): Promise<boolean> {
+  const { action, kind, address } = change
+  if (kind !== 'file' || (action !== 'update' && action !== 'remove') || controlsAccess(change)) return false
+  const { inventory, tree } = machine
+  const trace = inventory.resources.get(address)?.traces.findLast((one) => one.of === 'entry')
+  if (trace !== undefined)
+    return ![trace.after, trace.written, NOTHING_THERE].includes(await fingerprintEntry(machine, trace.path, kind))
+  // The agent has never written this file. One that belongs to a person is taken to be her work.
+  const entry = await tree.entry(await resolveOn(machine, address.replace(/^path:/, '')))
+  return entry?.type === 'file' && (await findPerson(entry.uid, machine)) !== undefined
+}

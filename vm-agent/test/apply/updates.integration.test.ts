@@ -1,0 +1,174 @@
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { decisionsOf } from '@muster/protocol/wire/orders/order-messages.ts'
+import { describe, expect, test } from 'vitest'
+import { previewContext } from '../../src/apply/apply-context.ts'
+import { readApplyStatus } from '../../src/apply/state/apply-status.ts'
+import { applyText, depsFor, requestFor } from './apply-fixture.ts'
+import { shellTreeSource } from './shell-tree.ts'
+import { makeTree, readTree } from './tree-fixture.ts'
+
+const makeShellTree = shellTreeSource()
+const AUTOMATIC = { isAutomatic: true }
+const WAITING = { outcome: 'refused', errorCode: 'needs-answer' }
+const EXERCISE = 'home/student/exercise.py'
+const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl'
+
+const render = (config: object) => `#cloud-config\n${JSON.stringify(config)}\n`
+
+function course(content: string, ...others: readonly unknown[]): string {
+  const file = { path: `/${EXERCISE}`, owner: 'student:student', defer: true, content }
+  return render({ users: ['student', ...others], write_files: [file] })
+}
+
+/** A machine on which the student has worked. */
+async function startCourse(...others: readonly unknown[]) {
+  const deps = depsFor(makeTree())
+  await applyText(deps, course('starter', ...others))
+  writeFileSync(join(deps.root, EXERCISE), 'solution')
+  return { deps, read: (path: string) => readTree(deps.root, path) }
+}
+
+describe('an update', { tags: ['namespaces'] }, () => {
+  test('leaves an unchanged entry alone and lists its drift, until a repair', async () => {
+    const { deps, read } = await startCourse()
+    const next = course('starter', 'tutor')
+    const drift = [{ code: 'drift', address: `path:/${EXERCISE}` }]
+    expect((await previewContext(deps, requestFor(next))).warnings).toMatchObject(drift)
+    for (const outcome of ['applied', 'unchanged'])
+      expect(await applyText(deps, next, AUTOMATIC)).toMatchObject({ summary: { outcome }, warnings: drift })
+    expect([read(EXERCISE), read('etc/passwd')]).toEqual(['solution', expect.stringContaining('tutor:')])
+    await applyText(deps, next, { isForced: true })
+    expect(read(EXERCISE)).toBe('starter')
+  })
+
+  test('does not restore a deleted file, but enforces keys and sudo rules', async () => {
+    const admin = { name: 'admin', sudo: 'ALL=(ALL) ALL', ssh_authorized_keys: [KEY] }
+    const { deps } = await startCourse(admin)
+    const paths = [EXERCISE, 'etc/sudoers.d/90-muster-admin', 'home/admin/.ssh/authorized_keys']
+    for (const path of paths) rmSync(join(deps.root, path))
+    await applyText(deps, course('starter', admin, 'tutor'), AUTOMATIC)
+    expect(paths.map((path) => existsSync(join(deps.root, path)))).toEqual([false, true, true])
+  })
+
+  test('tries again what was not done', async () => {
+    const deps = depsFor(makeTree())
+    const text = render({ write_files: [{ path: '/etc/lab', content: 'one' }] })
+    mkdirSync(join(deps.root, 'etc/lab'))
+    expect((await applyText(deps, text)).summary.outcome).toBe('partial')
+    rmSync(join(deps.root, 'etc/lab'), { recursive: true })
+    await applyText(deps, text)
+    expect(readTree(deps.root, 'etc/lab')).toBe('one')
+  })
+
+  test('gives a user her version of a file that the owner replaces, and a note', async () => {
+    const { deps, read } = await startCourse()
+    await applyText(deps, course('second'))
+    const [, copy = ''] = /is "(.*)"/.exec(read(`${EXERCISE}.muster-note.txt`)) ?? []
+    expect([read(EXERCISE), read(copy)]).toEqual(['second', 'solution'])
+    const owners = [copy, join(copy, '..'), join(copy, '../..')].map((path) => statSync(join(deps.root, path)).uid)
+    expect(new Set(owners)).toEqual(new Set([statSync(join(deps.root, EXERCISE)).uid]))
+  })
+
+  test('does not follow a link when it saves her version', async () => {
+    const { deps, read } = await startCourse()
+    symlinkSync('/root', join(deps.root, 'home/student/muster-saved'))
+    await applyText(deps, course('second'))
+    expect([read(EXERCISE), readdirSync(join(deps.root, 'root'))]).toEqual(['second', []])
+  })
+})
+
+describe('an automatic update', { tags: ['namespaces'] }, () => {
+  const tutor = {
+    name: 'tutor',
+    sudo: 'ALL=(ALL) ALL',
+    ssh_authorized_keys: [KEY],
+    plain_text_passwd: 'secret',
+    lock_passwd: false,
+  }
+
+  test('waits instead of replacing an edited file, also after updates that left it alone', async () => {
+    const { deps, read } = await startCourse()
+    await applyText(deps, course('starter', 'tutor'), AUTOMATIC)
+    const { context, previous } = await readApplyStatus(deps.stateDirectory)
+    expect((await applyText(deps, course('second', 'tutor', 'guest'), AUTOMATIC)).summary).toMatchObject(WAITING)
+    expect([read(EXERCISE), read('etc/passwd')]).toEqual(['solution', expect.not.stringContaining('guest')])
+    const lastApply = { summary: WAITING, warnings: expect.arrayContaining([expect.stringContaining(EXERCISE)]) }
+    expect(await readApplyStatus(deps.stateDirectory)).toMatchObject({ context, previous, lastApply })
+  })
+
+  test('replaces a file that nobody has edited', async () => {
+    const deps = depsFor(makeTree())
+    for (const content of ['starter', 'second']) await applyText(deps, course(content), AUTOMATIC)
+    expect(readTree(deps.root, EXERCISE)).toBe('second')
+    expect(existsSync(join(deps.root, 'home/student/muster-saved'))).toBe(false)
+  })
+
+  test("waits instead of replacing a user's own file with a new entry", async () => {
+    const { deps } = await startCourse()
+    await applyText(deps, render({ users: ['student'] }))
+    expect((await applyText(deps, course('starter'), AUTOMATIC)).summary).toMatchObject(WAITING)
+  })
+
+  test.each([AUTOMATIC, { ...AUTOMATIC, onlyWithdraws: true }])('withdraws access at once with %j', async (how) => {
+    const { deps, read } = await startCourse(tutor, 'former')
+    const { context, previous } = await readApplyStatus(deps.stateDirectory)
+    await applyText(deps, course('second', 'tutor', 'guest'), how)
+    expect(existsSync(join(deps.root, 'etc/sudoers.d/90-muster-tutor'))).toBe(false)
+    expect(existsSync(join(deps.root, 'home/tutor/.ssh/authorized_keys'))).toBe(false)
+    expect(read('etc/shadow')).toMatch(/^tutor:!:.*\nformer:.*:1:$/m)
+    expect([read(EXERCISE), read('etc/passwd')]).toEqual(['solution', expect.not.stringContaining('guest')])
+    expect(await readApplyStatus(deps.stateDirectory)).toMatchObject({ context, previous })
+    await applyText(deps, course('starter', tutor, 'former'))
+    expect(read('home/tutor/.ssh/authorized_keys')).toContain(KEY)
+    expect(read('etc/shadow')).not.toMatch(/^former:.*:1:$/m)
+  })
+})
+
+describe('an update of a context with a script', { tags: ['namespaces', 'ps'] }, () => {
+  const withScript = (command: string, motd: string, settings = 'raw') =>
+    render({
+      write_files: [
+        { path: '/etc/motd', content: motd },
+        { path: '/etc/app/app.env', content: settings },
+      ],
+      runcmd: ['printf a >>/tmp/log', command],
+    })
+
+  test.each([
+    ['names', 'cat /etc/app/app.env'],
+    ['names by a relative path', 'cd /etc/app; cat app.env'],
+    ['has edited', 'for file in /etc/app/*; do echo filled >$file; done'],
+  ])('waits only if a file changes that the script %s', async (_, command) => {
+    const deps = depsFor(makeShellTree())
+    const read = () => ['tmp/log', 'etc/motd', 'etc/app/app.env'].map((path) => readTree(deps.root, path))
+    await applyText(deps, withScript(command, 'one'))
+    const settings = read()[2]
+    expect((await previewContext(deps, requestFor(withScript(command, 'two')))).prompts).toEqual([])
+    expect(await applyText(deps, withScript(command, 'two'), AUTOMATIC)).toMatchObject({ notDone: [], warnings: [] })
+    const next = withScript(command, 'three', 'new')
+    expect((await applyText(deps, next, AUTOMATIC)).summary).toMatchObject(WAITING)
+    expect(read()).toEqual(['a', 'two', settings])
+    await applyText(deps, next, { decisions: decisionsOf({ rerun: true }) })
+    expect(await applyText(deps, withScript(command, 'four', 'new'), AUTOMATIC)).toMatchObject({ notDone: [] })
+    expect(read().slice(0, 2)).toEqual(['aa', 'four'])
+  })
+
+  test('does not run a failed script again, and does not wait for it', async () => {
+    const deps = depsFor(makeShellTree())
+    for (const _ of [1, 2]) expect((await applyText(deps, withScript('exit 1', 'one'))).summary.outcome).toBe('partial')
+    expect((await applyText(deps, withScript('exit 1', 'two'), AUTOMATIC)).summary.outcome).toBe('applied')
+    await applyText(deps, withScript('exit 1', 'three'), { decisions: decisionsOf({ rerun: false }) })
+    expect([readTree(deps.root, 'tmp/log'), readTree(deps.root, 'etc/motd')]).toEqual(['a', 'three'])
+  })
+
+  test('repairs a file to what the script made of it, and only offers to run the script', async () => {
+    const deps = depsFor(makeShellTree())
+    const text = withScript('echo filled >/etc/app/app.env', 'one')
+    await applyText(deps, text)
+    writeFileSync(join(deps.root, 'etc/app/app.env'), 'broken')
+    expect((await previewContext(deps, requestFor(text, { isForced: true }))).prompts).toHaveLength(1)
+    await applyText(deps, text, { isForced: true })
+    expect([readTree(deps.root, 'tmp/log'), readTree(deps.root, 'etc/app/app.env')]).toEqual(['a', 'filled\n'])
+  })
+})
