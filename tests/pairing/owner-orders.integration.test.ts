@@ -1,12 +1,12 @@
 // @module-tag slow
 
 import { createHash } from 'node:crypto'
-import { readFile, stat } from 'node:fs/promises'
+import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { recoverMachines } from '@muster/cli/devices/recover-machines.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { waitsForValues } from '@muster/protocol/format/apply-result.ts'
+import { needsDecision, waitsForValues } from '@muster/protocol/format/apply-result.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { notifyFollowers } from '@muster/protocol/orders/followers.ts'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
@@ -151,6 +151,37 @@ test('a new version with an additional parameter waits for its value, and the pa
   expect(follower.status.isFollowing).toBe(true)
   await world.during('the next update', notifyFollowers(alice, [follower], poolContext(3, ['site'])))
   await world.until('the third version', async () => ((await environment()) === 'SITE=north\n' ? true : undefined))
+})
+
+test('an update that would replace an edited file waits, and the CLI and machine show that', async () => {
+  const agent = await world.startAgent()
+  const alice = await linkedClientOf(await world.signUp('alice'))
+  await world.during('the keyring', alice.synchronize())
+  const machine = await pairWith(alice, agent)
+  const motd = (version: number) =>
+    proposalOf('motd', version, `#cloud-config\nwrite_files: [{path: /etc/motd, content: version ${version}}]\n`)
+  const path = join(world.root, 'etc/motd')
+  await world.during('the first version', planAndApply(machine, motd(1)))
+  await world.during('following', machine.follow((await world.during('the view', machine.inspect())).ticket, true))
+  const seen = (find: (machine: Machine) => boolean) =>
+    world.until('the report', async () => (await alice.api.machines.list()).items.find(find))
+  await writeFile(path, 'edited')
+
+  const follower = await seen(({ status }) => status.isFollowing === true)
+  await world.during('the update', notifyFollowers(alice, [follower], motd(2)))
+  const waiting = await seen(({ status }) => needsDecision(status.lastApply) && status.state !== 'applying')
+  expect(waiting.status).toMatchObject({ state: 'configured', isFollowing: true, context: { version: 1 } })
+  expect((await world.runMuster('alice', ['machine', 'show', waiting.name])).stdout).toContain(
+    'waits for your decision',
+  )
+  expect((await world.runMuster('alice', ['machine', 'list'])).stdout).toContain('needs input')
+  expect(agent.serial().replaceAll(/\s+/g, ' ')).toContain('an update waits for a decision')
+
+  const plan = await world.during('the plan', machine.plan(motd(1)))
+  expect(plan).toMatchObject({ changes: [], diagnostics: [{ code: 'drift' }] })
+  expect(await readFile(path, 'utf8')).toBe('edited')
+  await world.during('the repair', planAndApply(machine, { ...motd(1), isForced: true }))
+  expect(await readFile(path, 'utf8')).toBe('version 1')
 })
 
 test('a PIN for an additional client adds it to the machine, which keeps its owner, name and context', async () => {

@@ -44,7 +44,7 @@ test('a cloud-config with parameters and sections keeps what its runcmd did', {
   const second = await machine.apply(CONTEXT)
   expect(second.code).toBe(0)
   expect(await state()).toBe('port=80 greeting=a: "b" #c\nran\nP')
-  expect(await machine.must('cat /home/ada/notes')).toBe('mine')
+  expect(await machine.must('cat /home/ada/notes')).toBe('changed')
 
   expect((await machine.apply(CONTEXT, '--set', 'greeting=hello', '--rerun')).code).toBe(0)
   expect(await state()).toBe('port=80 greeting=hello\nran\nran\nP')

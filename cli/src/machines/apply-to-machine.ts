@@ -135,7 +135,8 @@ export function reportApply(
   const undecided = report.filter((line) => line.includes('[needs-consent]')).length
   if (!isFine && (summary.outcome !== 'partial' || undecided === 0 || summary.notDone > undecided)) {
     terminal.note(`See what failed: muster machine history ${printable(machine.name)}`)
-    if (summary.outcome === 'partial') terminal.note('The next apply tries again what was not done.')
+    if (summary.outcome === 'partial')
+      terminal.note('The next apply tries again what was not done, and asks before it reruns a script.')
   }
   for (const line of usageLines(usage)) terminal.print(line)
   if (isFine) return EXIT.done

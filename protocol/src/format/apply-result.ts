@@ -96,7 +96,7 @@ function formatRollback(changesMade: number | undefined, isTakenBack: boolean): 
 export const PARAMETERS_MISSING = 'parameters-missing'
 
 /** Error code of an automatic update that waits for its owner's decision. */
-export const NEEDS_ANSWER = 'needs-answer'
+export const NEEDS_DECISION = 'needs-answer'
 
 /**
  * Whether a machine is blocked until its owner provides parameter values, for example after a followed context gained a
@@ -108,7 +108,7 @@ export function waitsForValues(lastApply: Pick<ApplySummary, 'errorCode'> | unde
 
 /** Whether an automatic update waits until the owner decides about a script, a disk or an edited file. */
 export function needsDecision(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
-  return lastApply?.errorCode === NEEDS_ANSWER
+  return lastApply?.errorCode === NEEDS_DECISION
 }
 
 /** Whether a new version waits for the owner, while the machine keeps working with the one that it has. */

@@ -66,6 +66,7 @@ test('a partly applied machine says what was not done and how it is used, and "T
 
   writeFileSync(join(root, 'etc/fixed'), '')
   await page.getByRole('link', { name: 'Try again' }).click()
+  await page.getByLabel('Run it again').check()
   await apply()
   await page.getByRole('link', { name: 'View machine' }).click()
   await page.getByText('Configured', { exact: true }).waitFor()

@@ -10,12 +10,13 @@ import { marketPackages } from '../market/market-packages.ts'
 import type { StockMachine } from '../stock-machine.ts'
 import { startStockMachine } from '../stock-machine.ts'
 import type { Version } from './lab-contexts.ts'
-import { labContexts, PROBE, render, SETTINGS_FILE } from './lab-contexts.ts'
+import { EXERCISE_FILE, labContexts, PROBE, render, SETTINGS_FILE } from './lab-contexts.ts'
 import type { Model, RerunOption } from './machine-model.ts'
-import { expectedAccess, isUndecided, NEW_MACHINE, switchTo } from './machine-model.ts'
+import { expectedAccess, isUndecided, NEW_MACHINE, switchTo, waitingFor } from './machine-model.ts'
 
 /*
- * A machine goes through random applies, edits, switches, undos and reboots, while a user keeps writing files.
+ * A machine goes through random applies, edits, automatic updates, switches, undos and reboots, while a user keeps
+ * writing files and editing those of the context.
  * MUSTER_SEED chooses the sequence, and MUSTER_STEPS its length.
  */
 
@@ -34,6 +35,9 @@ const OPERATIONS = [
   'undo',
   'undo',
   'undo',
+  'automatic edit',
+  'automatic edit',
+  'automatic revision',
   'repeat',
   'reboot',
 ] as const
@@ -71,19 +75,53 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
     return stock.run(`${write}; muster-agent apply --json --parameters /root/values ${option} ${file}`, { stdin: text })
   }
 
-  /** Only an open prompt may leave an apply partial. */
+  /** Only an open prompt or a failing script may leave an apply partial. */
   function expectApplied({ code, stdout, stderr }: Ended, model: Model): void {
     expect([0, 3], stdout + stderr).toContain(code)
     const { notDone } = JSON.parse(stdout) as { notDone: { code?: string }[] }
-    const unexpected = notDone.filter((one) => one.code !== 'needs-consent' || !isUndecided(model))
+    const excused = [
+      ...(isUndecided(model) ? ['needs-consent'] : []),
+      ...(model.current?.context.fails ? ['script-failed'] : []),
+    ]
+    const unexpected = notDone.filter(({ code = '' }) => !excused.includes(code))
     expect(unexpected, JSON.stringify(unexpected)).toEqual([])
   }
 
-  async function change(model: Model, version: Version, option: RerunOption): Promise<Model> {
+  function applyAutomatically(name: string, text: string) {
+    const script = '/opt/checkout/tests/stock-images/changes/automatic-update.ts'
+    return stock.run(`NODE_COMPILE_CACHE=/opt/compiled /opt/node ${script} ${name}`, { stdin: text })
+  }
+
+  const isWaiting = ({ stdout }: Ended) => stdout.includes('"errorCode":"needs-answer"')
+
+  function afterApply(model: Model, version: Version, option: RerunOption): Model {
     const isRepeated = model.current !== undefined && isDeepStrictEqual(render(model.current, ''), render(version, ''))
-    const next = { ...switchTo(model, version, option), undo: isRepeated ? model.undo : { to: model.current } }
+    return { ...switchTo(model, version, option), undo: isRepeated ? model.undo : { to: model.current } }
+  }
+
+  async function change(model: Model, version: Version, option: RerunOption): Promise<Model> {
+    const next = afterApply(model, version, option)
     expectApplied(await apply(version, option), next)
     return next
+  }
+
+  async function update(model: Model, version: Version): Promise<Model> {
+    // Only a machine that has a context gets its new versions, and those bring no parameter values.
+    if (model.current?.context.config === undefined) return change(model, version, '')
+    const ended = await applyAutomatically(version.context.name, render(version, publicKey).text)
+    expect(['maybe', isWaiting(ended) ? 'always' : 'never'], ended.stdout + ended.stderr).toContain(
+      waitingFor(model, version),
+    )
+    if (isWaiting(ended)) return { ...model, isGuestWithdrawn: model.isGuestWithdrawn || !version.hasGuest }
+    expect(ended.stdout, ended.stderr).toMatch(/"outcome":"(?:applied|unchanged)"/)
+    return afterApply(model, version, '')
+  }
+
+  /** Returns what a step must not change as long as the machine keeps its context. */
+  async function readUntouched({ current }: Model): Promise<readonly string[]> {
+    const unit = { share: 'share', web: 'nginx' }[current?.context.name ?? '']
+    const invocation = unit === undefined ? [] : await lines(`systemctl show -p InvocationID,ActiveState ${unit}`)
+    return [...(await lines(`cat ${SETTINGS_FILE}`)), ...invocation]
   }
 
   async function undo(model: Model, option: RerunOption): Promise<Model> {
@@ -108,13 +146,15 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
   function writeFiles(step: number): Promise<string[]> {
     return lines(`
       for folder in /home/* /srv/lab $(findmnt -no TARGET /data); do [ ! -d $folder ] || echo mine $folder ${step} | tee $folder/mine-${step}; done
-      [ ! -f ${SETTINGS_FILE} ] || echo mine settings ${step} | tee -a ${SETTINGS_FILE}`)
+      [ ! -f ${SETTINGS_FILE} ] || echo mine settings ${step} | tee -a ${SETTINGS_FILE}
+      [ ! -f ${EXERCISE_FILE} ] || echo mine exercise ${step} | tee -a ${EXERCISE_FILE}`)
   }
 
   function readFiles(): Promise<string[]> {
     const saved = `/var/lib/muster/saved/*${SETTINGS_FILE}`
     return lines(
-      `unshare --mount sh -c 'mount ${disk} /mnt; cat /home/*/mine-* /srv/lab/mine-* /mnt/mine-* ${SETTINGS_FILE} ${saved}'`,
+      `unshare --mount sh -c 'mount ${disk} /mnt; cat /home/*/mine-* /srv/lab/mine-* /mnt/mine-* ${SETTINGS_FILE} ${saved}'
+      runuser -u debian -- sh -c 'cat ${EXERCISE_FILE} /home/debian/muster-saved/*/*'`,
     )
   }
 
@@ -140,10 +180,18 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
         repeat: () => change(model, version, option),
         edit: () => change(model, { ...version, hasGuest: !version.hasGuest }, option),
         revise: () => change(model, { ...version, revision: version.revision + 1 }, option),
+        'automatic edit': () => update(model, { ...version, hasGuest: !version.hasGuest }),
+        'automatic revision': () => update(model, { ...version, revision: version.revision + 1 }),
         undo: () => undo(model, option),
         reboot: () => reboot(model),
       }
+      const before = { model, untouched: await readUntouched(model), exercise: await lines(`cat ${EXERCISE_FILE}`) }
       model = await operations[operation]()
+      if (model.current?.context === before.model.current?.context && operation !== 'reboot') {
+        expect(await readUntouched(model), 'what the step did not touch').toEqual(before.untouched)
+        if (model.current?.revision === before.model.current?.revision)
+          expect(await lines(`cat ${EXERCISE_FILE}`)).toEqual(before.exercise)
+      }
       visited.add(model.current?.context.name)
       written.push(...(await writeFiles(step)))
 
@@ -155,6 +203,40 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
       expect(await lines('cat /srv/runs')).toEqual(model.runs)
       await expect.poll(probe, SETTLING).toEqual(expectedAccess(model))
     }
+  })
+
+  test('keeps a service working while the update of its template waits', async () => {
+    const dashboard = (title: string, motd: string) => {
+      const unit = '[Service]\nEnvironmentFile=/etc/dash.env\nExecStart=/usr/bin/python3 -m http.server $PORT\n'
+      const files = [
+        { path: '/etc/motd', content: motd },
+        { path: '/etc/dash.env', content: `PORT=@PORT@\nTITLE=${title}\n` },
+        { path: '/etc/systemd/system/dash.service', content: unit },
+      ]
+      const runcmd = ['sed -i s/@PORT@/8014/ /etc/dash.env', 'systemctl start dash']
+      return `#cloud-config\n${JSON.stringify({ write_files: files, runcmd })}\n`
+    }
+    const read = () => lines('cat /etc/dash.env /etc/motd; systemctl show -p InvocationID,ActiveState dash')
+    expect(await stock.apply(dashboard('one', 'one\n'), '--rerun')).toMatchObject({ code: 0 })
+    expect((await applyAutomatically('context.txt', dashboard('one', 'two\n'))).stdout).toContain('"outcome":"applied"')
+    const working = await read()
+    expect(working).toEqual(expect.arrayContaining(['PORT=8014', 'two', 'ActiveState=active']))
+    expect(isWaiting(await applyAutomatically('context.txt', dashboard('two', 'three\n')))).toBe(true)
+    expect(await read()).toEqual(working)
+    expect(await stock.apply(dashboard('two', 'three\n'), '--rerun')).toMatchObject({ code: 0 })
+    expect(await read()).toEqual(expect.arrayContaining(['PORT=8014', 'TITLE=two', 'ActiveState=active']))
+  })
+
+  test('leaves a stopped service and a removed package alone, until a repair', async () => {
+    const text = '#cloud-config\npackages: [nginx-light]\n[cernvm]\nservices=idle\n'
+    await stock.must(`printf '[Service]\\nExecStart=/bin/sleep infinity\\n' > /etc/systemd/system/idle.service`)
+    const read = () => lines('systemctl is-active idle; dpkg -s nginx-light | grep -o installed$')
+    expect(await stock.apply(text)).toMatchObject({ code: 0 })
+    await stock.must('systemctl stop idle; dpkg --purge nginx-light')
+    expect(await stock.apply(text)).toMatchObject({ code: 0, stdout: expect.stringMatching(/(?:\[drift\].*){2}/s) })
+    expect(await read()).toEqual(['inactive'])
+    expect(await stock.apply(text, '--force')).toMatchObject({ code: 0 })
+    expect(await read()).toEqual(['active', 'installed'])
   })
 
   test('formats a disk with data only if the consent names it', async () => {

@@ -24,6 +24,8 @@ export interface LabContext {
   readonly access?: readonly string[]
   /** What works from a run of its commands until the next reboot. */
   readonly background?: readonly string[]
+  /** Whether its last command fails. */
+  readonly fails?: boolean
 }
 
 /** Stands for the test's public ssh key. */
@@ -34,6 +36,9 @@ const unit = (port: number) => `[Service]\nExecStart=${serve(port)}\n[Install]\n
 
 /** A file that a context writes, and that the user edits. */
 export const SETTINGS_FILE = '/etc/lab.conf'
+
+/** A user's file whose entry changes with each revision, and that she edits. */
+export const EXERCISE_FILE = '/home/debian/exercise.py'
 
 /** The usual ways in which contexts open a machine or put data at risk. @param disk - a blank device */
 export function labContexts(disk: string): readonly LabContext[] {
@@ -49,6 +54,11 @@ export function labContexts(disk: string): readonly LabContext[] {
       name: 'results',
       config: { write_files: [{ path: SETTINGS_FILE, content: 'defaults\n' }], runcmd: ['mkdir -p /srv/lab'] },
     },
+    {
+      name: 'exercise',
+      config: { write_files: [{ path: EXERCISE_FILE, owner: 'debian:debian', defer: true, content: '# REVISION\n' }] },
+    },
+    { name: 'failing', config: { runcmd: ['mkdir -p /srv/samples', 'chown -R deploy /srv/samples'] }, fails: true },
     {
       name: 'thesis',
       config: { users: [{ name: 'emmy', sudo: ROOT, ssh_authorized_keys: [KEY] }], byobu_default: 'system' },
@@ -118,7 +128,9 @@ export function render(version: Version, publicKey: string): { readonly text: st
     ...(hasGuest ? [{ name: 'guest', ssh_authorized_keys: [KEY] }] : []),
   ]
   const runcmd = config.runcmd && [`echo ${name} >> /srv/runs # ${revision}`, ...config.runcmd]
-  const body = JSON.stringify({ ...config, users, runcmd }, null, 1).replaceAll(KEY, publicKey)
+  const body = JSON.stringify({ ...config, users, runcmd }, null, 1)
+    .replaceAll(KEY, publicKey)
+    .replace('REVISION', `${revision}`)
   return { text: `${body.includes('{{') ? '## template: jinja\n' : ''}#cloud-config\n${body}\n`, values }
 }
 

@@ -15,6 +15,8 @@ export interface Model {
   /** Those of them that the last run's background programs belong to. Returning to any other stops the programs. */
   readonly owners: readonly string[]
   readonly hasBackground: boolean
+  /** Whether an automatic update that waits has taken away the guest's login. */
+  readonly isGuestWithdrawn: boolean
 }
 
 /** A machine that has never had a context. */
@@ -26,6 +28,7 @@ export const NEW_MACHINE: Model = {
   owners: [],
   settled: undefined,
   hasBackground: false,
+  isGuestWithdrawn: false,
 }
 
 /** The owner's answer about scripts; empty for none, as in an automatic update. */
@@ -35,20 +38,31 @@ export type RerunOption = '' | '--rerun' | '--no-rerun'
 export function switchTo(model: Model, current: Version | undefined, option: RerunOption): Model {
   const stays = current?.context === model.current?.context
   const next = stays
-    ? { ...model, current }
-    : { ...model, current, settled: undefined, owners: [], hasBackground: false }
+    ? { ...model, current, isGuestWithdrawn: false }
+    : { ...model, current, isGuestWithdrawn: false, settled: undefined, owners: [], hasBackground: false }
   if (current === undefined || !isUndecided(next)) return next
   const { context, revision } = current
   const id = `${context.name}@${revision}`
   const decision = { settled: revision, decided: [...next.decided, id] }
   if (option === '--rerun' || !model.runs.includes(context.name)) {
     const owners = context.background === undefined ? [] : [id]
-    return { ...next, ...decision, runs: [...model.runs, context.name], owners, hasBackground: true }
+    // Its owner can have a failed script run again at any apply.
+    const settled = context.fails === true ? undefined : revision
+    return { ...next, ...decision, settled, runs: [...model.runs, context.name], owners, hasBackground: true }
   }
   const stops = next.owners.length > 0 && next.decided.includes(id) && !next.owners.includes(id)
   const kept = stops ? { ...next, settled: undefined, owners: [], hasBackground: false } : next
   if (option === '') return kept
   return { ...kept, ...decision, owners: kept.owners.length === 0 ? [] : [...kept.owners, id] }
+}
+
+/** Whether an automatic update must wait, may wait, or must be applied. The user has always edited her exercise. */
+export function waitingFor(model: Model, next: Version): 'always' | 'maybe' | 'never' {
+  const { context, revision } = next
+  if (context.name === 'exercise') return revision === model.current?.revision ? 'never' : 'always'
+  if (!isUndecided({ ...model, current: next })) return 'never'
+  // A version that has run before needs a decision only if something of it is missing.
+  return model.decided.includes(`${context.name}@${revision}`) ? 'maybe' : 'always'
 }
 
 /** Whether the owner still has to decide about the current context's commands. */
@@ -57,7 +71,8 @@ export function isUndecided({ current, settled }: Model): boolean {
 }
 
 /** Returns the logins and ports that work, sorted. */
-export function expectedAccess({ current, hasBackground }: Model): readonly string[] {
+export function expectedAccess({ current, hasBackground, isGuestWithdrawn }: Model): readonly string[] {
   if (current === undefined) return []
-  return [...accessOf(current), ...(hasBackground ? (current.context.background ?? []) : [])].sort()
+  const access = accessOf({ ...current, hasGuest: current.hasGuest && !isGuestWithdrawn })
+  return [...access, ...(hasBackground ? (current.context.background ?? []) : [])].sort()
 }

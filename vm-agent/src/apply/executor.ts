@@ -19,6 +19,7 @@ import {
   UP_TO_DATE,
 } from './handlers/handler.ts'
 import { inspectResource } from './handlers/registry.ts'
+import { findDroppedGroups } from './handlers/user.ts'
 import type { IncompleteReason } from './inventory/incomplete-plan.ts'
 import { mayBeDeclared } from './inventory/incomplete-plan.ts'
 import type { ManagedResource } from './inventory/inventory.ts'
@@ -184,8 +185,8 @@ export async function executePlan(
 }
 
 /**
- * Takes away the keys, passwords and sudo rules that a plan drops or replaces, and locks the accounts that it drops. The
- * rest of the plan is not applied.
+ * Takes away the keys, passwords and sudo rules that a plan drops or replaces, and the accounts and memberships that it
+ * drops. The rest of the plan is not applied.
  * @throws {ApplyError} as `executePlan`
  */
 export async function withdrawAccess(
@@ -212,6 +213,15 @@ export async function withdrawAccess(
   })
   for (const resource of replacing) await executeResource(resource, machine, planRun)
   await recordResult(replacing, machine)
+  // A group such as sudo or wheel is a sudo rule too.
+  for (const user of plan.resources.filter((one) => one.kind === 'user')) {
+    if (findDroppedGroups(user, machine).length === 0) continue
+    const { kind, name, origin } = user
+    // For an account that exists, these groups are kept but not joined.
+    const groupsWhenCreated = [...user.groups, ...user.groupsWhenCreated]
+    await executeResource({ kind, name, origin, whenMissing: 'skip', groups: [], groupsWhenCreated }, machine, planRun)
+    machine.inventory.applied.delete(addressOf(user))
+  }
 }
 
 function startRun(

@@ -81,6 +81,7 @@ describe('an update', { tags: ['namespaces'] }, () => {
 describe('an automatic update', { tags: ['namespaces'] }, () => {
   const tutor = {
     name: 'tutor',
+    groups: ['sudo', 'mail'],
     sudo: 'ALL=(ALL) ALL',
     ssh_authorized_keys: [KEY],
     plain_text_passwd: 'secret',
@@ -113,7 +114,8 @@ describe('an automatic update', { tags: ['namespaces'] }, () => {
   test.each([AUTOMATIC, { ...AUTOMATIC, onlyWithdraws: true }])('withdraws access at once with %j', async (how) => {
     const { deps, read } = await startCourse(tutor, 'former')
     const { context, previous } = await readApplyStatus(deps.stateDirectory)
-    await applyText(deps, course('second', 'tutor', 'guest'), how)
+    await applyText(deps, course('second', { name: 'tutor', groups: ['mail', 'users'] }, 'guest'), how)
+    expect(read('etc/group').match(/^\w+(?=:.*:tutor$)/gm)).toEqual(['mail'])
     expect(existsSync(join(deps.root, 'etc/sudoers.d/90-muster-tutor'))).toBe(false)
     expect(existsSync(join(deps.root, 'home/tutor/.ssh/authorized_keys'))).toBe(false)
     expect(read('etc/shadow')).toMatch(/^tutor:!:.*\nformer:.*:1:$/m)
@@ -121,6 +123,7 @@ describe('an automatic update', { tags: ['namespaces'] }, () => {
     expect(await readApplyStatus(deps.stateDirectory)).toMatchObject({ context, previous })
     await applyText(deps, course('starter', tutor, 'former'))
     expect(read('home/tutor/.ssh/authorized_keys')).toContain(KEY)
+    expect(read('etc/group')).toMatch(/^sudo:.*tutor$/m)
     expect(read('etc/shadow')).not.toMatch(/^former:.*:1:$/m)
   })
 })

@@ -221,7 +221,10 @@ function update(
 }
 
 /** Returns the groups that an earlier context added the account to, and that this one does not name. */
-function findDroppedGroups({ name, groups, groupsWhenCreated }: User, { inventory }: TargetMachine): readonly string[] {
+export function findDroppedGroups(
+  { name, groups, groupsWhenCreated }: User,
+  { inventory }: TargetMachine,
+): readonly string[] {
   const { joined = [] } = inventory.resources.get(`user:${name}`)?.traces.find((one) => one.of === 'account') ?? {}
   return joined.filter((group) => !groups.includes(group) && !groupsWhenCreated.includes(group))
 }

@@ -1,6 +1,7 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { decisionOn } from '@muster/protocol/wire/orders/order-messages.ts'
+import { throwIfStopped } from '../apply-error.ts'
 import { runTool } from '../create-machine.ts'
 import type { Finding, Performed } from '../handlers/handler.ts'
 import { UP_TO_DATE } from '../handlers/handler.ts'
@@ -85,6 +86,8 @@ async function observe(
   for (const opening of stopped) machine.setRunState(openingKey(opening), 'closed')
   const findEdits = await watchFileEdits(machine)
   const findOpenings = await watchOpenings(script, observer)
+  // A script whose apply is canceled before this point has not started.
+  throwIfStopped(machine.setting.signal)
   machine.recordFailure(script.address)
   // It is saved first, so that the script does not run a second time after a power failure.
   await record(script, machine, { result: 'started', edits: [], openings: inherited })

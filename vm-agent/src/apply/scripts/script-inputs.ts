@@ -54,8 +54,8 @@ function pathOf(address: string): string {
 function isNamed(path: string, text: string): boolean {
   if (/\s/.test(path)) return text.includes(path)
   const name = nameOf(path)
-  return text.split(/[\s'"`;&|<>()=:,]+/).some((word) => {
-    if (word.startsWith('/')) return word === path
-    return word === name ? name.includes('.') || /\/s?bin\//.test(path) : word.endsWith(`/${name}`)
+  return text.split(/[\s'"`;&|<>()=:,]+/).some((token) => {
+    if (token.startsWith('/')) return token === path
+    return token === name ? name.includes('.') || /\/s?bin\//.test(path) : token.endsWith(`/${name}`)
   })
 }
