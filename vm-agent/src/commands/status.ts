@@ -4,8 +4,8 @@ import {
   formatInterruptedApply,
   formatOutcome,
   interruptedApply,
-  notDoneReasons,
   needsDecision,
+  notDoneReasons,
   waitsForValues,
 } from '@muster/protocol/format/apply-result.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
