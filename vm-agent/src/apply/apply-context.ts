@@ -1,6 +1,6 @@
 import { findLayout } from '@muster/contexts/distributions/distributions.ts'
 import { JOIN_FILE, JOIN_SECTION } from '@muster/contexts/join/join-section.ts'
-import type { ParameterSources } from '@muster/contexts/parameters/fill-in.ts'
+import { exampleValues, type ParameterSources } from '@muster/contexts/parameters/fill-in.ts'
 import { originsOf, type ParameterOrigin, stateOf } from '@muster/contexts/parameters/origins.ts'
 import type { Plan, PlanResult } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
@@ -94,7 +94,8 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
     const error = refusalOf(planned.diagnostics, request.isStrict)
     const nothing = { execution: newExecution(), runs: [], outcome: 'refused' } as const
     const report = await closeReport(deps, request, { ...planned, ...nothing, error, startedAt })
-    await recordRefusal(deps, report)
+    if (request.onlyWithdraws !== true) await recordRefusal(deps, report)
+    if (request.isAutomatic === true) await withdrawWithExamples(deps, request, planned.origins)
     return report
   }
   const setting = { ...settingOf(deps, request, plan), ...target }
@@ -200,6 +201,18 @@ async function waitForOwner(deps: ApplyDeps, request: ApplyRequest, work: ApplyW
   return { ...withdrawn, outcome: 'refused', error }
 }
 
+/** Withdrawing access does not wait for missing parameters either. Examples take their place, to get a plan. */
+async function withdrawWithExamples(
+  deps: ApplyDeps,
+  request: ApplyRequest,
+  origins: readonly ParameterOrigin[],
+): Promise<void> {
+  const examples = exampleValues(origins.filter(({ source }) => source === 'missing').map(({ parameter }) => parameter))
+  if (examples.size === 0 || request.examples !== undefined) return
+  const parameters = { ...request.parameters, ...Object.fromEntries(examples) }
+  await applyContext(deps, { ...request, parameters, examples: [...examples.values()], onlyWithdraws: true })
+}
+
 /** Commits what `withdrawAccess` does. The machine keeps its context, and the one that an undo leads to. */
 async function withdrawLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWork): Promise<ApplyResult> {
   const { plan, setting, transactionDeps, planned } = work
@@ -208,7 +221,7 @@ async function withdrawLocked(deps: ApplyDeps, request: ApplyRequest, work: Appl
   const execution = newExecution()
   try {
     const options = { isStrict: false, canLeaveOut: true, incomplete: incompleteReason(planned, request) }
-    await withdrawAccess(plan, machine, execution, options)
+    await withdrawAccess(plan, machine, execution, { ...options, examples: request.examples })
     await transaction.commit(encodeMachineState(machine, machine.inventory.context), deps.clock.now())
     return { execution, runs: [], outcome: hasEffect(execution.changes) ? 'applied' : 'unchanged', error: undefined }
   } catch (error) {

@@ -70,6 +70,8 @@ export interface ApplyRequest {
   readonly isAutomatic?: boolean
   /** Only withdraw the keys, passwords and sudo rules that the context drops, and keep the current one. @default false */
   readonly onlyWithdraws?: boolean
+  /** With `onlyWithdraws`: the values in `parameters` that only stand in for missing ones. @default none */
+  readonly examples?: readonly string[] | undefined
   /** The owner's answers to the prompts in the plan. Without a yes, nothing reruns and nothing is erased. */
   readonly decisions?: readonly Decision[] | undefined
   /**

@@ -7,7 +7,7 @@ import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { findHiddenHomes } from './accounts/hidden-homes.ts'
 import { findMissingShells } from './accounts/missing-shells.ts'
 import { ApplyError, type ApplyErrorCode, throwIfStopped } from './apply-error.ts'
-import type { ApplyProgress, ApplyWarning, NotDone } from './apply-report.ts'
+import type { ApplyProgress, ApplyRequest, ApplyWarning, NotDone } from './apply-report.ts'
 import { keepAsRuncmdLeftIt } from './cloud-init/changed-by-runcmd.ts'
 import type { RecordingMachine, Step } from './create-machine.ts'
 import {
@@ -35,7 +35,7 @@ import { guardScript } from './scripts/guard-script.ts'
 import { digestFiles, type FileDigests } from './scripts/script-inputs.ts'
 import { hasSystemd } from './services/live-service.ts'
 import { isRunning, readUnitState } from './services/unit-state.ts'
-import { controlsAccess } from './updates/access.ts'
+import { controlsAccess, namesAccessAfter } from './updates/access.ts'
 import { canDrift, isAffected } from './updates/drift.ts'
 import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 
@@ -193,11 +193,13 @@ export async function withdrawAccess(
   plan: Plan,
   machine: RecordingMachine,
   execution: Execution,
-  options: ExecuteOptions,
+  options: ExecuteOptions & Pick<ApplyRequest, 'examples'>,
 ): Promise<void> {
+  const { examples } = options
+  if (examples !== undefined && namesAccessAfter(examples, plan)) return
   const planRun = startRun(plan, machine, execution, options)
   const declared = new Set(plan.resources.map(addressOf))
-  if (!mayBeDeclared('script', options.incomplete)) {
+  if (examples === undefined && !mayBeDeclared('script', options.incomplete)) {
     for (const { address, run } of planClosing(plan, machine, execution))
       if (/^(?:account|member|password):/.test(address) || controlsAccess({ kind: 'edit', address })) await run(machine)
   }
@@ -206,6 +208,8 @@ export async function withdrawAccess(
   )
   for (const managed of chooseRemovals(dropped, options.incomplete, execution))
     await prune(managed, dropped, machine, planRun)
+  // An example must never become a password.
+  if (examples !== undefined) return
   // A key has an address of its own, but the others are withdrawn by replacing them.
   const replacing = plan.resources.filter((one) => {
     const known = machine.inventory.resources.get(addressOf(one))

@@ -111,6 +111,19 @@ describe('an automatic update', { tags: ['namespaces'] }, () => {
     expect((await applyText(deps, course('starter'), AUTOMATIC)).summary).toMatchObject(WAITING)
   })
 
+  test.each([
+    ['password', { name: 'student', plain_text_passwd: '{{parameter.value}}', lock_passwd: false }, false],
+    ['account', { name: '{{parameter.value}}' }, true],
+  ])('that lacks the value for one %s withdraws only what is certain to be dropped', async (_, user, isKept) => {
+    const deps = depsFor(makeTree())
+    await applyText(deps, render({ users: [{ name: 'student', plain_text_passwd: 'old', lock_passwd: false }, tutor] }))
+    const readPassword = () => /^student:.*/m.exec(readTree(deps.root, 'etc/shadow'))?.[0]
+    const before = readPassword()
+    const { summary } = await applyText(deps, `${render({ users: [user] })}[parameters]\nvalue = text\n`, AUTOMATIC)
+    expect([summary.errorCode, readPassword()]).toEqual(['parameters-missing', before])
+    expect(existsSync(join(deps.root, 'home/tutor/.ssh/authorized_keys'))).toBe(isKept)
+  })
+
   test.each([AUTOMATIC, { ...AUTOMATIC, onlyWithdraws: true }])('withdraws access at once with %j', async (how) => {
     const { deps, read } = await startCourse(tutor, 'former')
     const { context, previous } = await readApplyStatus(deps.stateDirectory)

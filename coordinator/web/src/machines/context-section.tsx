@@ -134,7 +134,7 @@ const AVAILABLE = {
 }
 const TO_FILL_IN = {
   ...{ color: 'yellow', icon: <IconForms />, title: 'needs parameter values', button: 'Enter values' },
-  text: 'This version requires a parameter that is not set on this machine. The machine stays unchanged until you enter a value.',
+  text: 'This version requires a parameter that is not set on this machine. The update waits until you enter a value.',
 }
 const TO_DECIDE = {
   ...{ color: 'yellow', icon: <IconForms />, title: 'needs your decision', button: 'Review and decide' },
