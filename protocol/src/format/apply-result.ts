@@ -95,10 +95,23 @@ function formatRollback(changesMade: number | undefined, isTakenBack: boolean): 
 /** Error code of an apply that was rejected because a required parameter has no value. */
 export const PARAMETERS_MISSING = 'parameters-missing'
 
+/** Error code of an automatic update that waits for its owner's decision. */
+export const NEEDS_DECISION = 'needs-answer'
+
 /**
  * Whether a machine is blocked until its owner provides parameter values, for example after a followed context gained a
  * required parameter.
  */
 export function waitsForValues(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
   return lastApply?.errorCode === PARAMETERS_MISSING
+}
+
+/** Whether an automatic update waits until the owner decides about a script, a disk or an edited file. */
+export function needsDecision(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
+  return lastApply?.errorCode === NEEDS_DECISION
+}
+
+/** Whether a new version waits for the owner, while the machine keeps working with the one that it has. */
+export function waitsForOwner(lastApply: Pick<ApplySummary, 'errorCode'> | undefined): boolean {
+  return waitsForValues(lastApply) || needsDecision(lastApply)
 }

@@ -60,12 +60,18 @@ export interface ApplyRequest {
   readonly isStrict: boolean
   /** How long to wait for another apply to finish. @default 0 */
   readonly waitSeconds?: number
-  /** Run scripts and once-only commands again even if they ran for this context. @default false */
+  /** A full repair: revert drift, repeat once-only commands, and offer to run each script again. @default false */
   readonly isForced?: boolean
   /** Whether this is the switch to the previous context; see `readUndoRequest`. @default false */
   readonly isUndo?: boolean
   /** Whether the machine was launched with this context, so that its scripts and disks need no consent. @default false */
   readonly isUserData?: boolean
+  /** Whether nobody has seen the plan. If it needs an answer, the apply then only withdraws access. @default false */
+  readonly isAutomatic?: boolean
+  /** Only withdraw the keys, passwords and sudo rules that the context drops, and keep the current one. @default false */
+  readonly onlyWithdraws?: boolean
+  /** With `onlyWithdraws`: the values in `parameters` that only stand in for missing ones. @default none */
+  readonly examples?: readonly string[] | undefined
   /** The owner's answers to the prompts in the plan. Without a yes, nothing reruns and nothing is erased. */
   readonly decisions?: readonly Decision[] | undefined
   /**

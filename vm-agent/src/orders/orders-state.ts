@@ -3,7 +3,12 @@ import type { ContextReference } from '@muster/protocol/wire/machines/machines.t
 import type { MachineReply, OrderRequest } from '@muster/protocol/wire/orders/order-messages.ts'
 
 /** A context sent in an order, or the previous context for an undo. */
-export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'> & { readonly isUndo?: boolean }
+export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'> & {
+  /** These three are as in `ApplyRequest`. */
+  readonly isUndo?: boolean
+  readonly isAutomatic?: boolean
+  readonly onlyWithdraws?: boolean
+}
 
 /** Ids of this machine and its owner's account. */
 export interface OwnedMachine {
@@ -73,6 +78,8 @@ export interface OrderWork {
   readonly type: 'apply' | 'undo'
   /** The context being applied. */
   readonly context: ContextReference
+  /** As in `ApplyRequest`. */
+  readonly onlyWithdraws?: boolean
   readonly progress: { readonly done: number; readonly total: number } | undefined
 }
 
