@@ -236,7 +236,7 @@ test('after a reset, a recovery waits for the agent, removes the lost devices, a
   await coordinator.store.write((tx) =>
     tx.machines.insert({
       ...{ id: `mch_${`${owners}`.padStart(26, '0')}`, ownerId, name: 'bench', publicKey: ownerId, tokenHash: ownerId },
-      ...{ revision: 1, pairedAt: 0, lastSeenAt: 0, keys: null, pinRequest: null },
+      ...{ revision: 1, pairedAt: 0, lastSeenAt: 0, keys: null, pinRequest: null, runs: null },
       status: { state: 'configured', hostname: 'bench', addresses: [], agentVersion: '0.1.0' },
     }),
   )

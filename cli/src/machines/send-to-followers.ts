@@ -24,6 +24,10 @@ export async function sendToFollowers(deps: CliDeps, api: ApiClient, context: Co
     const sent = await notifyFollowers(client, machines, { context: reference, text, isStrict: false }, signal)
     if (sent.notified.length > 0)
       terminal.note(`Sent to the machines that follow this context: ${namesOf(sent.notified)}.`)
+    if (sent.notified.length > 1)
+      terminal.note(
+        `One of them is updated first, and a failure stops the rollout. See: muster context show ${printable(name)}`,
+      )
     if (sent.unknown.length === 0) return
     terminal.warn(`These machines follow this context but do not trust this CLI yet: ${namesOf(sent.unknown)}.`)
     terminal.warn('Approve this CLI with "muster device link", then run: muster machine apply MACHINE CONTEXT')

@@ -1,13 +1,13 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { fitResponse } from '../http/fit-response.ts'
 import type { PollResult } from '../http/long-poll.ts'
 import { createSingleLongPoll } from '../http/single-long-poll.ts'
+import { hasCopies } from '../machines/copies.ts'
 import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { openPinRequest } from '../machines/pin-requests.ts'
 import { isOnline } from '../machines/present.ts'
-import { recordStatus } from '../machines/report.ts'
+import { isRepeated, recordStatus } from '../machines/report.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
 import type { OpenOrder } from '../store/machines/orders.ts'
@@ -15,6 +15,7 @@ import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { keyringTopic, machineTopic, orderTopic } from '../topics.ts'
 import { TAKEN_MS } from './delivery.ts'
+import { isDeliverable, recordCanary } from './rollout.ts'
 import { storeResponses } from './store-responses.ts'
 
 const NOTHING: ExchangeResponse = { orders: [], keyrings: [] }
@@ -63,12 +64,18 @@ export function createExchange(parts: Parts): Exchange {
 
   return (machine, exchange, request) => {
     const { id, ownerId } = machine
-    return openRequest({ id, ownerId, closed: request.closed }, async (wait) => {
-      const isAsBefore = isOnline(machine, clock.now()) && isDeepStrictEqual(machine.status, exchange.status)
+    return openRequest({ id: pollIdOf(machine, exchange), ownerId, closed: request.closed }, async (wait) => {
+      const isAsBefore = isOnline(machine, clock.now()) && isRepeated(machine, exchange, clock.now())
+      const hasResponses = exchange.responses.length > 0
       if (isAsBefore) lastSeen.note(id)
-      else await store.write((tx) => recordStatus(parts, tx, machine, exchange.status))
-      if (exchange.responses.length > 0) {
-        await store.write((tx) => storeResponses(parts, tx, machine, exchange.responses))
+      if (!isAsBefore || hasResponses) {
+        // One transaction, so that a page that reloads for the new status also sees its effect on a rollout.
+        await store.write(async (tx) => {
+          if (!isAsBefore) await recordStatus(parts, tx, machine, exchange)
+          await storeResponses(parts, tx, machine, exchange.responses)
+        })
+      }
+      if (hasResponses) {
         // Free the responses, which can be megabytes, before the minute-long poll.
         exchange.responses.length = 0
         request.release()
@@ -78,6 +85,11 @@ export function createExchange(parts: Parts): Exchange {
       return hasUpdate ? await deliverUpdates(parts, machine, exchange, request) : NOTHING
     })
   }
+}
+
+/** Gives each known copy a long poll of its own. Otherwise they would end each other's polls in a tight loop. */
+function pollIdOf({ id, runs }: StoredMachine, { runId }: MachineExchange): string {
+  return hasCopies(runs) ? `${id}/${runs?.recent.findIndex((run) => run.id === runId)}` : id
 }
 
 /**
@@ -97,7 +109,10 @@ async function deliverUpdates(
     const { items: fresh, bytes } = fitResponse(await freshOf(tx, current, exchange, clock.now()))
     reserve(bytes)
     const bodies = await tx.orders.bodies(fresh.map(({ orderId }) => orderId))
-    for (const order of fresh) if (order.state === 'waiting') await take(tx, current, order, clock.now())
+    for (const order of fresh) {
+      await recordCanary(tx, current, order)
+      if (order.state === 'waiting') await take(tx, current, order, clock.now())
+    }
     const pinRequest = openPinRequest(current, exchange.status, clock.now())
     return {
       orders: fresh.map(({ orderId }) => ({ orderId, body: bodies.get(orderId) ?? '' })),
@@ -122,13 +137,17 @@ async function take(tx: Transaction, machine: StoredMachine, order: OpenOrder, n
   })
 }
 
-/** Returns the orders that the machine has not received yet. */
+/** Returns the orders that the machine has not received yet, and may fetch now. */
 async function freshOf(
   read: Repositories,
   machine: StoredMachine,
   { received: holding }: MachineExchange,
   now: number,
 ) {
-  const open = await read.orders.openOf(machine.id, now)
-  return open.filter(({ orderId }) => !holding.includes(orderId))
+  if (hasCopies(machine.runs)) return []
+  const fresh: OpenOrder[] = []
+  for (const order of await read.orders.openOf(machine.id, now)) {
+    if (!holding.includes(order.orderId) && (await isDeliverable(read, machine.id, order, now))) fresh.push(order)
+  }
+  return fresh
 }

@@ -2,6 +2,7 @@ import { type IssuedOrder, MAX_EXCHANGED, type NewOrder } from '@muster/protocol
 import { accessOf, type Caller } from '../access.ts'
 import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { IdempotentResponse } from '../http/idempotency.ts'
+import { hasCopies } from '../machines/copies.ts'
 import type { Parts } from '../parts.ts'
 import { requireDiskSpace } from '../storage-quota.ts'
 import { ORDER_ROW_BYTES } from '../store/machines/orders.ts'
@@ -14,7 +15,8 @@ import { RESPONSE_RETENTION_MS, WAITING_MS } from './delivery.ts'
 /**
  * Queues an order for machines of the account.
  *
- * @throws {ApiError} not-found, listing the machines that it cannot use; invalid-request, too-many-orders, storage-full
+ * @throws {ApiError} not-found, listing the machines that it cannot use; invalid-request, too-many-orders, storage-full,
+ * machine-copied
  */
 export async function issueOrder(
   parts: Parts,
@@ -25,6 +27,7 @@ export async function issueOrder(
   const { machines, delivery, body } = input
   const { accountId } = by
   await requireOwned(tx, accountId, input)
+  if (delivery === 'now') await requireNoCopies(tx, accountId, machines)
   const now = parts.clock.now()
   const topic = delivery === 'later' ? (input.topic ?? null) : null
   if (topic !== null) {
@@ -32,7 +35,8 @@ export async function issueOrder(
     await closeOrders(tx, replaced)
   }
   await requireOrderCapacity(parts, tx, accountId, input)
-  const order = { id: parts.ids('ord'), accountId, delivery, topic, createdAt: now, body }
+  const rollout = delivery === 'later' && input.rollout !== undefined ? { version: input.rollout.version } : null
+  const order = { id: parts.ids('ord'), accountId, delivery, topic, rollout, createdAt: now, body }
   const expiresAt = now + WAITING_MS[delivery]
   await tx.orders.insert({ ...order, expiresAt }, machines)
   for (const machineId of machines) tx.notify(machineTopic(machineId))
@@ -58,6 +62,14 @@ async function requireOwned(tx: Repositories, accountId: string, { machines }: N
     usable.has(id) ? [] : [{ pointer: `/machines/${index}`, detail: 'is not a machine that this account can use' }],
   )
   if (errors.length > 0) throw new ApiError('not-found', 'You do not have access to all of these machines.', { errors })
+}
+
+/** Someone is waiting for the response, and should get the reason instead of a timeout. */
+async function requireNoCopies(tx: Repositories, accountId: string, machineIds: readonly string[]): Promise<void> {
+  for (const id of machineIds) {
+    const machine = await tx.machines.find(accessOf(accountId), id)
+    if (hasCopies(machine?.runs ?? null)) throw new ApiError('machine-copied')
+  }
 }
 
 async function requireOrderCapacity(parts: Parts, tx: Repositories, accountId: string, { machines, body }: NewOrder) {

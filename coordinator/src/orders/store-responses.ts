@@ -1,3 +1,4 @@
+import { INTERRUPTED } from '@muster/protocol/format/apply-result.ts'
 import type { MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import type { Parts } from '../parts.ts'
 import { hasDiskSpace } from '../storage-quota.ts'
@@ -7,6 +8,7 @@ import type { Transaction } from '../store/store.ts'
 import { orderTopic } from '../topics.ts'
 import { isOpen, RESPONSE_RETENTION_MS, TAKEN_MS } from './delivery.ts'
 import { closeOrders } from './issue.ts'
+import { advanceRollout } from './rollout.ts'
 
 /** Maximum total size of one machine's responses to one order. */
 const MAX_BYTES = 8_000_000
@@ -27,9 +29,11 @@ export async function storeResponses(
 async function storeResponse(
   parts: Parts,
   tx: Transaction,
-  { id: machineId, ownerId }: StoredMachine,
-  { orderId, number, isLast, body }: MachineExchange['responses'][number],
+  machine: StoredMachine,
+  response: MachineExchange['responses'][number],
 ): Promise<void> {
+  const { id: machineId, ownerId } = machine
+  const { orderId, number, isLast, body } = response
   const key = { orderId, machineId }
   const delivery = await tx.orders.find(key)
   if (delivery === undefined || !isOpen(delivery.state)) return
@@ -43,12 +47,16 @@ async function storeResponse(
     parts.log.info({ orderId, machineId }, 'no space to store a response; order expired')
     await tx.orders.change(key, { state: 'expired', endsAt })
     await closeOrders(tx, [orderId])
+    // The result may never arrive, and the update may have failed.
+    const result = response.result ?? { outcome: 'refused', errorCode: INTERRUPTED }
+    await advanceRollout(tx, machine, { orderId, result }, now)
     return
   }
   if (!(await tx.orders.addResponse(key, { number, body }))) return
   if (isLast) {
     await tx.orders.change(key, { sizeBytes, state: 'done', endsAt, lastNumber: number })
     await closeOrders(tx, [orderId])
+    await advanceRollout(tx, machine, response, now)
     await tx.events.append({
       accountId: ownerId,
       at: now,

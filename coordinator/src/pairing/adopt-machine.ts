@@ -36,7 +36,7 @@ export async function adoptMachine(
   if (known !== undefined) {
     const isRepeated = pairing.machineId !== null
     const status = firstStatus(pairing.facts)
-    const renewed = { pairedAt: now, lastSeenAt: now, status, pinRequest: null }
+    const renewed = { pairedAt: now, lastSeenAt: now, status, pinRequest: null, runs: null }
     const fresh = isRepeated ? {} : renewed
     await tx.machines.update({ ...known, ...fresh, tokenHash })
     return { machineId: known.id, machineToken }
@@ -55,6 +55,7 @@ export async function adoptMachine(
     status: firstStatus(pairing.facts),
     keys: null,
     pinRequest: null,
+    runs: null,
   })
   return { machineId, machineToken }
 }

@@ -1,5 +1,6 @@
 import type { Machine } from '../wire/machines/machines.ts'
-import { MAX_ORDER_MACHINES } from '../wire/machines/orders.ts'
+import { MAX_ORDER_MACHINES, type NewOrder } from '../wire/machines/orders.ts'
+import type { OrderRequest } from '../wire/orders/order-messages.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import type { Proposal } from './owned-machine.ts'
@@ -19,6 +20,8 @@ export interface NotifiedFollowers {
 
 /**
  * Sends a new version to the machines that follow its context. Offline machines receive it when they return.
+ * With several followers, the coordinator tries it on one of them first. Access that the version withdraws must not
+ * wait for that, so it is withdrawn by an order of its own.
  *
  * @param machines - all machines of the account
  */
@@ -28,15 +31,20 @@ export async function notifyFollowers(
   proposal: Proposal,
   signal?: AbortSignal,
 ): Promise<NotifiedFollowers> {
-  const topic = proposal.context.id
-  if (topic === undefined) return { notified: [], unknown: [] }
+  const { id: topic, version } = proposal.context
+  if (topic === undefined || version === undefined) return { notified: [], unknown: [] }
   const followers = machines.filter((machine) => followsContext(machine, topic))
   const known = followers.filter((machine) => canSendOrdersTo(client, machine))
   for (let at = 0; at < known.length; at += MAX_ORDER_MACHINES) {
     const keys = known.slice(at, at + MAX_ORDER_MACHINES).map((machine) => client.keysOf(machine))
-    const { body } = await sealOrder(client, keys, { type: 'update', ...proposal })
-    const order = { machines: keys.map(({ machineId }) => machineId), body, delivery: 'later', topic } as const
-    await client.api.orders.send(order, { signal })
+    const send = async (request: OrderRequest, options: Pick<NewOrder, 'topic' | 'rollout'>) => {
+      const { body } = await sealOrder(client, keys, request)
+      const order = { machines: keys.map(({ machineId }) => machineId), body, delivery: 'later', ...options } as const
+      await client.api.orders.send(order, { signal })
+    }
+    const isStaged = known.length > 1
+    if (isStaged) await send({ type: 'update', ...proposal, onlyWithdraws: true }, { topic: `${topic}-access` })
+    await send({ type: 'update', ...proposal }, isStaged ? { topic, rollout: { version } } : { topic })
   }
   return { notified: known, unknown: followers.filter((machine) => !known.includes(machine)) }
 }

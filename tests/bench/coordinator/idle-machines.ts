@@ -109,6 +109,7 @@ async function addMachines(folder: string, owner: Person): Promise<readonly Mach
         revision: 1,
         keys: null,
         pinRequest: null,
+        runs: null,
         status: STATUS,
       }
       await tx.machines.insert({ id, tokenHash: hashToken(token), publicKey, ...times, ...fixed })

@@ -1,5 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import { type ExchangeResponse, MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/machines/orders.ts'
@@ -62,6 +63,7 @@ const EMPTY_RESPONSE: ExchangeResponse = { orders: [], keyrings: [] }
 export function createExchangeService(deps: ExchangeDeps): Service {
   const { clock, orders } = deps
   const pace = createPace(clock, PACE)
+  const runId = encodeBase64url(deps.random.bytes(16))
   /** Last status that the coordinator has confirmed, as JSON. */
   let known = ''
   /** Time of the last report or failure. */
@@ -79,7 +81,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
     const { machines } = deps.api.withToken(report.token)
     try {
       const response = await machines
-        .exchange({ status: report.status, ...sent, waitMs }, { signal })
+        .exchange({ status: report.status, runId, ...sent, waitMs }, { signal })
         .catch(handleTooManyStreams)
       if (failures > 0) deps.log.info({}, 'the coordinator is reachable again')
       failures = 0

@@ -1,3 +1,4 @@
+import type { ChangeResult } from '@muster/protocol/wire/machines/machines.ts'
 import {
   MAX_EXCHANGED,
   MAX_SEALED_CHARS,
@@ -34,9 +35,19 @@ export function createResponseSealer(openEnvelopes: () => Promise<Envelopes>): R
         sealed.set(response, body)
         chars += body.length
         if (chars > MAX_SEALED_CHARS && shown.length > 0) break
-        shown.push({ orderId: order.orderId, number: response.number, isLast: response.isLast, body })
+        const { number, isLast, reply } = response
+        const result = order.isChange ? resultOf(reply) : undefined
+        shown.push({ orderId: order.orderId, number, isLast, body, ...(result && { result }) })
       }
       return shown
     },
   }
+}
+
+/** Extracts what the coordinator needs to continue or stop a rollout. It has no free text, because it is not sealed. */
+function resultOf(reply: UnackedResponse['reply']): ChangeResult | undefined {
+  if (reply?.type === 'refused') return { outcome: 'refused', errorCode: reply.code }
+  if (reply?.type !== 'finished') return undefined
+  const { outcome, errorCode } = reply.summary
+  return errorCode === undefined ? { outcome } : { outcome, errorCode }
 }

@@ -1,3 +1,11 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { findRollout } from '@muster/protocol/format/blocked-orders.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { PendingRollout } from '@muster/protocol/wire/machines/machines.ts'
+import { listMachines } from '../../machines/find-machine.ts'
+import { showRollout } from '../../machines/show-blocked.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -63,6 +71,18 @@ async function show(deps: CliDeps, input: string, options: ShowOptions): Promise
   deps.terminal.print(
     formatTable(deps.terminal, ['VERSION', 'SEALED', 'BYTES', 'YOUR MACHINES', 'CREATED', 'NOTE'], rows),
   )
-  deps.terminal.printJson({ context, versions })
+  const rollout = await rolloutOf(deps, api, context)
+  if (rollout !== undefined) showRollout(deps.terminal, rollout, referenceOf(context))
+  deps.terminal.printJson({ context, versions, rollout })
   return EXIT.done
+}
+
+/** Finds the rollout that machines are waiting for; none if the token has no access to machines. */
+async function rolloutOf(deps: CliDeps, api: ApiClient, context: Context): Promise<PendingRollout | undefined> {
+  try {
+    return findRollout(await listMachines(deps, api), context)
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'scope-missing') return undefined
+    throw error
+  }
 }

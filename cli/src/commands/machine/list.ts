@@ -1,3 +1,4 @@
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
@@ -61,6 +62,11 @@ async function list(deps: CliDeps): Promise<ExitCode> {
     ...(hosts.length === 0 ? [] : [hostTable(deps, hosts)]),
   ]
   deps.terminal.print(tables.length === 0 ? 'No machines.' : tables.join('\n\n'))
+  const blocked = machines.find(({ copies, rollout }) => copies !== undefined || rollout?.failure !== undefined)
+  if (blocked !== undefined)
+    deps.terminal.note(
+      `To see why a machine gets no updates, run: muster machine show ${quoteForDisplay(blocked.name)}`,
+    )
   deps.terminal.printJson({ machines, clusters })
   return EXIT.done
 }
@@ -68,10 +74,12 @@ async function list(deps: CliDeps): Promise<ExitCode> {
 /** Formats a machine's context, noting any newer version. */
 function formatContext(machine: Machine, contexts: readonly Context[]): string {
   const newer = newerVersion(machine, contexts)
-  return newer === undefined ? describeContext(machine) : `${describeContext(machine)} (new: ${newer})`
+  const stopped = machine.rollout?.failure === undefined ? '' : ', rollout stopped'
+  return newer === undefined ? describeContext(machine) : `${describeContext(machine)} (new: ${newer}${stopped})`
 }
 
-function formatState({ isOnline, status }: Machine): string {
+function formatState({ isOnline, status, copies }: Machine): string {
+  if (copies !== undefined) return 'copied disk'
   if (!isOnline) return 'offline'
   if (status.isComputer === true) return 'runs VMs'
   return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : formatOutcome(status.state)

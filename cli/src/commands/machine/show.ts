@@ -26,6 +26,7 @@ import { showClusterMachine } from '../../clusters/show-machine.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { describeContext, findMachine } from '../../machines/find-machine.ts'
+import { showCopies, showRollout } from '../../machines/show-blocked.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
 import { formatFields } from '../../terminal/table.ts'
 import { showHardware } from './hardware.ts'
@@ -65,7 +66,9 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
       ['last seen', timeAgo(deps, machine.lastSeenAt)],
     ]),
   )
-  const view = await detailsOf(deps, api, machine)
+  if (machine.copies !== undefined) showCopies(deps.terminal, machine.copies)
+  else if (machine.rollout !== undefined) showRollout(deps.terminal, machine.rollout, contextName(machine, context))
+  const view = machine.copies === undefined ? await detailsOf(deps, api, machine) : undefined
   const notDone = view?.history && notDoneReasons(view.history[0]?.warnings ?? [])
   for (const reason of notDone ?? []) deps.terminal.print(`Not done: ${printable(reason)}`)
   for (const line of usageLines(view?.usage)) deps.terminal.print(line)
@@ -90,8 +93,11 @@ async function detailsOf(deps: CliDeps, api: ApiClient, machine: Machine): Promi
 
 /** Returns the command that applies the latest version of a machine's context. */
 function applyCommand(machine: Machine, context: Context | undefined): string {
-  const reference = context === undefined ? (machine.status.context?.name ?? 'CONTEXT') : referenceOf(context)
-  return `muster machine apply ${quoteForDisplay(machine.name)} ${quoteForDisplay(reference)}`
+  return `muster machine apply ${quoteForDisplay(machine.name)} ${quoteForDisplay(contextName(machine, context))}`
+}
+
+function contextName(machine: Machine, context: Context | undefined): string {
+  return context === undefined ? (machine.status.context?.name ?? 'CONTEXT') : referenceOf(context)
 }
 
 function describeApply(deps: CliDeps, machine: Machine, context: Context | undefined): string | undefined {

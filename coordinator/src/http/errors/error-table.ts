@@ -1,3 +1,4 @@
+import { COPIES_NEXT_STEP } from '@muster/protocol/format/blocked-orders.ts'
 import { CLUSTER_ERRORS } from './cluster-errors.ts'
 import { NOTIFICATION_ERRORS } from './notification-errors.ts'
 import { PROVIDER_ERRORS } from './provider-errors.ts'
@@ -186,6 +187,11 @@ export const ERROR_TABLE = {
     title: 'Your storage is full',
     hint: 'Delete contexts or clusters that you no longer need (all their versions count), or ask the operator for a larger quota.',
     explanation: 'Each account has a storage quota, so that no single account can fill the disk.',
+  },
+  'machine-copied': {
+    status: 409,
+    title: "Several copies of this machine's disk have been running at the same time",
+    hint: COPIES_NEXT_STEP,
   },
   'too-many-orders': {
     status: 409,

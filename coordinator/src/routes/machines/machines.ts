@@ -44,12 +44,13 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     errors: ['not-found', 'invalid-cursor'],
     handler: async (request, reply) => {
       const by = accountOf(request)
+      const targets = await read.orders.rolloutTargets(by.accountId, by.requestedAt)
       return parts.paginate(request, reply, {
         scope: ['machines', by.accountId],
         query: request.query,
         read: (page) => read.machines.list(accessOf(by.accountId), page),
         keyOf: (machine) => machine.id,
-        present: (machines) => machines.map((machine) => presentMachine(machine, by.requestedAt)),
+        present: (machines) => machines.map((machine) => presentMachine(machine, by.requestedAt, targets)),
       })
     },
   })
@@ -60,7 +61,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     handler: async (request, reply) => {
       const machine = await findMachine(read, request, request.params.id)
       reply.header('etag', etagOf(machine.id, machine.revision))
-      return presentMachine(machine, clock.now())
+      return presentMachine(machine, clock.now(), await read.orders.rolloutTargets(machine.ownerId, clock.now()))
     },
   })
 
@@ -83,7 +84,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
         return renamed
       })
       reply.header('etag', etagOf(machine.id, machine.revision))
-      return presentMachine(machine, clock.now())
+      return presentMachine(machine, clock.now(), await read.orders.rolloutTargets(machine.ownerId, clock.now()))
     },
   })
 

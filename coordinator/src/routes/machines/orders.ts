@@ -26,7 +26,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
   route(ORDER_ENDPOINTS.send, {
     bodyLimit: ORDER_BODY,
     response: 'The order’s id, and when it expires if it is not delivered.',
-    errors: ['request-in-flight', 'not-found', 'too-many-orders', 'too-large'],
+    errors: ['request-in-flight', 'not-found', 'too-many-orders', 'machine-copied', 'too-large'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       const issued = await runIdempotent(request, reply, by.accountId, (tx) => issueOrder(parts, tx, by, request.body))

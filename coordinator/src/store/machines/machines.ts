@@ -12,6 +12,16 @@ export interface StoredPinRequest {
   readonly expiresAt: number
 }
 
+/** The agent processes that have recently polled with a machine's token. */
+export interface AgentRuns {
+  /** The one that polled last is at the end. */
+  readonly recent: readonly { readonly id: string; readonly address: string | null }[]
+  /** How often in a row an earlier run has polled again after a later one. */
+  readonly returns: number
+  /** Epoch ms of the last return. */
+  readonly returnedAt: number
+}
+
 /** A paired machine. */
 export interface StoredMachine {
   readonly id: string
@@ -27,6 +37,7 @@ export interface StoredMachine {
   /** A `MachineKeys` statement, signed by the client that paired the machine. */
   readonly keys: string | null
   readonly pinRequest: StoredPinRequest | null
+  readonly runs: AgentRuns | null
 }
 
 /** How many machines run one version of a context. */
@@ -142,6 +153,7 @@ function toRow(machine: StoredMachine): Selectable<MachinesTable> {
     context_version: machine.status.context?.version ?? null,
     keys: machine.keys,
     pin_request: machine.pinRequest === null ? null : JSON.stringify(machine.pinRequest),
+    agent_runs: machine.runs === null ? null : JSON.stringify(machine.runs),
   }
 }
 
@@ -158,5 +170,6 @@ function fromRow(row: Selectable<MachinesTable>): StoredMachine {
     status: JSON.parse(row.status),
     keys: row.keys,
     pinRequest: row.pin_request === null ? null : JSON.parse(row.pin_request),
+    runs: row.agent_runs === null ? null : JSON.parse(row.agent_runs),
   }
 }

@@ -1,3 +1,4 @@
+import type { PendingRollout } from '@muster/protocol/wire/machines/machines.ts'
 import type { DeliveryState } from '@muster/protocol/wire/machines/orders.ts'
 import { sql } from 'kysely'
 import { prepareQuery } from '../database/prepared-query.ts'
@@ -6,12 +7,24 @@ import type { Db } from '../query.ts'
 /** Estimated overhead per order, delivery and response, so that many small ones also count toward the limit. */
 export const ORDER_ROW_BYTES = 1024
 
+/** A rollout that has not succeeded on any machine yet. It has no canary until a machine fetches the order. */
+export type StoredRollout = Omit<PendingRollout, 'canary'> & Partial<Pick<PendingRollout, 'canary'>>
+
+/** A machine that has not finished the order of a rollout. */
+export interface RolloutTarget {
+  readonly machineId: string
+  /** The order's topic. */
+  readonly contextId: string | null
+  readonly rollout: StoredRollout
+}
+
 /** A sealed message of an account for machines. */
 export interface StoredOrder {
   readonly id: string
   readonly accountId: string
   readonly delivery: 'now' | 'later'
   readonly topic: string | null
+  readonly rollout: StoredRollout | null
   readonly createdAt: number
   /** When it expires for machines that have not fetched it. */
   readonly expiresAt: number
@@ -51,6 +64,7 @@ export interface OpenOrder {
   readonly endsAt: number
   /** Size of the body. */
   readonly bytes: number
+  readonly rollout: StoredRollout | null
 }
 
 /** The mutable fields of a delivery. */
@@ -90,6 +104,7 @@ export function createOrderStore(db: Db) {
         'state',
         'ends_at as endsAt',
         'orders.size_bytes as bytes',
+        'rollout',
       ])
       .where('machine_id', '=', machineId)
       .orderBy('orders.id'),
@@ -105,12 +120,15 @@ export function createOrderStore(db: Db) {
     db.updateTable('order_deliveries').set({ state: 'expired', ends_at: keptUntil }).returning('order_id')
   return {
     async insert(
-      { id, accountId, delivery, topic, createdAt, expiresAt, body }: StoredOrder,
+      { id, accountId, delivery, topic, rollout, createdAt, expiresAt, body }: StoredOrder,
       machineIds: readonly string[],
     ): Promise<void> {
       const size_bytes = body.length + ORDER_ROW_BYTES
       const row = { id, account_id: accountId, delivery, topic, created_at: createdAt, size_bytes, body }
-      await db.insertInto('orders').values(row).execute()
+      await db
+        .insertInto('orders')
+        .values({ ...row, rollout: encodeRollout(rollout) })
+        .execute()
       const deliveries = machineIds.map((machine_id) => ({
         order_id: id,
         machine_id,
@@ -126,7 +144,40 @@ export function createOrderStore(db: Db) {
       return (await query.executeTakeFirst()) !== undefined
     },
     /** Open orders of a machine, oldest first. */
-    openOf,
+    async openOf(machineId: string, now: number): Promise<readonly OpenOrder[]> {
+      return (await openOf(machineId, now)).map((row) => ({ ...row, rollout: decodeRollout(row.rollout) }))
+    },
+    async rolloutOf(orderId: string): Promise<StoredRollout | null> {
+      const row = await db.selectFrom('orders').select('rollout').where('id', '=', orderId).executeTakeFirst()
+      return decodeRollout(row?.rollout ?? null)
+    },
+    /** @param rollout - null releases the order to all its machines */
+    async setRollout(orderId: string, rollout: StoredRollout | null): Promise<void> {
+      await db
+        .updateTable('orders')
+        .set({ rollout: encodeRollout(rollout) })
+        .where('id', '=', orderId)
+        .execute()
+    },
+    /** Lists the open deliveries of an account's rollouts, oldest first. */
+    async rolloutTargets(accountId: string, now: number): Promise<readonly RolloutTarget[]> {
+      const rows = await openDeliveries(now)
+        .innerJoin('orders', 'orders.id', 'order_deliveries.order_id')
+        .select(['machine_id as machineId', 'topic as contextId', 'rollout'])
+        .where('account_id', '=', accountId)
+        .where('rollout', 'is not', null)
+        .orderBy('orders.id')
+        .execute()
+      return rows.flatMap((row) => {
+        const rollout = decodeRollout(row.rollout)
+        return rollout === null ? [] : { ...row, rollout }
+      })
+    },
+    /** Returns the machines that have not finished an order. */
+    async openMachines(orderId: string, now: number): Promise<readonly string[]> {
+      const rows = await openDeliveries(now).select('machine_id').where('order_id', '=', orderId).execute()
+      return rows.map((row) => row.machine_id)
+    },
     /** Returns the machines that have at least `max` open orders. */
     async crowded(machineIds: readonly string[], now: number, max: number): Promise<readonly string[]> {
       const rows = await openDeliveries(now)
@@ -264,6 +315,14 @@ export function createOrderStore(db: Db) {
         .execute()
     },
   }
+}
+
+function encodeRollout(rollout: StoredRollout | null): string | null {
+  return rollout === null ? null : JSON.stringify(rollout)
+}
+
+function decodeRollout(text: string | null): StoredRollout | null {
+  return text === null ? null : JSON.parse(text)
 }
 
 function distinct(rows: readonly { readonly order_id: string }[]): readonly string[] {

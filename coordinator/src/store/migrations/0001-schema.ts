@@ -229,7 +229,8 @@ create table machines (
   context_id text,
   context_version bigint,
   keys text,
-  pin_request text
+  pin_request text,
+  agent_runs text
 );
 create index machines_by_owner on machines (owner_id, id);
 create index machines_by_context on machines (owner_id, context_id, context_version);
@@ -282,6 +283,7 @@ create table orders (
   account_id text not null references accounts (id) on delete cascade,
   delivery text not null,
   topic text,
+  rollout text,
   created_at bigint not null,
   size_bytes bigint not null,
   body text not null

@@ -219,6 +219,8 @@ export interface MachinesTable {
   keys: string | null
   /** JSON of a `StoredPinRequest`. */
   pin_request: string | null
+  /** JSON of `AgentRuns`. */
+  agent_runs: string | null
 }
 
 export interface OrdersTable {
@@ -226,6 +228,8 @@ export interface OrdersTable {
   account_id: string
   delivery: 'now' | 'later'
   topic: string | null
+  /** JSON of a `StoredRollout`; null if every machine may fetch the order. */
+  rollout: string | null
   created_at: number
   /** Size of the body plus row overhead; 0 once the body is deleted. */
   size_bytes: number

@@ -6,6 +6,8 @@ import { IconArrowUp } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { machinesQuery } from '../api/queries.ts'
+import { findRollout } from '@muster/protocol/format/blocked-orders.ts'
+import { RolloutAlert } from '../machines/blocked-orders.tsx'
 import { UpdateMachines } from './update-machines.tsx'
 
 /** Lists the machines that use an older version of a context, with a button to update them. */
@@ -19,49 +21,53 @@ export function OutdatedMachines({ context }: { readonly context: Context }) {
   if (outdated.length === 0 && !isOpen) return null
   const [first] = outdated
   const only = outdated.length === 1 ? first : undefined
+  const rollout = findRollout(machines, context)
   return (
-    <Alert
-      color="blue"
-      variant="light"
-      icon={<IconArrowUp />}
-      title={
-        only === undefined
-          ? `${formatCount(outdated.length, 'machine')} have an older version`
-          : `1 machine has version ${only.status.context?.version}`
-      }
-    >
-      <Group justify="space-between">
-        <Stack gap={2}>
-          {outdated.map((machine) => (
-            <Text size="sm" key={machine.id}>
-              <Link to="/machines/$id" params={{ id: machine.id }} className="row-link breakable">
-                {machine.name}
-              </Link>
-              {only === undefined && `, version ${machine.status.context?.version}`}
-            </Text>
-          ))}
-        </Stack>
-        {only === undefined ? (
-          <Button size="xs" onClick={dialog.open}>
-            Update all
-          </Button>
-        ) : (
-          <Button
-            size="xs"
-            renderRoot={(props) => (
-              <Link
-                to="/machines/$id/apply"
-                params={{ id: only.id }}
-                search={{ context: id, version: latest.version }}
-                {...props}
-              />
-            )}
-          >
-            Preview update
-          </Button>
-        )}
-      </Group>
-      <UpdateMachines context={context} machines={outdated} isOpen={isOpen} onClose={dialog.close} />
-    </Alert>
+    <>
+      {rollout !== undefined && <RolloutAlert rollout={rollout} />}
+      <Alert
+        color="blue"
+        variant="light"
+        icon={<IconArrowUp />}
+        title={
+          only === undefined
+            ? `${formatCount(outdated.length, 'machine')} have an older version`
+            : `1 machine has version ${only.status.context?.version}`
+        }
+      >
+        <Group justify="space-between">
+          <Stack gap={2}>
+            {outdated.map((machine) => (
+              <Text size="sm" key={machine.id}>
+                <Link to="/machines/$id" params={{ id: machine.id }} className="row-link breakable">
+                  {machine.name}
+                </Link>
+                {only === undefined && `, version ${machine.status.context?.version}`}
+              </Text>
+            ))}
+          </Stack>
+          {only === undefined ? (
+            <Button size="xs" onClick={dialog.open}>
+              Update all
+            </Button>
+          ) : (
+            <Button
+              size="xs"
+              renderRoot={(props) => (
+                <Link
+                  to="/machines/$id/apply"
+                  params={{ id: only.id }}
+                  search={{ context: id, version: latest.version }}
+                  {...props}
+                />
+              )}
+            >
+              Preview update
+            </Button>
+          )}
+        </Group>
+        <UpdateMachines context={context} machines={outdated} isOpen={isOpen} onClose={dialog.close} />
+      </Alert>
+    </>
   )
 }

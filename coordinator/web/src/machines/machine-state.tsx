@@ -21,8 +21,11 @@ const STYLES: Readonly<Record<MachineState, StatusStyle>> = {
 
 const TO_FILL_IN: StatusStyle = { label: 'Needs parameters', color: 'yellow', icon: IconForms }
 
+const COPIED: StatusStyle = { label: 'Copied disk', color: 'red', icon: IconAlertTriangle }
+
 /** Whether a machine needs its owner's attention, because its apply failed, even in part, or a parameter value is missing. */
-export function needsAttention({ status }: Machine): boolean {
+export function needsAttention({ status, copies }: Machine): boolean {
+  if (copies !== undefined) return true
   return status.state === 'failed' || status.state === 'partial' || waitsForValues(status.lastApply)
 }
 
@@ -32,7 +35,7 @@ function styleOf({ state, lastApply }: MachineStatus): StatusStyle {
 
 /** Badge for a machine's state, with an additional badge if it is offline. */
 export function MachineStateBadge({ machine }: { readonly machine: Machine }) {
-  const { label, color, icon: Icon } = styleOf(machine.status)
+  const { label, color, icon: Icon } = machine.copies === undefined ? styleOf(machine.status) : COPIED
   const { progress } = machine.status
   const detail =
     machine.status.state === 'applying' && progress !== undefined ? ` ${progress.done}/${progress.total}` : ''

@@ -66,6 +66,20 @@ export const ApplySummary = Type.Object({
 })
 export type ApplySummary = Static<typeof ApplySummary>
 
+/** How an order that changes a machine has ended. The coordinator can read it, like the summary in a status. */
+export const ChangeResult = Type.Pick(ApplySummary, ['outcome', 'errorCode'])
+export type ChangeResult = Static<typeof ChangeResult>
+
+/** Why the coordinator has not delivered a new version of its context to a machine yet. */
+export const PendingRollout = Type.Object({
+  version: Type.Integer({ minimum: 1 }),
+  /** The machine that got the version first. */
+  canary: Type.Object({ id: MachineId, name: DisplayName }),
+  /** Set if the update failed there, which has stopped the rollout. */
+  failure: Type.Optional(ChangeResult),
+})
+export type PendingRollout = Static<typeof PendingRollout>
+
 /** The id of a `PinRequest`. */
 export const PinRequestId = idSchema('req')
 
@@ -115,6 +129,9 @@ export const Machine = Type.Object({
   status: MachineStatus,
   /** A signed `MachineKeys`. Without it, the machine accepts no orders until its owner pairs it again. */
   keys: Type.Optional(StatementText),
+  rollout: Type.Optional(PendingRollout),
+  /** Set if several copies of its disk have run at once, with their addresses. It then gets no orders. */
+  copies: Type.Optional(Type.Object({ addresses: Type.Array(Type.String()) })),
 })
 export type Machine = Static<typeof Machine>
 

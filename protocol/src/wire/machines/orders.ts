@@ -1,7 +1,7 @@
 import { type Static, Type } from 'typebox'
 import { MAX_KEYRING_VERSIONS, StatementText } from '../accounts/keyring.ts'
 import { idSchema, Timestamp } from '../common.ts'
-import { MachineId, MachineStatus, PinRequestId } from './machines.ts'
+import { ChangeResult, MachineId, MachineStatus, PinRequestId } from './machines.ts'
 
 export const OrderId = idSchema('ord')
 
@@ -37,6 +37,11 @@ export const NewOrder = Type.Object({
       description: 'lower-case letters, digits, dashes and underscores',
     }),
   ),
+  /**
+   * For a `later` order: deliver this version to one machine at a time until it succeeds on one, and then to all. A
+   * failure stops the rollout.
+   */
+  rollout: Type.Optional(Type.Object({ version: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }) })),
 })
 export type NewOrder = Static<typeof NewOrder>
 
@@ -100,6 +105,8 @@ export const MAX_EXCHANGED_CHARS = MAX_SEALED_CHARS
  */
 export const MachineExchange = Type.Object({
   status: MachineStatus,
+  /** Random, and new at every start of the agent. It distinguishes copies of one disk. */
+  runId: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{22}$' })),
   /** Highest keyring version that the machine has seen; 0 for none. */
   keyring: Type.Integer({ minimum: 0 }),
   /** In order, at most `MAX_EXCHANGED_CHARS` in total. Resent until an exchange that contains them succeeds. */
@@ -109,6 +116,8 @@ export const MachineExchange = Type.Object({
       number: Type.Integer({ minimum: 1 }),
       isLast: Type.Boolean(),
       body: SealedText,
+      /** In the last response to an order that started an apply. */
+      result: Type.Optional(ChangeResult),
     }),
     { maxItems: MAX_EXCHANGED },
   ),

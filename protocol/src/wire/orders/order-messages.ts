@@ -80,7 +80,8 @@ export function decisionOn({ kind, subject }: Prompt, decisions: readonly Decisi
  * - `apply`: apply the planned context
  * - `cancel`: stop the apply in progress, and roll it back
  * - `follow`: turn automatic updates of its context on or off
- * - `update`: deliver a new version to a machine that follows the context
+ * - `update`: deliver a new version to a machine that follows the context. With `onlyWithdraws`, the machine only
+ *   withdraws the keys, passwords and sudo rules that this version drops, and still accepts the version afterward
  * - `plan-serve`: check whether the machine can run a worker of a cluster with these users
  * - `serve`: run the instances that a cloud agent lists; see `hosting.ts`
  */
@@ -91,7 +92,7 @@ export const OrderRequest = Type.Union([
   Type.Object({ type: Type.Literal('apply'), ticket: Nonce, decisions: Type.Optional(Decisions) }),
   Type.Object({ type: Type.Literal('cancel'), ticket: Nonce }),
   Type.Object({ type: Type.Literal('follow'), ticket: Nonce, isFollowing: Type.Boolean() }),
-  Type.Object({ type: Type.Literal('update'), ...Proposed }),
+  Type.Object({ type: Type.Literal('update'), ...Proposed, onlyWithdraws: Type.Optional(Type.Boolean()) }),
   Type.Object({ type: Type.Literal('plan-serve'), uids: ClusterUids }),
   Type.Object({ type: Type.Literal('serve'), ticket: Nonce, loan: Loan }),
 ])

@@ -8,6 +8,7 @@ import { ContextSection } from '../../machines/context-section.tsx'
 import { ForgetMachine } from '../../machines/forget-machine.tsx'
 import { HardwareSection } from '../../machines/hardware-section.tsx'
 import { HistorySection } from '../../machines/history-section.tsx'
+import { CopiesAlert, RolloutAlert } from '../../machines/blocked-orders.tsx'
 import { MachineAccess } from '../../machines/machine-access.tsx'
 import { MachineFactsList } from '../../machines/machine-facts-list.tsx'
 import { MachineStateBadge } from '../../machines/machine-state.tsx'
@@ -38,7 +39,9 @@ export function MachinePage() {
       }
     >
       <QueryView query={machine} what="machine">
-        {({ value }) => <MachineDetails machine={value} />}
+        {({ value }) =>
+          value.copies === undefined ? <MachineDetails machine={value} /> : <CopiesAlert copies={value.copies} />
+        }
       </QueryView>
     </Page>
   )
@@ -55,6 +58,7 @@ function MachineDetails({ machine }: { readonly machine: Machine }) {
           {null}
         </MachineAccess>
       )}
+      {machine.rollout !== undefined && <RolloutAlert rollout={machine.rollout} />}
       <ContextSection machine={machine} connection={connection} view={view.data} />
       {view.error !== null && <ProblemAlert error={view.error} onRetry={() => void view.refetch()} />}
       {view.data?.history !== undefined && <HistorySection history={view.data.history} />}

@@ -1,0 +1,71 @@
+import { hasSucceeded, NEEDS_ANSWER, PARAMETERS_MISSING } from '@muster/protocol/format/apply-result.ts'
+import type { ChangeResult } from '@muster/protocol/wire/machines/machines.ts'
+import { accessOf } from '../access.ts'
+import { isOnline } from '../machines/present.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
+import type { OpenOrder, StoredRollout } from '../store/machines/orders.ts'
+import type { Repositories } from '../store/repositories.ts'
+import type { Transaction } from '../store/store.ts'
+import { machineTopic } from '../topics.ts'
+import { stateOf } from './delivery.ts'
+
+/*
+ * The first machine that polls for the order of a rollout becomes its canary, so offline machines are never chosen. The
+ * coordinator only delays an order that the owner has signed. All state is in the order's row.
+ */
+
+/** Whether a machine may fetch an order now. */
+export async function isDeliverable(
+  read: Repositories,
+  machineId: string,
+  { orderId, accountId, rollout }: OpenOrder,
+  now: number,
+): Promise<boolean> {
+  if (rollout === null) return true
+  if (rollout.failure !== undefined) return false
+  if (rollout.canary === undefined || rollout.canary.id === machineId) return true
+  const canary = await read.machines.find(accessOf(accountId), rollout.canary.id)
+  const delivery = await read.orders.find({ orderId, machineId: rollout.canary.id })
+  if (canary === undefined || delivery === undefined || stateOf(delivery, now) !== 'taken') return true
+  // A canary that went offline during the apply is not replaced: the update may be what disconnected it.
+  return !isOnline(canary, now) && canary.status.state !== 'applying'
+}
+
+/** Records the machine that has fetched an order as the canary, if the order has a rollout. */
+export async function recordCanary(tx: Transaction, { id, name }: StoredMachine, order: OpenOrder): Promise<void> {
+  if (order.rollout !== null) await tx.orders.setRollout(order.orderId, { ...order.rollout, canary: { id, name } })
+}
+
+/**
+ * Releases, stops or continues an order's rollout once a machine has finished the order.
+ *
+ * @param result - undefined if the machine did not try, for example because it no longer follows the context
+ */
+export async function advanceRollout(
+  tx: Transaction,
+  machine: StoredMachine,
+  { orderId, result }: { readonly orderId: string; readonly result?: ChangeResult },
+  now: number,
+): Promise<void> {
+  const rollout = await tx.orders.rolloutOf(orderId)
+  if (rollout === null || rollout.failure !== undefined) return
+  await tx.orders.setRollout(orderId, nextRollout(rollout, machine, result))
+  for (const machineId of await tx.orders.openMachines(orderId, now)) tx.notify(machineTopic(machineId))
+}
+
+function nextRollout(
+  rollout: StoredRollout,
+  { id, name }: StoredMachine,
+  result: ChangeResult | undefined,
+): StoredRollout | null {
+  const { version, canary } = rollout
+  if (result === undefined || isWaiting(result)) return canary?.id === id ? { version } : rollout
+  if (hasSucceeded(result)) return null
+  const { outcome, errorCode } = result
+  return { version, canary: { id, name }, failure: errorCode === undefined ? { outcome } : { outcome, errorCode } }
+}
+
+/** An update that waits has changed nothing, and says nothing about the version. */
+function isWaiting({ outcome, errorCode }: ChangeResult): boolean {
+  return outcome === 'waiting' || errorCode === NEEDS_ANSWER || errorCode === PARAMETERS_MISSING
+}
