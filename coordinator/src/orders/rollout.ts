@@ -1,4 +1,4 @@
-import { hasSucceeded, NEEDS_ANSWER, PARAMETERS_MISSING } from '@muster/protocol/format/apply-result.ts'
+import { hasSucceeded, PARAMETERS_MISSING } from '@muster/protocol/format/apply-result.ts'
 import type { ChangeResult } from '@muster/protocol/wire/machines/machines.ts'
 import { accessOf } from '../access.ts'
 import { isOnline } from '../machines/present.ts'
@@ -67,5 +67,5 @@ function nextRollout(
 
 /** An update that waits has changed nothing, and says nothing about the version. */
 function isWaiting({ outcome, errorCode }: ChangeResult): boolean {
-  return outcome === 'waiting' || errorCode === NEEDS_ANSWER || errorCode === PARAMETERS_MISSING
+  return outcome === 'waiting' || errorCode === 'needs-answer' || errorCode === PARAMETERS_MISSING
 }

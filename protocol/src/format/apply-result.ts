@@ -95,9 +95,6 @@ function formatRollback(changesMade: number | undefined, isTakenBack: boolean): 
 /** Error code of an apply that was rejected because a required parameter has no value. */
 export const PARAMETERS_MISSING = 'parameters-missing'
 
-/** Error code of an automatic update that waits for its owner's decision. */
-export const NEEDS_ANSWER = 'needs-answer'
-
 /**
  * Whether a machine is blocked until its owner provides parameter values, for example after a followed context gained a
  * required parameter.

@@ -192,6 +192,7 @@ export const ERROR_TABLE = {
     status: 409,
     title: "Several copies of this machine's disk have been running at the same time",
     hint: COPIES_NEXT_STEP,
+    explanation: 'The copies have the same key, so an order could reach any of them.',
   },
   'too-many-orders': {
     status: 409,
