@@ -33,6 +33,8 @@ export interface ApplyWork {
   readonly decisions?: readonly Decision[]
   /** Whether the user has already accepted the context, so that the plan is not shown. */
   readonly isReviewed?: boolean
+  /** Whether the plan shows the modes, sizes and settings of files. @default false */
+  readonly hasDetails?: boolean
 }
 
 /**
@@ -52,8 +54,8 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
     })
   }
   if (work.isReviewed !== true) {
+    showPlan(terminal, plan, work.hasDetails)
     showParameters(deps, plan.parameters ?? [])
-    showPlan(terminal, plan)
     if (plan.changes.length + (plan.prompts?.length ?? 0) > 0) showReview(deps, work.proposal)
   }
   const decisions = await collectDecisions(deps, plan, work.decisions ?? [], work.needsConfirmation)

@@ -1,4 +1,5 @@
 import { formatSize } from '@muster/clusters/planning/format-catalog.ts'
+import { withoutDetails } from '@muster/contexts/resources/describe.ts'
 import { CHANGE_SIGN } from '@muster/contexts/resources/render-change.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatApplyCounts, isCanceled } from '@muster/protocol/format/apply-result.ts'
@@ -50,12 +51,14 @@ export function describeMachine(deps: CliDeps, { facts, seenFrom }: Claim): stri
 /** Prints the plan that the machine reported. */
 export function showPlan(
   terminal: Terminal,
-  plan: Pick<Planned, 'changes' | 'total' | 'diagnostics' | 'remains' | 'prompts'>,
+  plan: Pick<Planned, 'overview' | 'changes' | 'total' | 'diagnostics' | 'remains' | 'prompts'>,
+  hasDetails = false,
 ): void {
+  if (plan.overview !== undefined) terminal.note(`${plan.overview.map((one) => printable(one)).join('\n')}\n`)
   showProblems(terminal, plan.diagnostics)
   for (const { action, summary, undo, notes = [] } of plan.changes) {
     const sign = terminal.paint(STYLE[action], CHANGE_SIGN[action], 'errors')
-    terminal.note(`${sign} ${printable(summary)}${UNDO_NOTE[undo]}`)
+    terminal.note(`${sign} ${printable(hasDetails ? summary : withoutDetails(summary))}${UNDO_NOTE[undo]}`)
     for (const note of notes) terminal.note(`    ${printable(note)}`)
   }
   for (const what of plan.remains ?? []) terminal.note(`= remains: ${printable(what)}`)

@@ -1,6 +1,9 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Resource, ScriptResource } from './resource.ts'
 
+/** The `effect` of a boot script's file. */
+export const RUNS_AT_BOOT = 'runs at every boot'
+
 /** cloud-init gives boot commands this variable. */
 const SET_INSTANCE_ID = 'export INSTANCE_ID="$(cat /var/lib/cloud/data/instance-id 2>/dev/null)"\n'
 
@@ -17,7 +20,7 @@ export function planBootScripts(name: 'boothook' | 'bootcmd', scripts: readonly 
     const file = { kind: 'file', origin: script.origin, stage: 'early', owner: {}, mode: 0o700 } as const
     return [
       { ...script, text },
-      { ...file, path: pathOf(script), content: text, effect: 'runs at every boot' },
+      { ...file, path: pathOf(script), content: text, effect: RUNS_AT_BOOT },
     ]
   })
   const order = `Before=systemd-user-sessions.service muster-agent.service${name === 'boothook' ? ' muster-bootcmd.service' : ''}`

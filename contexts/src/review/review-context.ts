@@ -9,11 +9,13 @@ import { variableOf, variablesIn } from '../parameters/script-variables.ts'
 import { planContext } from '../plan/plan-context.ts'
 import { keyOf } from '../plugins/registry.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
+import { splitEntries } from '../sections/option-values.ts'
 import type { KeySchema } from '../sections/schema.ts'
 import { isScriptPart } from '../userdata/context-parts.ts'
 import { isError } from '../userdata/diagnostics/diagnostic.ts'
 import type { ContextDocument, LeadingScript } from '../userdata/document.ts'
 import { decodeBase64Leniently } from '../userdata/encoding/base64.ts'
+import type { Option } from '../userdata/ini/ini.ts'
 import { reviewCloudConfigs } from './review-cloud-config.ts'
 import { formatArgv, showCode } from './show-code.ts'
 
@@ -148,12 +150,13 @@ function scriptItems(script: LeadingScript, parameters: readonly Parameter[], sh
 
 function optionItems({ ini }: ContextDocument, shownValue: ShownValue, isPublic: boolean): readonly ReviewItem[] {
   return [...ini.sections.values()].flatMap((section) =>
-    [...section.options].flatMap(([name, { value }]) => {
+    [...section.options].flatMap(([name, option]) => {
+      const { value } = option
       const key = keyOf(section.name, name)
       if (key?.reviewAs === undefined || (key.key === 'head' && OWN_HEAD.test(value))) return []
       if (key.type === 'check' && NETWORK_CHECK.test(value)) return []
       const filled = replaceParameters(value, shownValue)
-      const text = key.type === 'icons' ? decodeIcons(filled) : isPublic ? filled : maskEntries(filled, key.type)
+      const text = formatValue({ ...option, value: filled }, key.type, isPublic)
       return text === '' ? [] : { title: key.reviewAs, text }
     }),
   )
@@ -173,6 +176,31 @@ function outerItems({ foreignParts, publicKeys, bootBlock }: ContextDocument): r
       text: boot.map(([key, value]) => `${key.toLowerCase()}=${value}`).join('\n'),
     },
   ].filter(({ text }) => text.trim() !== '')
+}
+
+function formatValue(option: Option, type: KeySchema['type'], isPublic: boolean): string {
+  if (type === 'icons') return decodeIcons(option.value)
+  if (type !== 'users' && type !== 'ssh-keys') return isPublic ? option.value : maskEntries(option.value, type)
+  const entries = splitEntries({ ...option, leftOut: [] }, type).map(({ text }) => text)
+  return entries.flatMap((entry) => (type === 'users' ? formatAccount(entry, isPublic) : formatKey(entry))).join('\n')
+}
+
+/** Formats `NAME:GROUP:PASSWORD`. Anything else, such as a placeholder for a whole list, is shown as it is. */
+function formatAccount(entry: string, isPublic: boolean): string {
+  const [name = '', group, ...rest] = entry.split(':')
+  if (group === undefined) return entry
+  const password = rest.join(':')
+  const membership = group === name || group === '' ? '' : ` in the group ${group}`
+  if (password === '') return `${name}${membership}, with a random password that is never shown`
+  return `${name}${membership}, with ${isPublic ? `the password ${password}` : 'a password'}`
+}
+
+/** Formats `NAME:KEY`. An entry without a key grants nothing. */
+function formatKey(entry: string): readonly string[] {
+  const colon = entry.indexOf(':')
+  if (colon < 0) return [entry]
+  const key = entry.slice(colon + 1).trim()
+  return key === '' ? [] : [`as ${entry.slice(0, colon)}: ${key}`]
 }
 
 function decodeIcons(value: string): string {

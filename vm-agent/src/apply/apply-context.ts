@@ -15,6 +15,7 @@ import type { HistoryEntry } from '@muster/protocol/wire/orders/order-messages.t
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { readOverview } from './read-overview.ts'
 import { ApplyError, toApplyError } from './apply-error.ts'
 import type {
   ApplyDeps,
@@ -141,7 +142,9 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
     canLeaveOut: true,
     isBareTree,
   })
-  return { changes: execution.changes, prompts: machine.prompts, ...problemsOf(execution), ...planned }
+  const found = { changes: execution.changes, prompts: machine.prompts }
+  const overview = await readOverview(deps, request.context, { plan, ...found })
+  return { ...found, overview, ...problemsOf(execution), ...planned }
 }
 
 /** @throws {ApplyError} refused - another apply has finished since the undo was requested */

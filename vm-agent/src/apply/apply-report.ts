@@ -162,6 +162,8 @@ export interface ApplyReport extends ApplyProblems {
 export interface ApplyPreview extends ApplyProblems {
   /** Undefined when the context has errors (or warnings, when strict). */
   readonly changes: readonly Change[] | undefined
+  /** The sentences that the plan begins with. Set if `changes` is. */
+  readonly overview?: readonly string[]
   readonly diagnostics: readonly Diagnostic[]
   /** What the owner has to decide, and the request does not answer. */
   readonly prompts: readonly Prompt[]

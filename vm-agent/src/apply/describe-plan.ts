@@ -2,6 +2,7 @@ import { withExamples } from '@muster/contexts/parameters/fill-in.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
+import { formatOverview } from '@muster/contexts/review/plan-overview.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import type { ApplyDeps } from './apply-report.ts'
@@ -38,6 +39,7 @@ export async function describePlan(
   const { plan, diagnostics, waitingFor } = planContext(document, facts, options)
   return {
     isUsable: plan !== undefined,
+    overview: plan === undefined ? [] : formatOverview(plan.resources),
     diagnostics: [...diagnostics],
     resources: (plan?.resources ?? []).map((one) => ({
       address: addressOf(one),

@@ -49,6 +49,8 @@ export type ApplyControlRequest = Static<typeof ApplyControlRequest>
 export const PlanMessage = Type.Object({
   type: Type.Literal('plan'),
   isUsable: Type.Boolean(),
+  /** The sentences that the plan begins with. */
+  overview: Type.Array(Type.String()),
   diagnostics: Type.Array(Diagnostic),
   resources: Type.Array(
     Type.Object({ address: Type.String(), kind: Type.String(), plugin: Type.String(), summary: Type.String() }),

@@ -51,7 +51,8 @@ function planResult(preview: ApplyPreview): PlanOutcome {
     .filter(({ code }) => code === 'kept')
     .slice(0, MAX_DIAGNOSTICS)
     .map(({ address, message }) => shorten(`${address}: ${message.replace(/^kept: /, '')}`, MAX_TEXT_CHARS))
-  const plan = { changes: [...shown], prompts: prompts.slice(0, MAX_DIAGNOSTICS), remains, parameters }
+  const overview = [...(preview.overview ?? [])]
+  const plan = { overview, changes: [...shown], prompts: prompts.slice(0, MAX_DIAGNOSTICS), remains, parameters }
   if (leftOut.length === 0) return { ...plan, diagnostics: [...problems, ...diagnostics] }
   const cut = note(
     'plan-cut',

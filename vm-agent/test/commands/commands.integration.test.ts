@@ -51,7 +51,7 @@ describe('muster-agent apply', { tags: ['slow'] }, () => {
     const undo = await runAgent(['rollback', '--dry-run', ...on])
     expect(undo).toMatchObject({
       code: 2,
-      stdout: expect.stringContaining('Would return to no context.\n- password of ann'),
+      stdout: expect.stringMatching(/^Would return to no context.\nThis removes test,.*\n\n- password of ann/s),
     })
     expect((await runAgent(['history', ...on])).stdout).toMatch(/^1 +\d+ \w+ \d+ \d+:\d+ UTC +apply +test +applied/m)
     expect((await runAgent(['status', ...on])).stdout).not.toMatch(/\d{4}-\d\d-\d\dT/)

@@ -26,6 +26,7 @@ import { readProposal } from '../../machines/proposal.ts'
 
 interface ApplyOptions extends ParameterOptions, DecisionOptions {
   readonly allWith?: string
+  readonly details?: boolean
   readonly passphraseFile?: string
   readonly strict?: boolean
   readonly yes?: boolean
@@ -49,6 +50,7 @@ export function addMachineApply(parent: Command, host: CommandHost): void {
     .argument('<machine>', 'Machine name or ID; with --all-with, the context to apply')
     .argument('[context]', 'NAME or NAME@VERSION')
     .option('--all-with <context>', 'Update all machines that use any version of this context')
+    .option('--details', 'Also show the modes, sizes and settings of files in the plan')
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
     .option('--strict', 'Reject the context if it has warnings')
     .option('-y, --yes', 'Skip the confirmation prompt')
@@ -79,7 +81,13 @@ async function apply(
   const proposal = await readProposal(deps, api, { ...options, context: reference })
   if (options.allWith !== undefined) return applyToAll(deps, client, proposal, { ...options, allWith: options.allWith })
   const machine = await findMachine(deps, api, first)
-  const work = { machine, proposal, decisions: decisionsOf(options), needsConfirmation: options.yes !== true }
+  const work = {
+    machine,
+    proposal,
+    decisions: decisionsOf(options),
+    needsConfirmation: options.yes !== true,
+    hasDetails: options.details === true,
+  }
   return reportApply(deps, work, await applyToMachine(deps, connectToMachine(deps, client, machine), work))
 }
 
@@ -110,6 +118,7 @@ async function applyToAll(
         proposal,
         decisions: decisionsOf(options),
         needsConfirmation: isFirst && options.yes !== true,
+        hasDetails: options.details === true,
       }
       return applyToMachine(shown, connectToMachine(deps, client, machine), work)
     },

@@ -5,6 +5,7 @@ import type { Decision } from '@muster/protocol/wire/orders/order-messages.ts'
 import { countPlanned } from '@muster/protocol/wire/orders/order-messages.ts'
 import { useState } from 'react'
 import { MachinePlanView } from '../plan/machine-plan-view.tsx'
+import { PlanOverview } from '../plan/plan-overview.tsx'
 import { isDecided, PlanPrompts } from '../plan/plan-prompts.tsx'
 import { ActionBar } from '../shell/action-bar.tsx'
 import type { ApplyState } from './apply-state.ts'
@@ -41,6 +42,7 @@ export function MachinePlanCard({ machine, state, onApprove, onChange, onBack }:
             {choice.name}, version {choice.version}. This plan was computed on the machine. Passwords are masked.
           </Text>
         </Stack>
+        <PlanOverview plan={plan} />
         <ParameterValues states={plan.parameters ?? []} onChange={onChange} />
         <PlanPrompts plan={plan} decisions={decisions} onChange={setDecisions} />
         <MachinePlanView plan={plan} context={choice.text} />

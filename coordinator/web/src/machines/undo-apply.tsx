@@ -4,6 +4,7 @@ import type { Decision, UndoView } from '@muster/protocol/wire/orders/order-mess
 import { IconArrowBackUp } from '@tabler/icons-react'
 import { useState } from 'react'
 import { MachinePlanView } from '../plan/machine-plan-view.tsx'
+import { PlanOverview } from '../plan/plan-overview.tsx'
 import { isDecided, PlanPrompts } from '../plan/plan-prompts.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { CancelOr } from '../shell/form.tsx'
@@ -46,6 +47,7 @@ export function UndoApply({ connection, undo: { context } }: UndoApplyProps) {
           {planning.isPending && <Loader size="sm" role="status" aria-label="Planning" />}
           {plan !== undefined && (
             <>
+              <PlanOverview plan={plan} />
               <PlanPrompts plan={plan} decisions={decisions} onChange={setDecisions} />
               <MachinePlanView plan={plan} context={undefined} />
             </>

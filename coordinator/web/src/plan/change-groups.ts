@@ -2,7 +2,7 @@ import type { Planned, WireChange } from '@muster/protocol/wire/orders/order-mes
 import { arrangePlan, type PlanGroup } from './plan-groups.ts'
 
 /** A machine's plan for a context: its changes and diagnostics. */
-export type MachinePlan = Pick<Planned, 'changes' | 'total' | 'diagnostics' | 'remains' | 'prompts'>
+export type MachinePlan = Pick<Planned, 'overview' | 'changes' | 'total' | 'diagnostics' | 'remains' | 'prompts'>
 
 const HEADINGS: Readonly<Record<WireChange['action'], string>> = {
   create: 'Create',

@@ -1,4 +1,6 @@
-import { Alert, List, Stack } from '@mantine/core'
+import { Alert, List, Stack, UnstyledButton } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { withoutDetails } from '@muster/contexts/resources/describe.ts'
 import { IconAlertTriangle, IconInfoCircle } from '@tabler/icons-react'
 import { useMemo } from 'react'
 import { groupChanges, type MachinePlan } from './change-groups.ts'
@@ -17,7 +19,9 @@ interface MachinePlanViewProps {
 export function MachinePlanView({ plan, context }: MachinePlanViewProps) {
   const { changes, diagnostics, remains = [], prompts = [] } = plan
   const programs = useMemo(() => (context === undefined ? undefined : readPrograms(context)), [context])
-  const groups = groupChanges(changes, programs)
+  const [hasDetails, details] = useDisclosure(false)
+  const folded = changes.map((change) => ({ ...change, summary: withoutDetails(change.summary) }))
+  const groups = groupChanges(hasDetails ? changes : folded, programs)
   const hasWarnings = diagnostics.some((diagnostic) => diagnostic.severity !== 'info')
   return (
     <Stack>
@@ -36,6 +40,13 @@ export function MachinePlanView({ plan, context }: MachinePlanViewProps) {
         </Alert>
       )}
       <PlanView groups={groups.filter((group) => !group.isRisky)} />
+      {changes.some(({ summary }) => summary !== withoutDetails(summary)) && (
+        <div>
+          <UnstyledButton className="text-button" onClick={details.toggle} aria-expanded={hasDetails}>
+            {hasDetails ? 'Hide details' : 'Show details'}
+          </UnstyledButton>
+        </div>
+      )}
       {remains.length > 0 && (
         <Alert color="gray" variant="light" icon={<IconInfoCircle />} title="Remains on the machine">
           <List size="sm">

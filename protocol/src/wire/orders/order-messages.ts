@@ -221,6 +221,8 @@ export const Planned = Type.Object({
   ticket: Nonce,
   /** The machine's current context. */
   present: Type.Optional(ContextReference),
+  /** The sentences that the plan begins with. */
+  overview: Type.Optional(Type.Array(Type.String())),
   /**
    * May be truncated, but always includes changes that run programs, remove something, affect accounts or cannot be
    * undone. A diagnostic notes what was omitted.

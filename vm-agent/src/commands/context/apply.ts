@@ -114,6 +114,7 @@ async function dryRun(io: CommandIo, file: string, given: FilledContext, flags: 
     })
   } else {
     io.errors.write(annotate(diagnostics, given.text, { file }))
+    if (preview.overview !== undefined) io.output.write(`${preview.overview.join('\n')}\n\n`)
     if (changes !== undefined) io.output.write(renderChanges(changes))
     for (const line of problemLines(preview)) print(io, line)
   }

@@ -1,3 +1,4 @@
+import { withoutDetails } from '@muster/contexts/resources/describe.ts'
 import { formatReview } from '@muster/contexts/review/format-review.ts'
 import { reviewContext } from '@muster/contexts/review/review-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
@@ -13,6 +14,7 @@ import { type ParameterFlags, readContext, readParameterFlags, withParameterOpti
 interface PlanFlags extends ParameterFlags {
   readonly root: string
   readonly json?: boolean
+  readonly details?: boolean
   readonly strict?: boolean
 }
 
@@ -32,6 +34,7 @@ export function registerPlan(program: Command, io: CommandIo): void {
   withParameterOptions(command)
     .option('--root <dir>', "read the machine's facts from the tree at DIR", '/')
     .option('--strict', 'treat warnings as errors')
+    .option('--details', 'also show the modes, sizes and settings of files')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: PlanFlags) => runCommand(io, flags.json === true, () => plan(io, file, flags)))
@@ -43,7 +46,7 @@ async function plan(io: CommandIo, file: string, flags: PlanFlags) {
   const parameters = await readParameterFlags(io, given, flags)
   const applier = await applierFor(io, { root })
   const request = { text: given.text, found: given.diagnostics, parameters, isStrict, signal: io.signal }
-  const { diagnostics, resources, isUsable, waitingFor } = await applier.plan(request)
+  const { diagnostics, resources, isUsable, overview, waitingFor } = await applier.plan(request)
   const hasErrors = diagnostics.some(isError)
   const { items } = reviewContext(decodeContext(given.text), { values: new Map(Object.entries(parameters ?? {})) })
   const review = { items, warnings: [] }
@@ -52,7 +55,8 @@ async function plan(io: CommandIo, file: string, flags: PlanFlags) {
     printJson(io, { digest, isUsable, diagnostics: diagnostics.map(diagnosticFacts), resources, waitingFor, review })
   } else {
     io.errors.write(annotate(diagnostics, given.text, { file }))
-    for (const { summary } of resources) print(io, summary)
+    if (isUsable) io.output.write(`${overview.join('\n')}\n\n`)
+    for (const { summary } of resources) print(io, flags.details === true ? summary : withoutDetails(summary))
     const code = formatReview(review)
     if (code !== undefined) io.output.write(`${code}\n\n`)
     for (const missing of waitingFor) print(io, `waiting for ${missing}`)

@@ -1,0 +1,187 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import { JOIN_FILE } from '../join/join-section.ts'
+import { RUNS_AT_BOOT } from '../resources/boot-script.ts'
+import type { Change } from '../resources/change.ts'
+import { hideSecrets } from '../resources/hide-secrets.ts'
+import { addressOf, type PasswordResource, type Resource } from '../resources/resource.ts'
+
+/** A plan on a particular machine. */
+export interface MachineChanges {
+  /** The machine's context; undefined if it has none. */
+  readonly present: ContextReference | undefined
+  /** Undefined if the machine returns to having no context. */
+  readonly next: ContextReference | undefined
+  readonly changes: readonly Step[]
+  /** Number of scripts that run only if the owner agrees. */
+  readonly reruns: number
+}
+
+type Step = Pick<Change, 'action' | 'kind' | 'address'>
+
+/** Maximum number of names in one list. The rest are counted. */
+const MAX_NAMES = 5
+const MAX_NAME_CHARS = 120
+const ADMIN_GROUPS: ReadonlySet<string> = new Set(['sudo', 'wheel', 'admin'])
+const ACCOUNT_KINDS: ReadonlySet<Step['kind']> = new Set(['user', 'password', 'ssh-key', 'sudo'])
+/** Files that grant access without any resource for an account. */
+const ACCESS_FILE = /^\/etc\/(?:ssh\/|sudoers|pam\.d\/|passwd$|shadow$|group$)|\/authorized_keys2?$/
+
+/**
+ * Summarizes a plan in four sentences: what it replaces, who can log in, what is installed or opened, and what runs as
+ * root. They contain no secrets.
+ *
+ * @param machine - undefined if the machine's state is unknown, so that every resource counts as new
+ */
+export function formatOverview(resources: readonly Resource[], machine?: MachineChanges): string[] {
+  const steps = machine?.changes.filter(({ action }) => action !== 'none')
+  const addresses = new Set(steps?.filter(({ action }) => action !== 'remove').map(({ address }) => address))
+  const changed = steps === undefined ? resources : resources.filter((one) => addresses.has(addressOf(one)))
+  const removed = steps?.filter(({ action }) => action === 'remove') ?? []
+  const secrets = [...new Set(resources.flatMap((one) => one.secrets ?? []))]
+  return [
+    machine === undefined ? "This replaces the machine's context, if it has one." : formatReplacement(machine),
+    formatLogins(resources, changed, removed),
+    formatSoftware(changed, removed),
+    formatPrograms(changed, machine?.reruns ?? 0),
+  ].map((sentence) => hideSecrets(printable(sentence), secrets))
+}
+
+function formatReplacement({ present, next }: MachineChanges): string {
+  if (present === undefined) return 'This replaces nothing: the machine has no context yet.'
+  if (next === undefined) return `This removes ${titleOf(present)}, and leaves the machine without a context.`
+  if ((present.id ?? present.name) !== (next.id ?? next.name))
+    return `This replaces ${titleOf(present)} with ${titleOf(next)}, and reverts what only ${present.name} has set up.`
+  if (present.version !== next.version) return `This replaces ${titleOf(present)} with ${titleOf(next)}.`
+  return present.digest === next.digest
+    ? `This applies ${titleOf(present)} again.`
+    : `This replaces the earlier text of ${titleOf(present)}.`
+}
+
+function titleOf({ name, version }: ContextReference): string {
+  return version === undefined ? name : `version ${version} of ${name}`
+}
+
+function formatLogins(all: readonly Resource[], changed: readonly Resource[], removed: readonly Step[]): string {
+  const accounts = Map.groupBy(all, accountOf)
+  const logins = [...new Set(changed.flatMap((one) => accountOf(one) ?? []))].map((name) =>
+    formatLogin(shorten(name, MAX_NAME_CHARS), accounts.get(name) ?? []),
+  )
+  const losses = Map.groupBy(
+    removed.filter(({ kind }) => ACCOUNT_KINDS.has(kind)),
+    ({ address }) => address.split(':')[1] ?? '',
+  )
+  const paths = [...changed.map(addressOf), ...removed.map(({ address }) => address)].flatMap(
+    (address) => /^(?:path|append):([^:]*)/.exec(address)?.[1] ?? [],
+  )
+  const files = paths.filter((path) => ACCESS_FILE.test(path))
+  const clauses = [
+    ...bounded(logins, 'other account changes', 'other accounts change'),
+    ...bounded([...losses].map(formatLoss), 'other account loses access', 'other accounts lose access'),
+    ...(files.length === 0 ? [] : [`access settings change in ${listOf(files)}`]),
+  ]
+  return clauses.length === 0 ? 'No account, password or SSH key changes.' : `Afterward, ${clauses.join('; ')}.`
+}
+
+function accountOf(resource: Resource): string | undefined {
+  if (resource.kind === 'user') return resource.isSystem === true ? undefined : resource.name
+  const isCredential = resource.kind === 'password' || resource.kind === 'ssh-key' || resource.kind === 'sudo'
+  return isCredential ? resource.user : undefined
+}
+
+/** @param resources - all that the context declares for this account */
+function formatLogin(name: string, resources: readonly Resource[]): string {
+  const keys = resources.filter(({ kind }) => kind === 'ssh-key').length
+  const ways = [
+    ...(resources.some((one) => one.kind === 'password' && isKnownPassword(one)) ? ['a password'] : []),
+    ...(keys === 0 ? [] : [formatCount(keys, 'SSH key')]),
+  ]
+  const who = resources.some(grantsAdmin) ? `${name} (administrator)` : name
+  return ways.length === 0 ? `${who} gets no password or SSH key` : `${who} can log in with ${ways.join(' or ')}`
+}
+
+function isKnownPassword({ password: { form }, isLocked }: PasswordResource): boolean {
+  return isLocked !== true && form !== 'locked' && form !== 'generated'
+}
+
+function grantsAdmin(resource: Resource): boolean {
+  if (resource.kind === 'sudo') return resource.rules.length > 0
+  if (resource.kind !== 'user') return false
+  return [resource.group ?? '', ...resource.groups, ...resource.groupsWhenCreated].some((one) => ADMIN_GROUPS.has(one))
+}
+
+function formatLoss([name, steps]: readonly [string, readonly Step[]]): string {
+  const count = (kind: Step['kind']) => steps.filter((step) => step.kind === kind).length
+  if (count('user') > 0) return `${name} loses the access that the earlier context gave`
+  const lost = [
+    ...(count('password') === 0 ? [] : ['a password']),
+    ...(count('ssh-key') === 0 ? [] : [formatCount(count('ssh-key'), 'SSH key')]),
+    ...(count('sudo') === 0 ? [] : ['sudo rules']),
+  ]
+  return `${name} loses ${joinWithAnd(lost)}`
+}
+
+function formatSoftware(changed: readonly Resource[], removed: readonly Step[]): string {
+  const added = changed.map((one) => ({ kind: one.kind, address: addressOf(one) }))
+  const clause = (verb: string, noun: string, kind: Step['kind'], steps: readonly Omit<Step, 'action'>[]) => {
+    const names = steps.filter((step) => step.kind === kind).map(({ address }) => address.replace(`${kind}:`, ''))
+    return names.length === 0 ? [] : [`${verb} ${noun}${names.length === 1 ? '' : 's'} ${listOf(names)}`]
+  }
+  const additions = [
+    ...clause('adds', 'the package source', 'repository', added),
+    ...clause('installs', 'the package', 'package', added),
+    ...clause('starts', 'the service', 'service', added),
+    ...clause('opens', 'port', 'port', added),
+  ]
+  const clauses = [
+    ...(additions.length === 0 ? ['installs no package and opens no port'] : additions),
+    ...clause('withdraws', 'the service', 'service', removed),
+    ...clause('withdraws the firewall rule for', 'port', 'port', removed),
+  ]
+  return `It ${clauses.join('; it ')}.`
+}
+
+function formatPrograms(changed: readonly Resource[], reruns: number): string {
+  const kinds = changed.flatMap((one) => rootProgramOf(one) ?? [])
+  const programs = [...Map.groupBy(kinds, (kind) => kind)].map(([kind, { length }]) => formatCount(length, kind))
+  const isJoining = changed.some((one) => addressOf(one) === `path:${JOIN_FILE}`)
+  const clauses = [
+    ...(programs.length === 0 ? [] : [`runs ${joinWithAnd(programs)} as root`]),
+    ...(reruns === 0 ? [] : [`runs ${formatCount(reruns, 'script')} again as root if you agree`]),
+    ...(isJoining ? ['joins a cluster, whose owner can then run commands as root'] : []),
+  ]
+  return clauses.length === 0 ? 'It runs no script or command as root.' : `It ${clauses.join('; it ')}.`
+}
+
+/** Names the kind of program that a resource runs as root, if any. */
+function rootProgramOf(resource: Resource): string | undefined {
+  switch (resource.kind) {
+    case 'script':
+      return 'script'
+    case 'cloud-init':
+      return 'cloud-init step'
+    case 'command':
+      return (resource.runAs ?? 'root') === 'root' ? 'command' : undefined
+    case 'check':
+      return resource.probe.type === 'command' ? 'health check' : undefined
+    case 'file':
+      return resource.effect === RUNS_AT_BOOT ? 'boot script' : undefined
+    default:
+      return undefined
+  }
+}
+
+function listOf(names: readonly string[]): string {
+  const shown = [...new Set(names)].map((name) => shorten(name, MAX_NAME_CHARS))
+  return joinWithAnd(bounded(shown, 'other', 'others'))
+}
+
+function bounded(items: readonly string[], singular: string, plural: string): readonly string[] {
+  const rest = items.length - MAX_NAMES
+  return rest <= 0 ? items : [...items.slice(0, MAX_NAMES), `${rest} ${rest === 1 ? singular : plural}`]
+}
+
+function joinWithAnd(items: readonly string[]): string {
+  return items.length < 2 ? items.join('') : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
+}

@@ -1,0 +1,93 @@
+import { Secret } from '@muster/protocol/secret.ts'
+import { expect, test } from 'vitest'
+import { planContext } from '../../src/plan/plan-context.ts'
+import { withoutDetails } from '../../src/resources/describe.ts'
+import { addressOf } from '../../src/resources/resource.ts'
+import { formatOverview, type MachineChanges } from '../../src/review/plan-overview.ts'
+import { reviewContext } from '../../src/review/review-context.ts'
+import { decodeContext } from '../../src/userdata/decode.ts'
+
+const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ ada@laptop'
+const FACTS = {
+  ...{ hostname: 'vm', fqdn: 'vm', address: '192.0.2.1', architecture: 'x86_64', cpus: 1, memoryMiB: 2048 },
+  ...{ os: { id: 'debian', version: '13', name: 'Debian 13' }, metadata: { publicKeys: [] } },
+} as const
+const COURSE = `#cloud-config
+users:
+  - { name: ada, groups: sudo, ssh_authorized_keys: ["${KEY}"] }
+  - { name: bob, plain_text_passwd: sesame, lock_passwd: false }
+  - { name: eve, plain_text_passwd: sesame }
+packages: [a1, a2, a3, a4, a5, a6, a7]
+write_files: [{ path: /etc/motd, content: hello }]
+runcmd: [date]
+`
+
+function resourcesOf(text: string) {
+  return planContext(decodeContext(text), { ...FACTS, metadata: { publicKeys: [] } }).plan?.resources ?? []
+}
+
+function version(number: number, name = 'course') {
+  return { name, version: number, digest: String(number).repeat(64) }
+}
+
+test('the overview of a new context says who can log in, what is installed and what runs as root', () => {
+  expect(formatOverview(resourcesOf(COURSE)).slice(1)).toEqual([
+    'Afterward, ada (administrator) can log in with 1 SSH key; bob can log in with a password; eve gets no password or SSH key.',
+    'It installs the packages a1, a2, a3, a4, a5 and 2 others.',
+    'It runs 1 script as root.',
+  ])
+})
+
+test('the overview of an update mentions only what changes', () => {
+  const resources = resourcesOf(COURSE)
+  const changes = resources.map((one) => {
+    const address = addressOf(one)
+    return { kind: one.kind, address, action: address === 'path:/etc/motd' ? 'update' : 'none' } as const
+  })
+  expect(formatOverview(resources, { present: version(1), next: version(2), changes, reruns: 0 })).toEqual([
+    'This replaces version 1 of course with version 2 of course.',
+    'No account, password or SSH key changes.',
+    'It installs no package and opens no port.',
+    'It runs no script or command as root.',
+  ])
+})
+
+test('the overview of a switch says what is lost', () => {
+  const changes: MachineChanges['changes'] = [
+    { action: 'remove', kind: 'user', address: 'user:ada' },
+    { action: 'remove', kind: 'ssh-key', address: `ssh-key:root:${KEY}` },
+    { action: 'remove', kind: 'file', address: 'path:/etc/sudoers.d/lab' },
+    { action: 'remove', kind: 'service', address: 'service:ssh' },
+  ]
+  expect(formatOverview([], { present: version(3, 'desktop'), next: version(1, 'motd'), changes, reruns: 1 })).toEqual([
+    'This replaces version 3 of desktop with version 1 of motd, and reverts what only desktop has set up.',
+    'Afterward, ada loses the access that the earlier context gave; root loses 1 SSH key; access settings change in /etc/sudoers.d/lab.',
+    'It installs no package and opens no port; it withdraws the service ssh.',
+    'It runs 1 script again as root if you agree.',
+  ])
+})
+
+test('the overview masks a secret that is part of a name', () => {
+  const secrets = [new Secret('sesame')]
+  const overview = formatOverview([{ kind: 'package', name: 'lib-sesame', secrets, origin: { plugin: 'packages' } }])
+  expect(overview[2]).toBe('It installs the package lib-••••••.')
+})
+
+test('accounts and keys are not shown in the syntax of the context', () => {
+  const text = `[cernvm]\nusers=ada:ada:open:sesame bob:physics:\nssh_keys=bob:,ada:${KEY}\n`
+  expect(reviewContext(decodeContext(text), {}).items.map((item) => item.text)).toEqual([
+    'ada, with a password\nbob in the group physics, with a random password that is never shown',
+    `as ada: ${KEY}`,
+  ])
+})
+
+test.each([
+  ['file /etc/motd (0644 root:root, 6 bytes) (was: 5 bytes)', 'file /etc/motd'],
+  ['file /opt/sh (4755 root:root, 6 bytes)', 'file /opt/sh (4755 root:root)'],
+  ['file /etc/cron.d/x (0666 root:root, 6 bytes)', 'file /etc/cron.d/x (0666 root:root)'],
+  ['directory /data (0755 ada:ada)', 'directory /data (0755 ada:ada)'],
+  ['settings in /etc/site.conf: A=1, B=2', 'settings in /etc/site.conf'],
+  ['settings in /etc/site.conf: A=1 (was: A=0)', 'settings in /etc/site.conf: A=1 (was: A=0)'],
+])('folds "%s" to "%s"', (summary, folded) => {
+  expect(withoutDetails(summary)).toBe(folded)
+})
