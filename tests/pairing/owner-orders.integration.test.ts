@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { createHash } from 'node:crypto'
-import { readFile, stat } from 'node:fs/promises'
+import { readFile, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { recoverMachines } from '@muster/cli/devices/recover-machines.ts'
@@ -108,6 +108,35 @@ test("a paired machine plans, applies, follows, updates and rolls back on its ow
   expect(await world.during('the view', machine.inspect())).toMatchObject({ isFollowing: false })
   for (const name of ['orders.json', 'sealing.key'])
     expect((await stat(join(agent.stateDir, name))).mode & 0o777).toBe(0o600)
+})
+
+test('a version that fails on the first follower does not reach the second, and the CLI says why', async () => {
+  const agent = await world.startAgent()
+  const alice = await linkedClientOf(await world.signUp('alice'))
+  await world.during('the keyring', alice.synchronize())
+  const machine = await pairWith(alice, agent)
+  await world.during('the first version', planAndApply(machine, hostnameContext('first', 1)))
+  await world.during('following', machine.follow((await world.during('the view', machine.inspect())).ticket, true))
+  const seen = (find: (machine: Machine) => boolean) =>
+    world.until('the report', async () => (await alice.api.machines.list()).items.find(find))
+  const second = await seen(({ status }) => status.isFollowing === true)
+  await agent.stop()
+  // The same tree with a new state is another machine.
+  await rename(agent.stateDir, `${agent.stateDir}-second`)
+  const other = await pairWith(alice, await world.startAgent())
+  await world.during('the first version', planAndApply(other, hostnameContext('first', 1)))
+  await world.during('following', other.follow((await world.during('the view', other.inspect())).ticket, true))
+  const first = await seen(({ id, status }) => id === other.machineId && status.isFollowing === true)
+
+  const broken = proposalOf('small', 2, '[cernvm]\nusers=not a user\n')
+  await world.during('the update', notifyFollowers(alice, [first, second], { ...broken, isStrict: true }))
+  const waiting = await seen(({ rollout }) => rollout?.failure !== undefined)
+  expect(waiting).toMatchObject({ id: second.id, rollout: { version: 2, canary: { id: first.id } } })
+  await world.takeDown()
+  await world.bringUp()
+  const { stdout } = await world.runMuster('alice', ['machine', 'show', second.id])
+  expect(stdout).toContain('The rollout of version 2 has stopped, because it was rejected on')
+  expect(stdout).toContain('muster machine history')
 })
 
 test('a new version with an additional parameter waits for its value, and the page, CLI and machine all show that', async () => {
