@@ -20,6 +20,7 @@ import { linkedClientOf, planAndApply } from '../running/own.ts'
 import { createPairingWorld, type PairingWorld, type WorldAgent } from './pairing-world.ts'
 
 const CONTEXT_ID = 'ctx_01hzzzzzzzzzzzzzzzzzzzzzzz'
+const SSH_KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ'
 
 let world: PairingWorld
 
@@ -110,12 +111,14 @@ test("a paired machine plans, applies, follows, updates and rolls back on its ow
     expect((await stat(join(agent.stateDir, name))).mode & 0o777).toBe(0o600)
 })
 
-test('a version that fails on the first follower does not reach the second, and the CLI says why', async () => {
+test('a version that fails on the first follower only withdraws access on the second, and the CLI says why', async () => {
   const agent = await world.startAgent()
   const alice = await linkedClientOf(await world.signUp('alice'))
   await world.during('the keyring', alice.synchronize())
   const machine = await pairWith(alice, agent)
-  await world.during('the first version', planAndApply(machine, hostnameContext('first', 1)))
+  const withKey = proposalOf('small', 1, `[cernvm]\nusers=ada:ada:sesame\nssh_keys=ada:${SSH_KEY}\n`)
+  const keys = () => readFile(join(world.root, 'home/ada/.ssh/authorized_keys'), 'utf8').catch(() => '')
+  await world.during('the first version', planAndApply(machine, withKey))
   await world.during('following', machine.follow((await world.during('the view', machine.inspect())).ticket, true))
   const seen = (find: (machine: Machine) => boolean) =>
     world.until('the report', async () => (await alice.api.machines.list()).items.find(find))
@@ -123,20 +126,30 @@ test('a version that fails on the first follower does not reach the second, and 
   await agent.stop()
   // The same tree with a new state is another machine.
   await rename(agent.stateDir, `${agent.stateDir}-second`)
-  const other = await pairWith(alice, await world.startAgent())
+  const otherAgent = await world.startAgent()
+  const other = await pairWith(alice, otherAgent)
   await world.during('the first version', planAndApply(other, hostnameContext('first', 1)))
   await world.during('following', other.follow((await world.during('the view', other.inspect())).ticket, true))
   const first = await seen(({ id, status }) => id === other.machineId && status.isFollowing === true)
 
-  const broken = proposalOf('small', 2, '[cernvm]\nusers=not a user\n')
-  await world.during('the update', notifyFollowers(alice, [first, second], { ...broken, isStrict: true }))
+  const broken = proposalOf('small', 2, '#cloud-config\nwrite_files: [{ path: /etc/hostname/below, content: x }]\n')
+  await world.during('the update', notifyFollowers(alice, [first, second], broken))
   const waiting = await seen(({ rollout }) => rollout?.failure !== undefined)
   expect(waiting).toMatchObject({ id: second.id, rollout: { version: 2, canary: { id: first.id } } })
+  await otherAgent.stop()
   await world.takeDown()
   await world.bringUp()
   const { stdout } = await world.runMuster('alice', ['machine', 'show', second.id])
-  expect(stdout).toContain('The rollout of version 2 has stopped, because it was rejected on')
+  expect(stdout).toContain('The rollout of version 2 has stopped, because it ')
   expect(stdout).toContain('muster machine history')
+
+  expect(await keys()).toContain(SSH_KEY)
+  await rename(agent.stateDir, `${agent.stateDir}-first`)
+  await rename(`${agent.stateDir}-second`, agent.stateDir)
+  await world.startAgent()
+  await world.until('the withdrawal', async () => ((await keys()).includes(SSH_KEY) ? undefined : true))
+  const after = await seen(({ id, status }) => id === second.id && status.state !== 'applying')
+  expect(after).toMatchObject({ status: { state: 'configured', context: { version: 1 } }, rollout: waiting.rollout })
 })
 
 test('a new version with an additional parameter waits for its value, and the page, CLI and machine all show that', async () => {
