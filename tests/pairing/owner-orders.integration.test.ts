@@ -132,7 +132,7 @@ test('a version that fails on the first follower only withdraws access on the se
   await world.during('following', other.follow((await world.during('the view', other.inspect())).ticket, true))
   const first = await seen(({ id, status }) => id === other.machineId && status.isFollowing === true)
 
-  const broken = proposalOf('small', 2, '#cloud-config\nwrite_files: [{ path: /etc/hostname/below, content: x }]\n')
+  const broken = proposalOf('small', 2, '#cloud-config\nwrite_files: [{ path: /etc/passwd/below, content: x }]\n')
   await world.during('the update', notifyFollowers(alice, [first, second], broken))
   const waiting = await seen(({ rollout }) => rollout?.failure !== undefined)
   expect(waiting).toMatchObject({ id: second.id, rollout: { version: 2, canary: { id: first.id } } })

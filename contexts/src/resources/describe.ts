@@ -67,11 +67,12 @@ export function describeRemoval({
 }
 
 /**
- * Leaves out the details of a description that a reader can assume: sizes, the usual modes of root's files, and the
- * values of a file's settings. Unusual modes and owners stay, and so does a value that replaces another.
+ * Leaves out the details of a description that a reader can assume: sizes, the usual modes of root's files, the values
+ * of a file's settings, and what restarts a service. Unusual modes and owners stay, and so does a value that replaces another.
  */
 export function withoutDetails(summary: string): string {
   if (summary.startsWith('settings in ')) return summary.includes(' (was: ') ? summary : summary.replace(/: .*/, '')
+  if (summary.startsWith('service ')) return summary.replace(/, (?:restarted|reloaded) when .*? changes/g, '')
   if (!/^(?:file|directory|text at the end of) /.test(summary)) return summary
   return summary.replace(/, \d+ bytes(?=\))/, '').replace(/ \((?:0[67][045][045] root:root|(?:was: )?\d+ bytes)\)/g, '')
 }

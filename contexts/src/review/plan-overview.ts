@@ -26,7 +26,7 @@ const MAX_NAME_CHARS = 120
 const ADMIN_GROUPS: ReadonlySet<string> = new Set(['sudo', 'wheel', 'admin'])
 const ACCOUNT_KINDS: ReadonlySet<Step['kind']> = new Set(['user', 'password', 'ssh-key', 'sudo'])
 /** Files that grant access without any resource for an account. */
-const ACCESS_FILE = /^\/etc\/(?:ssh\/|sudoers|pam\.d\/|passwd$|shadow$|group$)|\/authorized_keys2?$/
+const ACCESS_FILE = /^\/etc\/(?:ssh\/|lightdm\/|sudoers|pam\.d\/|passwd$|shadow$|group$)|\/authorized_keys2?$/
 
 /**
  * Summarizes a plan in four sentences: what it replaces, who can log in, what is installed or opened, and what runs as

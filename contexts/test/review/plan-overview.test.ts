@@ -86,6 +86,7 @@ test.each([
   ['file /opt/sh (4755 root:root, 6 bytes)', 'file /opt/sh (4755 root:root)'],
   ['file /etc/cron.d/x (0666 root:root, 6 bytes)', 'file /etc/cron.d/x (0666 root:root)'],
   ['directory /data (0755 ada:ada)', 'directory /data (0755 ada:ada)'],
+  ['service ssh enabled and started, restarted when /a or /b changes', 'service ssh enabled and started'],
   ['settings in /etc/site.conf: A=1, B=2', 'settings in /etc/site.conf'],
   ['settings in /etc/site.conf: A=1 (was: A=0)', 'settings in /etc/site.conf: A=1 (was: A=0)'],
 ])('folds "%s" to "%s"', (summary, folded) => {

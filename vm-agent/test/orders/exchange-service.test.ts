@@ -95,6 +95,7 @@ test('a paired machine reports its state immediately, and then keeps one request
   expect(sent[0]).toMatchObject({ token: 'Bearer msm_1', status, waitMs: 0, at: 0 })
   expect(sent.slice(1).every(({ waitMs }) => waitMs === 50_000)).toBe(true)
   expect(sent.length).toBeLessThanOrEqual(20)
+  expect([...new Set(sent.map(({ runId }) => runId))]).toEqual([expect.any(String)])
   await end()
 })
 
