@@ -15,6 +15,7 @@ import type { HistoryEntry } from '@muster/protocol/wire/orders/order-messages.t
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { readOverview } from './read-overview.ts'
 import { ApplyError, toApplyError } from './apply-error.ts'
 import type {
   ApplyDeps,
@@ -151,7 +152,8 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
   const setting = { ...settingOf(deps, request, plan), ...target }
   const work = { ...(await compareWithMachine(deps, plan, setting)), setting, planned: { diagnostics, waitingFor } }
   const { execution, prompts } = await rehearse(deps, request, work)
-  return { changes: execution.changes, prompts, ...problemsOf(execution), ...planned }
+  const overview = await readOverview(deps, request.context, { plan, changes: execution.changes, prompts })
+  return { changes: execution.changes, overview, prompts, ...problemsOf(execution), ...planned }
 }
 
 async function openPreview(deps: ApplyDeps, setting: ApplySetting): Promise<RecordingMachine> {
