@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { findSshPorts } from './ssh-ports.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
@@ -90,7 +91,7 @@ describe('"applied" means that it works, on a stock Debian', { tags: ['nspawn-ma
     expect(passed.stdout).toMatch(/How to use it:\n {2}Log in\n {4}ssh root@10\.77\.1\.\d+\n$/)
   })
 
-  test('a configured daemon of a package must run, also after a rollback that reinstalls it', async () => {
+  test('a configured daemon of a package must run, also after an undo that returns to it', async () => {
     const site = (text: string) =>
       `#cloud-config\npackages: [nginx-light]\nwrite_files:\n  - {path: /etc/nginx/conf.d/site.conf, content: '${text}'}\n`
     const reasons = { 'daemon:nginx.service': expect.stringContaining('is not running') }
@@ -137,5 +138,58 @@ describe('"applied" means that it works, on a stock Debian', { tags: ['nspawn-ma
     expect(await stock.must('grep ^passwordauth /run/started-with')).toBe('passwordauthentication no')
     await stock.must('muster-agent rollback')
     expect(await stock.must('grep ^passwordauth /run/started-with')).toBe('passwordauthentication yes')
+  })
+})
+
+describe('undo reverses no half of a change', { tags: ['nspawn-machines'] }, () => {
+  let stock: StockMachine
+  beforeAll(async () => {
+    stock = await startStockMachine({ release: 'trixie', packages: ['nginx-light', 'ufw'] })
+    await stock.must('echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/fast')
+  })
+  afterAll(() => stock?.remove())
+
+  async function mustApply(text: string): Promise<void> {
+    const { code, stdout, stderr } = await stock.apply(`#cloud-config\n${text}`)
+    expect(code, stdout + stderr).toBe(0)
+  }
+  const nginx = () => stock.must('systemctl is-active nginx; systemctl is-enabled nginx; true')
+
+  test('a canceled apply keeps its packages and stops their daemons, which return without the network', async () => {
+    const stdin = '#cloud-config\npackages: [nginx-light, ufw]\nruncmd: ["kill $(cat /run/applying); sleep 600"]\n'
+    const { stdout } = await stock.run('echo $$ > /run/applying; exec muster-agent apply -', { stdin })
+    expect.soft([stdout, await nginx()]).toEqual([expect.stringContaining('stay installed'), 'inactive\ndisabled'])
+    await stock.mirror.stop()
+    await mustApply('packages: [nginx-light, ufw]\n')
+    expect(await nginx()).toBe('active\nenabled')
+  })
+
+  test('ssh answers after the undo of a context that moved it behind a firewall', async () => {
+    await mustApply(`write_files: [{ path: /etc/ssh/sshd_config.d/hardening.conf, content: Port 2222 }]
+runcmd: [ufw allow 2222, ufw --force enable]\n`)
+    expect.soft(await nginx()).toBe('inactive\ndisabled')
+    expect.soft(await findSshPorts(stock)).toEqual([2222])
+    const plan = await stock.must('muster-agent rollback --dry-run || true')
+    expect.soft(plan).toMatch(/ssh answers on port 22, .*ufw stays on/s)
+    await stock.must('muster-agent rollback')
+    expect([await findSshPorts(stock), await nginx()]).toEqual([[22], 'active\nenabled'])
+    expect(await stock.must('ufw status')).toContain('Status: active')
+  })
+
+  test('a reboot in the middle of a script follows the apply', async () => {
+    await mustApply(`write_files:
+  - path: /etc/systemd/system/web.service
+    content: "[Service]\\nExecStart=/bin/sleep infinity\\n[Install]\\nWantedBy=multi-user.target\\n"
+runcmd:
+  - systemctl enable --now web
+  - if true; then /sbin/reboot; fi
+  - shutdown -r now && systemctl reboot && touch /srv/finished\n`)
+    const isUp = async () => (await stock.run('true').catch(() => undefined))?.code === 0
+    await expect.poll(isUp, { timeout: 60_000, interval: 500 }).toBe(false)
+    await stock.machine.cutPower()
+    await stock.machine.start()
+    await expect.poll(isUp, { timeout: 60_000, interval: 500 }).toBe(true)
+    await stock.booted()
+    expect(await stock.must('ls /srv/finished; systemctl is-active web')).toBe('/srv/finished\nactive')
   })
 })

@@ -36,7 +36,6 @@ const PACKAGES: readonly TestPackage[] = [
   { name: 'two', depends: ['shared'] },
   { name: 'squid', recommends: ['two'] },
   { name: 'suite', recommends: ['one'] },
-  { name: 'addon', depends: ['one'] },
   { name: 'anti', conflicts: ['one'] },
   { name: 'pinned', version: '1.0' },
   { name: 'pinned', version: '2.0' },
@@ -77,7 +76,7 @@ describe.each(TESTED_RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout
     expect(audit.stdout).toBe('')
   }, 120_000)
 
-  test('installs with progress, then needs neither apt nor the network, and is rolled back', async () => {
+  test('installs with progress, then needs neither apt nor the network, and an undo keeps them', async () => {
     const context = withVendor('one, two, pinned=1.0')
     expect((await stock.apply(context, '--dry-run')).stdout).toContain('package one')
     expect(stock.mirror.requests().filter((line) => line.includes('/vendor/'))).toEqual([])
@@ -92,9 +91,11 @@ describe.each(TESTED_RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout
     expect((await apply(context)).summary).toMatchObject({ outcome: 'unchanged', notDone: 0 })
     await stock.must('rm /usr/local/sbin/*; ! test -e /run/called')
 
-    expect(await stock.must('muster-agent rollback --dry-run || true')).toContain('- package one')
+    expect(await stock.must('muster-agent rollback --dry-run || true')).toContain(
+      'package:one: kept: it stays installed',
+    )
     await stock.must('muster-agent rollback')
-    expect(await present()).toEqual([])
+    expect(await present()).toEqual(['shared', 'one', 'two', 'pinned'])
     expect(await stock.must('ls /etc/apt/sources.list.d')).toBe('debian.sources')
   })
 
@@ -103,37 +104,16 @@ describe.each(TESTED_RELEASES)('apt on %s', { tags: ['nspawn-machines'], timeout
     expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
   })
 
-  test('removes only what it installed, and keeps what something else needs', async () => {
-    await apply(withVendor('two'))
-    await stock.must('rm -r /var/lib/muster')
-    await apply(withVendor('one, two, pinned'))
-    await stock.must('apt-get install --yes addon')
-    const kept = await apply(withVendor('shared'))
-    expect(kept.warnings).toMatchObject([{ address: 'package:one', code: 'kept' }])
-    expect(await present()).toEqual(['shared', 'one', 'two', 'addon'])
-    await stock.must('muster-agent rollback')
-    expect(await present()).toContain('pinned')
-  })
-
-  test('removes a dependency with the last package that needs it', async () => {
-    await apply(withVendor('one, two'))
-    await apply(withVendor('shared'))
-    expect(await present()).toEqual(['shared'])
-    await apply(USER)
-    expect(await present()).toEqual([])
-  })
-
   test('an undo returns to a pinned version, and reports what it keeps', async () => {
     await apply(withVendor('pinned=1.0'))
     await apply(withVendor('pinned=2.0, one'))
-    await stock.must('apt-get install --yes addon')
     const output = await stock.must('muster-agent rollback')
-    expect(output).toContain('package:one: kept: other packages need it')
+    expect(output).toContain('package:one: kept: it stays installed')
     expect(await stock.must('dpkg-query --show pinned')).toContain('1.0')
-    expect(await present()).toEqual(['shared', 'one', 'addon', 'pinned'])
+    expect(await present()).toEqual(['shared', 'one', 'pinned'])
   })
 
-  test('starts daemons after their configuration, without prompts, and a rollback keeps their accounts', async () => {
+  test('starts daemons after their configuration, without prompts, and an undo stops them', async () => {
     const context = `#cloud-config
 users: [{ name: alice }]
 write_files:
@@ -144,7 +124,7 @@ ${withVendor('early, late')}`
     expect((await apply(context)).summary).toMatchObject({ outcome: 'applied' })
     expect(await stock.must('cat /run/seen; systemctl is-active early late')).toBe('ours\nours\nactive\nactive')
     await stock.must('muster-agent rollback')
-    expect(await present()).toEqual([])
+    expect(await stock.must('systemctl is-active early late || true')).toBe('inactive\ninactive')
     expect(await stock.must('cut -d: -f1 /etc/passwd /etc/group | grep -xE "alice|early" | xargs')).toBe(
       'alice early alice early',
     )
@@ -243,7 +223,7 @@ ${withVendor('early, late')}`
     expect(await present()).toContain('one')
   })
 
-  test('repairs the database at the next apply after kill -9, and prunes what that one does not need', async () => {
+  test('repairs the database at the next apply after kill -9', async () => {
     await stock.must('touch /root/block')
     await stock.run('cat > /root/c; systemd-run --unit=victim muster-agent apply /root/c', {
       stdin: withVendor('slow-setup'),
@@ -253,7 +233,7 @@ ${withVendor('early, late')}`
       'systemctl kill --signal=KILL victim; systemctl stop victim; systemctl reset-failed; rm /root/block',
     )
     expect((await apply(withVendor('pinned'))).summary).toMatchObject({ outcome: 'applied' })
-    expect(await present()).toEqual(['pinned'])
+    expect(await present()).toEqual(expect.arrayContaining(['shared', 'pinned']))
   })
 
   test.each(['slow-unpack', 'slow-setup'])('carries on at the next start after a power cut in %s', async (name) => {
@@ -268,8 +248,6 @@ ${withVendor('early, late')}`
     await untilTrue(stock, 'id alice && ! test -e /var/lib/muster/unfinished-apply.json')
     expect(await present()).toEqual(['shared', name])
     await stock.must('muster-agent rollback --wait 60')
-    await apply(USER)
-    expect(await present()).toEqual([])
   })
 })
 

@@ -65,7 +65,7 @@ describe('dnf', { tags: ['nspawn-machines', 'rpmbuild', 'createrepo_c'], timeout
     expect(await presentOf(stock, ['suite', 'one', 'squid', 'two'])).toEqual(['suite', 'one', 'squid'])
   })
 
-  test('installs with progress, then needs neither dnf nor the network, and is rolled back', async () => {
+  test('installs with progress, then needs neither dnf nor the network, and an undo keeps them', async () => {
     const context = withVendor('one, two, pinned=1.0')
     const first = await stock.apply(context)
     expect(first.code, first.stdout + first.stderr).toBe(0)
@@ -77,17 +77,8 @@ describe('dnf', { tags: ['nspawn-machines', 'rpmbuild', 'createrepo_c'], timeout
     expect((await apply(context)).summary).toMatchObject({ outcome: 'unchanged', notDone: 0 })
     await stock.must('! test -e /var/log/dnf.log')
     await stock.must('muster-agent rollback')
-    expect(await present()).toEqual([])
-    expect(await stock.must('ls /etc/yum.repos.d; cat /etc/one.conf.rpmsave')).toBe('ours')
-  })
-
-  test('removes only what it installed and nothing else needs', async () => {
-    await apply(withVendor('one, two, pinned'))
-    await stock.must('dnf install --assumeyes addon')
-    expect((await apply(withVendor('pinned'))).warnings).toMatchObject([{ address: 'package:one', code: 'kept' }])
-    expect(await present()).toEqual([LONG_NAME, 'one', 'addon', 'pinned'])
-    await stock.must('muster-agent rollback')
-    expect(await present()).toContain('two')
+    expect(await present()).toEqual([LONG_NAME, 'one', 'two', 'pinned'])
+    expect(await stock.must('ls /etc/yum.repos.d; cat /etc/one.conf')).toBe('ours')
   })
 
   test('isolates packages that cannot be installed, and still creates users', async () => {

@@ -2,6 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { findDistribution } from '../distributions/distributions.ts'
 import { readPassword } from '../plugins/cernvm/users.ts'
 import { isAccountName, isShellPath } from '../plugins/names.ts'
+import type { DefaultAccount, InstanceFacts } from '../resources/facts.ts'
 import type { GroupResource, PasswordResource, Resource, SshKeyResource, UserResource } from '../resources/resource.ts'
 import { readSshPublicKey } from '../sections/ssh-public-key.ts'
 import {
@@ -52,7 +53,7 @@ export function planAccounts(planning: Planning): readonly Resource[] {
   const setsPasswords = scalarsIn(childOf(root, 'runcmd')).some(({ scalar }) =>
     /(?<!etc\/)\b(?:chpasswd|passwd)\b|usermod.{0,80} (?:-p|--password)/.test(scalar.text),
   )
-  const distribution = findDistribution(planning.facts.os)
+  const atFirstBoot = findDefaultAccount(planning.facts)
   const resources: Resource[] = [...groups]
   const created = new Map<string, ConfigMap>()
   for (const [name, user] of users) {
@@ -63,10 +64,10 @@ export function planAccounts(planning: Planning): readonly Resource[] {
     if (own === undefined) continue
     // The next apply would lock or replace a password that is set afterward.
     const isSetLater = passwords.has(name) || (setsPasswords && !PASSWORD_KEYS.some((key) => user.entries.has(key)))
-    const isDefault = name === defaultName || name === distribution?.loginUser
+    const isDefault = name === defaultName || name === atFirstBoot?.name
     // Listed by name instead of as `default`, it would have got nothing from the distribution.
     const replaces = (key: string) => isDefault && (name !== defaultName || isGiven(key))
-    const atBoot = replaces('groups') ? distribution?.loginProfile.groups : undefined
+    const atBoot = replaces('groups') ? atFirstBoot?.groups : undefined
     resources.push(
       ...own
         .filter(({ kind }) => kind !== 'password' || !isSetLater)
@@ -92,8 +93,8 @@ export function planAccounts(planning: Planning): readonly Resource[] {
     ...planTopLevelKeys(planning, defaultName !== undefined && created.has(defaultName) ? defaultName : undefined),
   )
   passUserSettings(planning, created, defaultName, passwords)
-  if (distribution !== undefined && !users.has(distribution.loginUser))
-    warnOfOmitted(distribution.loginUser, defaultName !== undefined, planning)
+  if (atFirstBoot !== undefined && !users.has(atFirstBoot.name))
+    warnOfOmitted(atFirstBoot.name, defaultName !== undefined, planning)
   return resources
 }
 
@@ -222,17 +223,18 @@ function overlay(first: ConfigMap, second: ConfigMap): ConfigMap {
   return { ...first, entries: new Map([...second.entries, ...first.entries]) }
 }
 
-/** Returns the distribution's default account with the changes from `user`. */
+/** Returns the default account of the machine's cloud-init, or else the usual one of its distribution. */
+function findDefaultAccount({ defaultAccount, os }: InstanceFacts): DefaultAccount | undefined {
+  const distribution = findDistribution(os)
+  if (defaultAccount !== undefined || distribution === undefined) return defaultAccount
+  const { comment, groups } = distribution.loginProfile
+  return { name: distribution.loginUser, gecos: comment, groups, sudo: DEFAULT_RULE, shell: '/bin/bash' }
+}
+
+/** Returns the machine's default account with the changes from `user`. */
 function readDefaultUser(given: readonly ConfigNode[], cause: ConfigNode, { facts, problems }: Planning): ConfigMap {
   const { span } = cause
-  const distribution = findDistribution(facts.os)
-  const defaults = {
-    name: distribution?.loginUser,
-    gecos: distribution?.loginProfile.comment,
-    groups: distribution?.loginProfile.groups,
-    sudo: DEFAULT_RULE,
-    shell: '/bin/bash',
-  }
+  const defaults = findDefaultAccount(facts) ?? { sudo: DEFAULT_RULE, shell: '/bin/bash' }
   const changes = given.map((node) =>
     node.kind === 'scalar'
       ? mapNode([['name', node]], node.span)

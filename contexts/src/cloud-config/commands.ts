@@ -3,24 +3,12 @@ import { quoteShell } from '../bootstrap/shell-quote.ts'
 import { digestText } from '../context/digest.ts'
 import type { Origin, ScriptResource } from '../resources/resource.ts'
 import { writeYaml } from '../userdata/cloud-config/write-yaml.ts'
-import { type ConfigNode, childOf, mapNode, textNode } from '../userdata/config-node.ts'
+import { type ConfigNode, childOf } from '../userdata/config-node.ts'
 import type { Planning } from './planning.ts'
 import { attempt, filterKeys, itemsAt, originOf, reject, textOf } from './read-values.ts'
 
 /** cloud-init has no timeouts. `bootcmd` delays every boot, while `runcmd` often builds or downloads software. */
 const TIMEOUT_SECONDS = { before: 600, after: 3600 }
-
-/** A line that only reboots or powers off the machine. */
-const FINAL_POWER_COMMAND =
-  /^(?:sleep \d+ ?(?:;|&&) ?)?(?:sudo )?(?:(?:\/usr)?\/s?bin\/)?(?:(?:systemctl )?(?:reboot|poweroff)(?: now| -f)?|shutdown(?: -[rhP]| --reboot| --poweroff)?(?: now| \+\d+| 0)?(?: -[rhP])?)$/
-const POWER_COMMAND =
-  /(?:^|[;&|]|\bthen)[ \t]{0,20}(?:sudo )?(?:systemctl )?(?:reboot|poweroff|shutdown -[rhP] now)(?![\w=./-])/m
-
-interface Command {
-  readonly node: ConfigNode
-  /** Shell code, which may have several lines. */
-  readonly line: string
-}
 
 /**
  * Plans `bootcmd` or `runcmd` as one `sh` script, as cloud-init does: a failed command does not stop it, and the last
@@ -28,9 +16,7 @@ interface Command {
  */
 export function planCommands(name: 'bootcmd' | 'runcmd', planning: Planning): readonly ScriptResource[] {
   const { root, problems } = planning
-  const commands =
-    attempt(problems, `all of "${name}"`, () => itemsAt(root, name).map((node) => ({ node, line: toLine(node) }))) ?? []
-  const lines = name === 'runcmd' ? postponeReboot(commands, planning) : commands.map(({ line }) => line)
+  const lines = attempt(problems, `all of "${name}"`, () => itemsAt(root, name).map(toLine)) ?? []
   if (lines.length === 0) return []
   const text = `#!/bin/sh\n${lines.join('\n')}\n`
   const origin = originOf(childOf(root, name) ?? root)
@@ -66,35 +52,6 @@ export function toScript(
     timeoutSeconds: TIMEOUT_SECONDS[phase],
     onFailure: 'continue',
   }
-}
-
-/** A reboot in the middle of an apply would roll it back, so one in the last line becomes a `power_state`. */
-function postponeReboot(commands: readonly Command[], { root, passed, problems }: Planning): readonly string[] {
-  const last = commands.at(-1)
-  if (last === undefined) return []
-  const lines = last.line.trimEnd().split('\n')
-  const final = (lines.at(-1) ?? '').replaceAll("'", '')
-  const isFinal =
-    FINAL_POWER_COMMAND.test(final) &&
-    !/(?:\\|&&|\|\|)\s*$/.test(lines.at(-2) ?? commands.at(-2)?.line.slice(-20) ?? '')
-  const rest = isFinal
-    ? [...commands.slice(0, -1), ...(lines.length > 1 ? [{ ...last, line: lines.slice(0, -1).join('\n') }] : [])]
-    : commands
-  if (isFinal && childOf(root, 'power_state') === undefined) {
-    const { span } = last.node
-    const fields = { mode: /reboot|-r/.test(final) ? 'reboot' : 'poweroff', delay: /\+\d+/.exec(final)?.[0] ?? 'now' }
-    const node = mapNode(
-      Object.entries(fields).map(([key, text]) => [key, textNode(text, span)]),
-      span,
-    )
-    passed.push({ module: 'power_state_change', key: 'power_state', node })
-  }
-  for (const { node, line } of rest) {
-    if (!POWER_COMMAND.test(line.replaceAll("'", ''))) continue
-    const hint = 'Make it the last command on a line of its own, or use "power_state".'
-    problems.add('unusual-value', node.span, 'A reboot or shutdown here interrupts the apply', hint)
-  }
-  return rest.map(({ line }) => line)
 }
 
 function toLine(command: ConfigNode): string {

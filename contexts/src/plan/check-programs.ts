@@ -1,6 +1,10 @@
+import { WITHOUT_AUTOFS } from '../plugins/cvmfs-client.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
+import type { Resource } from '../resources/resource.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { problem } from '../userdata/diagnostics/problem.ts'
 import type { ContextDocument } from '../userdata/document.ts'
+import { START } from '../plugins/slurm/layout.ts'
 
 /** A call through the search path. One by its full path, such as from /cvmfs, needs no installation. */
 const CALL = /(?<![\w/.-])(?:singularity|apptainer) +(?:-\S{1,20} +){0,3}(?:exec|run|shell|pull|build|instance)\b/
@@ -21,4 +25,12 @@ export function findMissingPrograms(
   if (caller === undefined || installations.some((line) => NAME.test(line))) return []
   const message = 'The script uses Singularity or Apptainer, which CernVM included and most other images do not'
   return [problem('program-missing', caller.span, message, 'Add apptainer to "plugins" in the [amiconfig] section.')]
+}
+
+/** Warns if a plan relies on autofs, on a machine that cannot have it. */
+export function findMissingAutofs(resources: readonly Resource[], facts: InstanceFacts): readonly Diagnostic[] {
+  const user = resources.find((one) => one.kind === 'service' && one.unit === 'autofs')
+  if (user === undefined || facts.lacksAutofs !== true) return []
+  const message = 'autofs does not work on this machine, so CernVM-FS will not mount its repositories on demand'
+  return [problem('unusual-value', user.origin.span ?? START, message, WITHOUT_AUTOFS)]
 }

@@ -23,7 +23,7 @@ import type { IniPart } from '../userdata/ini/ini.ts'
 import { knownSections, OTHER_SECTIONS, PARAMETERS_SECTION, SELECTION_SECTION } from '../userdata/known-sections.ts'
 import { START } from '../userdata/text.ts'
 import { findMissingAccounts } from './check-accounts.ts'
-import { findMissingPrograms } from './check-programs.ts'
+import { findMissingAutofs, findMissingPrograms } from './check-programs.ts'
 import { mergeResources } from './merge.ts'
 import { isUsedWithoutPlugins, reportNothingUsed } from './nothing-used.ts'
 import { inApplyOrder } from './order.ts'
@@ -89,6 +89,7 @@ export function planContext(written: ContextDocument, machine: InstanceFacts, op
   const all = withOtherCaches(merged.resources)
   const resources = waitingFor.length > 0 ? all.filter(isOfJoining) : inApplyOrder(withScripts(document, all))
   diagnostics.push(...findMissingAccounts(resources, facts), ...findMissingPrograms(document, selection.names))
+  diagnostics.push(...findMissingAutofs(resources, facts))
   if (resources.length > MAX_RESOURCES) diagnostics.push(tooMany(resources.length))
   const open = diagnostics.filter((one) => one.code !== 'plain-password' || !isFilledInSecretly(written, one))
   const reported = isUsed ? open : reportNothingUsed(document, open)

@@ -18,6 +18,10 @@ const COMMAND_TIMEOUT_SECONDS = 300
 /** Time for the first mounts, which may have to fail over between proxies and servers. */
 const PROBE_TIMEOUT_SECONDS = 120
 
+/** The next step on a machine that cannot mount repositories on demand. */
+export const WITHOUT_AUTOFS =
+  'Use a VM or a privileged container, or mount each repository with "mount -t cvmfs NAME /cvmfs/NAME", the configuration repository first.'
+
 /** What a section asks of the CernVM-FS client. Settings that it does not mention stay as they are. */
 export interface CvmfsClient {
   readonly repositories: readonly string[]
@@ -70,17 +74,20 @@ export function planCvmfsClient(client: CvmfsClient, facts: InstanceFacts, origi
     // A running autofs must reread its maps after the first setup, which is when the fallback file is new.
     { kind: 'service', unit: 'autofs', restartOn: [], reloadOn: [FALLBACK_CONFIG], origin },
     { ...command('cvmfs-reload', ['/bin/sh', '-c', RELOAD]), rerunOn: [FOLDER], stage: 'late' },
-    ...(named.length === 0 ? [] : [probeRepositories(named, origin)]),
+    ...(named.length === 0 ? [] : [probeRepositories(named, facts, origin)]),
   ])
 }
 
-function probeRepositories(names: readonly string[], origin: Origin): Resource {
+function probeRepositories(names: readonly string[], { lacksAutofs }: InstanceFacts, origin: Origin): Resource {
   return {
     kind: 'check',
     name: `${origin.plugin}-repositories`,
     probe: { type: 'command', command: `cvmfs_config probe ${[...new Set(names.map(fullRepositoryName))].join(' ')}` },
     timeoutSeconds: PROBE_TIMEOUT_SECONDS,
-    hint: 'Check the repository names and the proxy. "cvmfs_config chksetup" on the machine shows more.',
+    hint:
+      lacksAutofs === true
+        ? `This machine has no autofs. ${WITHOUT_AUTOFS}`
+        : 'Check the repository names and the proxy. "cvmfs_config chksetup" on the machine shows more.',
     origin,
   }
 }

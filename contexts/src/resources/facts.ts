@@ -24,6 +24,10 @@ export interface InstanceFacts {
   readonly address: string | undefined
   /** Names of the machine's accounts. Undefined if unknown. */
   readonly accounts?: readonly string[]
+  /** From the machine's cloud-init. @default the usual one of its distribution */
+  readonly defaultAccount?: DefaultAccount
+  /** Whether the kernel lets the machine mount no autofs, as in an unprivileged container. @default false */
+  readonly lacksAutofs?: boolean
   /** Whether a drop-in cannot set sshd's `PasswordAuthentication`. @default false */
   readonly ignoresSshdDropIns?: boolean
   /** Names of the packages that the context has asked for so far. The planner sets it. @default none */
@@ -44,4 +48,14 @@ export interface InstanceMetadata {
   readonly publicAddress?: string
   /** OpenSSH public keys, one line each, unchecked. */
   readonly publicKeys: readonly string[]
+}
+
+/** The account that a cloud-config calls `default`, with cloud-init's names for its settings. */
+export interface DefaultAccount {
+  readonly name: string
+  readonly gecos?: string | undefined
+  /** Separated by commas. */
+  readonly groups: string
+  readonly sudo?: string | undefined
+  readonly shell?: string | undefined
 }

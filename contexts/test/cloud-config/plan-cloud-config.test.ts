@@ -352,26 +352,6 @@ describe('commands', () => {
       "#!/bin/sh\ncd /tmp\n'chmod' '0755' 'it'\\''s $HOME'\n",
     )
   })
-
-  test.each(['reboot', '[systemctl, reboot]', 'sudo shutdown -r now'])(
-    'a final %s waits for the end of the apply',
-    (command) => {
-      const { script, steps, of } = plan(`runcmd:\n- ls\n- ${command}`)
-      expect([script, steps]).toEqual([
-        '#!/bin/sh\nls\n',
-        { power_state_change: { power_state: { mode: 'reboot', delay: 'now' } } },
-      ])
-      expect(of('cloud-init')).toMatchObject([{ isAfterApply: true }])
-    },
-  )
-
-  test.each(['[reboot, ls]', '["test -f /a && reboot"]', '["test -f /a &&\\nreboot"]'])(
-    'any other reboot gets a warning: %s',
-    (commands) => {
-      const { problems, steps } = plan(`runcmd: ${commands}`)
-      expect([problems, steps]).toEqual([['2:unusual-value'], {}])
-    },
-  )
 })
 
 test.each<[string, Partial<InstanceFacts>, string | undefined]>([

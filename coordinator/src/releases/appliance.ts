@@ -36,14 +36,16 @@ export async function listAppliance(folder: string | undefined): Promise<Applian
  * Creates the NoCloud seed that points an image at this coordinator. It has no secret, and does not change the
  * coordinator or the release keys of a machine that already has a coordinator.
  *
- * @param folder - its `ca.pem`, if any, becomes a trusted certificate authority
+ * @param folder - its `ca.pem`, if any, becomes a trusted certificate authority, and its `proxy.env` the proxy
  */
 export async function createSeed(folder: string | undefined, url: string, releaseKeys: readonly string[]) {
   const trusted = folder === undefined ? null : await readAuthorities(folder)
+  const proxy = folder === undefined ? [] : await readProxyLines(folder)
   const address = isLoopback(url) ? url.replace(new URL(url).hostname, HOST_BEHIND_NAT) : url
   const configure = [
     "grep -q '^ *coordinator *=' /etc/muster/agent.conf && exit",
     ...releaseKeys.map((key) => `grep -qe ${key} /etc/muster/release.keys || echo ${key} >>/etc/muster/release.keys`),
+    ...proxy.map((line) => `echo ${quoteShell(line)} >>/etc/environment`),
     `echo ${quoteShell(`coordinator = ${address}`)} >>/etc/muster/agent.conf`,
   ]
   const config = {
@@ -86,6 +88,15 @@ export async function readAuthorities(folder: string): Promise<readonly string[]
   const certificates = text?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? null
   if (certificates !== null || text === '') return certificates
   throw new ApiError('release-broken', 'The operator’s ca.pem is unreadable, or has no certificate in PEM format.')
+}
+
+/** Anyone can download the seed, so a proxy with a password is refused. @throws {ApiError} release-broken */
+async function readProxyLines(folder: string): Promise<readonly string[]> {
+  const text = await readIfPresent(join(folder, 'proxy.env')).catch(() => undefined)
+  const lines = text?.split(/\r?\n/).filter((line) => !/^\s*(?:#|$)/.test(line))
+  if (lines?.every((line) => /^(?:https?|no)_proxy=[^\s@]*$/i.test(line)) === true) return lines
+  const rule = 'It may only set http_proxy, https_proxy and no_proxy, without a password.'
+  throw new ApiError('release-broken', `The operator’s proxy.env is unreadable or invalid. ${rule}`)
 }
 
 /** Opens an image as it is stored. The caller must close it. */

@@ -7,6 +7,7 @@ import type { Ended } from '../../program.ts'
 import { createLoopDisk } from '../loop-disk.ts'
 import { jupyterWheels, useWheelsAt } from '../market/jupyter-wheels.ts'
 import { marketPackages } from '../market/market-packages.ts'
+import { findSshPorts } from '../ssh-ports.ts'
 import type { StockMachine } from '../stock-machine.ts'
 import { startStockMachine } from '../stock-machine.ts'
 import type { Version } from './lab-contexts.ts'
@@ -53,7 +54,7 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
   let publicKey: string
   beforeAll(async () => {
     disk = stack.use(createLoopDisk()).device
-    const packages = [...marketPackages('trixie'), 'nginx-light']
+    const packages = [...marketPackages('trixie'), 'nginx-light', 'ufw']
     stock = stack.use(await startStockMachine({ release: 'trixie', packages, binds: { [disk]: disk } }))
     symlinkSync(await jupyterWheels('trixie'), join(stock.mirror.folder, 'wheels'))
     await stock.must(useWheelsAt(`${stock.mirror.url}/wheels`))
@@ -154,6 +155,8 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
       ).toEqual([])
       expect(await lines('cat /srv/runs')).toEqual(model.runs)
       await expect.poll(probe, SETTLING).toEqual(expectedAccess(model))
+      const sshPort = model.current?.context.name === 'firewall' ? 2222 : 22
+      await expect.poll(() => findSshPorts(stock), { ...SETTLING, message: 'ssh answers' }).toEqual([sshPort])
     }
   })
 

@@ -94,6 +94,14 @@ export function labContexts(disk: string): readonly LabContext[] {
       access: ['key:debian', 'password:bob', 'sudo:bob', 'port:8005'],
     },
     { name: 'web', config: { packages: ['nginx-light'] }, access: ['port:80'] },
+    {
+      name: 'firewall',
+      config: {
+        packages: ['ufw'],
+        write_files: [{ path: '/etc/ssh/sshd_config.d/hardening.conf', content: 'Port 2222\n' }],
+        runcmd: ['ufw allow 2222', 'ufw --force enable'],
+      },
+    },
     { name: 'base-user', parameters: ['user=USER', `key=${KEY}`] },
     { name: 'jupyterlab', parameters: ['user=USER', `key=${KEY}`], access: ['port:8888'] },
     { name: 'desktop', parameters: ['user=USER', `key=${KEY}`], access: ['vnc'] },
@@ -132,7 +140,8 @@ export function accessOf(version: Version): readonly string[] {
 /** Tries every login, sudo rule and port that any of the contexts has, and prints those that work. */
 export const PROBE = `
 export SSH_ASKPASS=/root/askpass SSH_ASKPASS_REQUIRE=force
-login() { ssh -nq -o StrictHostKeyChecking=no -o KexAlgorithms=curve25519-sha256 -o NumberOfPasswordPrompts=1 -o PreferredAuthentications=$1 $3@127.0.0.1 echo $2:$3; }
+ssh_port=$(sshd -T | sed -n 's/^port //p')
+login() { ssh -nq -p $ssh_port -o StrictHostKeyChecking=no -o KexAlgorithms=curve25519-sha256 -o NumberOfPasswordPrompts=1 -o PreferredAuthentications=$1 $3@127.0.0.1 echo $2:$3; }
 for user in debian emmy guest ada lise; do login publickey key $user & done
 for user in debian bob; do login password password $user & done
 for user in emmy guest ada lise bob; do sudo -l -U $user 2>&1 | grep -q 'may run' && echo sudo:$user; done

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAUNCH_FILE } from '@muster/contexts/bootstrap/layout.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { createMachineFetch } from '../machine/machine-fetch.ts'
 import { readHolder } from '@muster/runtime/lifecycle/state-lock.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -60,7 +60,7 @@ export async function createAgentUpdates(deps: AgentUpdatesDeps, options: AgentU
   const isLaunched = existsSync(join(settings.root, LAUNCH_FILE))
   const trialMs = isLaunched ? stretched(deps.clock, LAUNCHED_TRIAL_MS) : settings.updates.trialMs
   const updates = await openUpdates(
-    { ...deps, fetch: createFetch() },
+    { ...deps, fetch: createMachineFetch() },
     { ...settings, updates: { ...settings.updates, trialMs }, runs },
   )
   const follower = followCluster(deps.host, settings.root)

@@ -14,7 +14,7 @@ const LOCK_WAIT_SECONDS = 30
 
 /**
  * Rolls back an interrupted apply and records that in the history.
- * @param options.isAbandoned - also removes its packages, which otherwise stay so that the apply can be resumed
+ * @param options.isAbandoned - the apply will not be resumed, so the package database is repaired now
  * @returns undefined if another process already did
  * @throws {ApplyError} locked, not-permitted, journal-damaged
  */

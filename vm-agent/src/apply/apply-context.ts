@@ -42,11 +42,11 @@ import type { ApplySetting } from './machine.ts'
 import type { Uncommitted } from './openings/reconcile-openings.ts'
 import { closeUncommitted, findStoppedPrograms } from './openings/reconcile-openings.ts'
 import { notCarriedOut, problemsOf } from './outcome.ts'
-import { startDeferredUnits } from './packages/deferred-units.ts'
-import { postponePackages } from './packages/interrupted.ts'
+import { stopRolledBackDaemons } from './packages/daemons.ts'
+import { postponePackages, readInterrupted, undoPackages } from './packages/interrupted.ts'
 import type { PackageHost } from './packages/package-manager.ts'
-import { undoPackages } from './packages/remove.ts'
 import { findProgram } from './programs/find-program.ts'
+import { allowShutdown } from './scripts/defer-shutdown.ts'
 import { withRestarts } from './services/configured-daemons.ts'
 import { daemonCheck } from './services/daemon-check.ts'
 import { serviceCheck } from './services/service-check.ts'
@@ -113,6 +113,7 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
     await writeUnfinishedApply(deps.stateDirectory, undefined)
     const report = await closeReport(deps, request, { ...result, ...planned, recovery, startedAt })
     await remember(deps, report, request.isUndo === true ? 'undo' : 'apply')
+    await allowShutdown(setting)
     return report
   } finally {
     await lock.release()
@@ -232,8 +233,6 @@ async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWo
     return { execution, runs: machine.runs, outcome, error: undefined }
   } catch (error) {
     const ending = await rollBack(transaction, execution)
-    if (execution.changes.some(({ kind, action }) => kind === 'package' && action === 'remove'))
-      for (const one of await startReinstalledDaemons(deps)) execution.warnings.push({ address: 'rollback', ...one })
     const runs = machine.pastRuns.filter((run) => !priorState.pastRuns.includes(run))
     const uncommitted = { runs, stopped: findStoppedPrograms(machine) }
     execution.warnings.push(...(await closeAfterRollback(deps, work, title, uncommitted)))
@@ -268,26 +267,29 @@ async function rollBack(transaction: Transaction, execution: Execution) {
   return problems.length === 0 ? 'rolled-back' : 'rollback-failed'
 }
 
-/** The journal cannot see what scripts do, so what they opened in a failed apply is closed in a transaction of its own. */
+/** The journal cannot see what scripts and packages do, so what they opened in a failed apply is closed in a transaction of its own. */
 async function closeAfterRollback(
   deps: ApplyDeps,
   { setting, transactionDeps }: ApplyWork,
   title: TransactionTitle,
   uncommitted: Uncommitted,
 ): Promise<readonly ApplyWarning[]> {
-  if (!setting.isLive || uncommitted.runs.length + uncommitted.stopped.length === 0) return []
+  if (!setting.isLive) return []
+  const hasPackages = (await readInterrupted(deps.stateDirectory)) !== undefined
+  if (!hasPackages && uncommitted.runs.length + uncommitted.stopped.length === 0) return []
   const transaction = createTransaction(transactionDeps, title)
   const execution = newExecution()
   try {
     const priorState = await loadPriorState(deps, { isPreview: false })
     const machine = createApplyMachine({ ...setting, signal: new AbortController().signal }, priorState, transaction)
     await closeUncommitted(machine, uncommitted, execution)
+    await stopRolledBackDaemons(machine, execution)
     await transaction.commit(encodeMachineState(machine, machine.inventory.context), deps.clock.now())
     return execution.warnings
   } catch (error) {
     await transaction.rollback()
     if (!(error instanceof ApplyError)) throw error
-    const message = `what its scripts have opened stays open until the next apply: ${error.message}`
+    const message = `what its scripts and packages have opened stays open until the next apply: ${error.message}`
     return [{ address: 'rollback', code: 'not-rolled-back', message }]
   }
 }
@@ -403,12 +405,6 @@ export function packageHostOf(deps: ApplyDeps, signal: AbortSignal): PackageHost
   const { root, stateDirectory, clock, random, proxy, path = SYSTEM_PATH } = deps
   const setting = { stateDirectory, clock, random, proxy, path, signal }
   return { setting, tree: createDiskTree(root), report: (detail) => deps.log.info({ detail }, 'changing packages') }
-}
-
-/** Starts the daemons of the packages that a rollback has reinstalled. Call it once their files are restored. */
-function startReinstalledDaemons(deps: ApplyDeps) {
-  const host = packageHostOf(deps, new AbortController().signal)
-  return startDeferredUnits({ ...host, runTool: (call) => runTool(host.setting, call) })
 }
 
 interface ReportParts extends ApplyResult, Pick<PlanResult, 'diagnostics' | 'waitingFor'> {

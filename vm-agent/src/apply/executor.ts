@@ -28,10 +28,12 @@ import { removeEmptyParents } from './inventory/release-path.ts'
 import { planClosing, planReopening } from './openings/reconcile-openings.ts'
 import { skipWhatIsMissing, stepEnding, withPatience } from './outcome.ts'
 import { excuseAbsentSoftware, skipWithoutPackages } from './packages/absent-software.ts'
+import { planStoppingDaemons } from './packages/daemons.ts'
 import { createSoftware, type Software } from './packages/software.ts'
 import { withFileEdits } from './scripts/file-edits.ts'
 import { guardScript } from './scripts/guard-script.ts'
 import { hasSystemd } from './services/live-service.ts'
+import { keepSshReachable } from './services/ssh-ports.ts'
 import { isRunning, readUnitState } from './services/unit-state.ts'
 import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 
@@ -132,9 +134,13 @@ export async function executePlan(
     (managed): Step => ({
       address: shownAddress(managed.address),
       summary: `remove ${describeRemoval(managed)}`,
-      run: (target) => prune(managed, unnamed, target, planRun),
+      run: (target) => prune(managed, target, planRun),
     }),
   )
+  if (machine.inventory.packages.size > 0 && !mayBeDeclared('package', options.incomplete))
+    removals.unshift(planStoppingDaemons(plan, execution))
+  const isLeavingScript = unnamed.some(({ kind }) => kind === 'script')
+  const openSshPorts = await keepSshReachable(machine, execution, isLeavingScript)
   if (!mayBeDeclared('script', options.incomplete)) removals.unshift(...planClosing(plan, machine, execution))
   const changes = plan.resources.map(
     (resource): Step => ({
@@ -153,7 +159,7 @@ export async function executePlan(
   const { afterDaemons } = options
   if (afterDaemons !== undefined) {
     const run = async (target: RecordingMachine) => {
-      note(execution, 'packages', [], await software.startDaemons(target))
+      note(execution, 'packages', [], await software.startDaemons(target, execution))
       await afterDaemons.run(target)
     }
     changes.splice(changes.length - checks, 0, { ...afterDaemons, run })
@@ -168,7 +174,8 @@ export async function executePlan(
   for (const [index, step] of removals.entries()) await runStep(step, { ...position, index })
   if (removals.length > 0) await removeEmptyParents(machine)
   for (const [index, step] of changes.entries()) await runStep(step, { ...position, index: removals.length + index })
-  note(execution, 'packages', [], await software.startDaemons(machine))
+  note(execution, 'packages', [], await software.startDaemons(machine, execution))
+  await openSshPorts(machine)
   execution.notDone.push(...(await findMissingShells(plan.resources, machine)))
   execution.notDone.push(...(await findHiddenHomes(plan.resources, machine)))
   await recordResult(plan.resources, machine)
@@ -223,7 +230,7 @@ async function runStep({ address, summary, run }: Step, position: StepPosition):
 async function executeResource(resource: Resource, machine: RecordingMachine, planRun: PlanRun): Promise<void> {
   const { execution, options, software, failed } = planRun
   const address = shownAddress(addressOf(resource))
-  if (expectsDaemons(resource)) note(execution, 'packages', [], await software.startDaemons(machine))
+  if (expectsDaemons(resource)) note(execution, 'packages', [], await software.startDaemons(machine, execution))
   const finding = await guardScript(resource, await inspectStep(resource, machine, planRun), machine)
   // Programs often run a package manager themselves.
   // A cloud-init that is still booting would run a script in its folders too.
@@ -334,19 +341,12 @@ async function inspectOrLeaveOut(inspect: () => Promise<Finding>): Promise<Findi
 const FATAL = new Set<ApplyErrorCode>(['aborted', 'disk-full'])
 
 /** Removes a resource of an earlier context. If that fails, it warns, and the next apply tries again. */
-async function prune(
-  managed: ManagedResource,
-  pruned: readonly ManagedResource[],
-  machine: RecordingMachine,
-  { execution, software }: PlanRun,
-): Promise<void> {
+async function prune(managed: ManagedResource, machine: RecordingMachine, { execution }: PlanRun): Promise<void> {
   const address = shownAddress(managed.address)
   try {
     // Empty parents of other resources may be all that the directory still contains.
     if (managed.kind === 'directory') await removeEmptyParents(machine)
-    const finding = await (managed.kind === 'package'
-      ? software.remove(managed, pruned, machine)
-      : inspectPruned(managed, machine))
+    const finding = await inspectPruned(managed, machine)
     execution.changes.push(changeOf({ ...managed, summary: describeRemoval(managed) }, finding))
     note(execution, address, [], finding.warnings)
     note(execution, address, [], (await finding.perform?.(machine))?.warnings)

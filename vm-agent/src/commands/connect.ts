@@ -9,7 +9,7 @@ import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { createMachineFetch } from '../machine/machine-fetch.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Command } from 'commander'
@@ -114,7 +114,12 @@ function parseAddress(text: string): string | undefined {
 
 /** @returns the reason and a hint, unless a coordinator responds at the URL */
 async function probe(baseUrl: string, signal: AbortSignal): Promise<readonly string[] | undefined> {
-  const requester = createRequester({ baseUrl, fetch: createFetch(), random: systemRandom, timeoutMs: TIMEOUT_MS })
+  const requester = createRequester({
+    baseUrl,
+    fetch: createMachineFetch(),
+    random: systemRandom,
+    timeoutMs: TIMEOUT_MS,
+  })
   try {
     await requester.send({ method: 'GET', path: '/.well-known/muster.json', response: Meta, signal })
     return undefined

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isatty } from 'node:tty'
 import { FULL_SCREEN_TERMINAL } from '@muster/image-hooks/layout.ts'
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { createMachineFetch } from '../machine/machine-fetch.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { NotifyEnvironment } from '@muster/runtime/lifecycle/sd-notify.ts'
 import { type StopSignals, stopSignals } from '@muster/runtime/lifecycle/signals.ts'
@@ -134,7 +134,7 @@ async function runHere(flags: RunFlags, settings: AgentSettings, proxy: ProxyVar
     const { applyDeps, gate } = cluster
     const history = await readAgentHistory(applyDeps, signals.drain)
     const identityNotices = await checkIdentity(shared, { ...settings, signal: signals.drain })
-    const reachability = watchReachability(createFetch())
+    const reachability = watchReachability(createMachineFetch())
     const updateOptions = { settings, runs: flags.runs, signal: signals.drain }
     const host = createAgentHost({ ...shared, proxy }, settings, () =>
       loadAgentSettings(flags, { needsCoordinator: false }),

@@ -1,6 +1,6 @@
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { createMachineFetch } from '../machine/machine-fetch.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Command } from 'commander'
@@ -72,7 +72,7 @@ async function settingsOf({ root, state, config }: UpdateFlags): Promise<AgentSe
 /** Checks the channel directly. Works without a running agent and changes nothing. */
 async function check(io: CommandIo, settings: AgentSettings): Promise<UpdateResult> {
   const { root, stateDir, updates } = settings
-  const source = sourceFor({ clock: systemClock, fetch: createFetch() }, settings)
+  const source = sourceFor({ clock: systemClock, fetch: createMachineFetch() }, settings)
   if (source === undefined) {
     throw new UpdateError('no-source', 'no update source is configured', {
       hint: 'Set "coordinator" or "update_url" in /etc/muster/agent.conf.',

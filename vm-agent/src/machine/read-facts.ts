@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs'
 import { arch, availableParallelism } from 'node:os'
 import { readsDropInsFirst, SSHD_CONFIG } from '@muster/contexts/cloud-config/passwords.ts'
 import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 import { decodeInstanceData, localInstanceData, readInstanceData } from './cloud-metadata.ts'
+import { readDefaultAccount } from './default-account.ts'
 import { readHostName } from './host-name.ts'
 import { readMemoryMiB } from './memory-size.ts'
 import { readNetworkFacts } from './network-facts.ts'
@@ -35,8 +37,11 @@ export async function readFacts(options: FactsOptions): Promise<InstanceFacts> {
     reader.read('/proc/cpuinfo'),
   ])
   const cpuFlags = /^flags\s*: (.+)$/m.exec(cpuInfo ?? '')?.[1]?.split(' ')
+  const defaultAccount = await readDefaultAccount(reader, root)
   return {
     ...name,
+    ...(defaultAccount && { defaultAccount }),
+    ...(root === '/' && (await lacksAutofs(reader)) ? { lacksAutofs: true } : {}),
     cpus: availableParallelism(),
     memoryMiB,
     architecture: machineName(),
@@ -48,6 +53,13 @@ export async function readFacts(options: FactsOptions): Promise<InstanceFacts> {
     metadata: decodeInstanceData(fromCloud),
     instanceData: [fromCloud, localInstanceData(machineId, os)],
   }
+}
+
+/** autofs cannot be mounted in a user namespace. Its module has a device even before it is loaded. */
+async function lacksAutofs(reader: TreeReader): Promise<boolean> {
+  const [ids, filesystems] = await Promise.all([reader.read('/proc/self/uid_map'), reader.read('/proc/filesystems')])
+  if (ids !== undefined && !/^\s*0\s+0\s+4294967295\s*$/.test(ids)) return true
+  return filesystems?.includes('autofs') === false && !existsSync('/dev/autofs')
 }
 
 /** Reads `/etc/os-release`, or the vendor's file if that is missing or a broken link. */

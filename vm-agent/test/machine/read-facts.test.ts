@@ -1,6 +1,8 @@
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { planContext } from '@muster/contexts/plan/plan-context.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readMachineFacts } from '@muster/vm-agent/machine/machine-facts.ts'
@@ -78,4 +80,29 @@ test("pairing facts stay within the protocol's limits", async () => {
 test('reading stops when it is aborted', async () => {
   const reason = new Error('enough')
   await expect(readFacts({ root, signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
+})
+
+test("a cloud-config's default account is that of the machine's cloud-init", async () => {
+  await mkdir(join(root, 'etc/cloud/cloud.cfg.d'), { recursive: true })
+  await writeFile(join(root, 'etc/os-release'), 'ID=debian\nVERSION_ID=13\n')
+  const settings = (text: string) => `# Settings\nsystem_info:\n  default_user: ${text}\n`
+  await writeFile(
+    join(root, 'etc/cloud/cloud.cfg'),
+    settings('{ name: debian, groups: [adm, video], sudo: [ALL=ALL] }'),
+  )
+  await writeFile(join(root, 'etc/cloud/cloud.cfg.d/01_site.cfg'), settings('{ name: admin, sudo: false }'))
+  await writeFile(join(root, 'etc/cloud/cloud.cfg.d/02_site.cfg.old'), settings('{ name: old }'))
+  const { plan } = planContext(decodeContext('#cloud-config\nusers: [default]\n'), await readFacts({ root }))
+  expect(plan?.resources.filter(({ kind }) => kind === 'user' || kind === 'sudo')).toMatchObject([
+    { kind: 'user', name: 'admin', groupsWhenCreated: ['adm', 'video'] },
+  ])
+})
+
+test('the plan of a machine without autofs says so', async () => {
+  await writeFile(join(root, 'etc/os-release'), 'ID=debian\nVERSION_ID=13\n')
+  const document = decodeContext('[amiconfig]\nplugins=cvmfs\n[cvmfs]\nrepositories=sft.cern.ch\n')
+  const facts = await readFacts({ root })
+  const mentions = (lacksAutofs: boolean) =>
+    planContext(document, { ...facts, lacksAutofs }).diagnostics.some(({ message }) => message.includes('autofs'))
+  expect([mentions(true), mentions(false)]).toEqual([true, false])
 })

@@ -40,6 +40,7 @@ export const checkHandler: ResourceHandler<'check'> = {
 /** The result of one probe. `keep` saves a command's output, and returns the problem with its location. */
 interface Attempt {
   readonly problem: string | undefined
+  readonly isTimedOut?: boolean
   readonly keep?: () => Promise<string>
 }
 
@@ -48,12 +49,16 @@ async function run(desired: Check, machine: TargetMachine): Promise<Performed | 
   const { name, hint, secrets = [] } = desired
   const timeoutSeconds = stretched(clock, desired.timeoutSeconds)
   const deadline = clock.monotonic() + timeoutSeconds * 1000
+  let telling: Attempt | undefined
   for (;;) {
     // The attempt stretches its own timeout.
     const leftMs = (deadline - clock.monotonic()) / stretched(clock, 1)
-    const { problem, keep } = await attempt(desired, machine, Math.max(MIN_ATTEMPT_MS, leftMs))
+    const latest = await attempt(desired, machine, Math.max(MIN_ATTEMPT_MS, leftMs))
     throwIfStopped(signal)
-    if (problem === undefined) return undefined
+    if (latest.problem === undefined) return undefined
+    // An attempt that the deadline has cut short says less than an earlier one that ended by itself.
+    if (telling === undefined || latest.isTimedOut !== true) telling = latest
+    const { problem, keep } = telling
     if (clock.monotonic() + RETRY_MS >= deadline) {
       const message = `the check ${name} did not pass within ${timeoutSeconds} s: ${(await keep?.()) ?? problem}`
       const shownHint = hint === undefined ? {} : { hint: hideSecrets(hint, secrets) }
@@ -76,7 +81,7 @@ async function attempt(desired: Check, machine: TargetMachine, timeoutMs: number
             `${probe.host}:${probe.port}`,
             await createTcpConnector(clock)({ address: probe.host, port: probe.port }, limit.signal),
           ]
-    return { problem: failure === undefined ? undefined : `${target}: ${failure}` }
+    return { problem: failure === undefined ? undefined : `${target}: ${failure}`, isTimedOut: limit.signal.aborted }
   } finally {
     limit.cancel()
   }
@@ -102,6 +107,7 @@ async function attemptCommand(
   if (result.exitCode === 0 && !result.isTimedOut) return { problem: undefined }
   return {
     problem: 'its command failed',
+    isTimedOut: result.isTimedOut,
     async keep() {
       const kept = await keepOutput(machine, address, result)
       machine.recordRun(address, '', kept)

@@ -10,6 +10,7 @@ import { protectDisks, recordDiskEntries } from '../cloud-init/protect-disks.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
+import { REPORT_SECONDS } from '../scripts/defer-shutdown.ts'
 import { hasRun, runKeyOf } from '../scripts/owner-script.ts'
 import { guardSshd } from '../services/sshd.ts'
 import { APPLY_LOCK } from '../state/apply-lock.ts'
@@ -42,8 +43,6 @@ code=0; for name; do
   case $name in disk_setup | snap | package_*) how=alone ;; *) how= ;; esac
   $how cloud-init --force single --name "$name" --frequency always || { code=1; echo "$name failed"; }
 done`
-/** Time for the agent to report the outcome of an apply before a module may reboot the machine. */
-const REPORT_SECONDS = 15
 
 /** Has the machine's own cloud-init run modules that Muster does not implement, once per configuration. */
 export const cloudInitHandler: ResourceHandler<'cloud-init'> = {

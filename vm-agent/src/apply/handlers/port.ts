@@ -29,24 +29,60 @@ export const portHandler: ResourceHandler<'port'> = {
       return isEnabled ? cannotChange(isLive) : UP_TO_DATE
     }
     const rules = [...(await firewalldRules(desired, machine)), ...(hasUfw ? await ufwRules(desired, machine) : [])]
-    if (rules.length === 0) return UP_TO_DATE
-    return {
-      action: 'create',
-      notes: rules.map(({ firewall }) => `is closed in ${firewall}`),
-      async perform(target) {
-        const notDone: NotDoneNote[] = []
-        for (const { firewall, add, remove } of rules) {
-          const effect = { what: `${nameOf(desired)} in ${firewall}`, undo: [remove] }
-          const result = await target.effect(effect, () => target.runTool({ argv: add }))
-          if (result === undefined || result.exitCode === 0) continue
-          const output = printable(shorten(new TextDecoder().decode(result.output).trim(), 300))
-          const hint = 'Repair the firewall on the machine, then apply again.'
-          notDone.push({ reason: `${add.join(' ')} failed: ${output}`, needsRoot: false, hint })
-        }
-        return { notDone }
-      },
-    }
+    return addRules(desired, rules)
   },
+}
+
+/** Opens the port to which sshd has moved on the running system. Unlike for a declared port, a `deny` gives way. */
+export async function inspectSshPort(port: number, machine: TargetMachine): Promise<Finding> {
+  const desired: Port = { kind: 'port', port, origin: { plugin: 'ssh' } }
+  const ufw = (await isUfwEnabled(machine)) ? ufwSshRules(port, await readUfwRules(machine)) : []
+  return addRules(desired, [...(await firewalldRules(desired, machine)), ...ufw])
+}
+
+/**
+ * A rule that allows the port for some addresses only is the owner's way in, and is not widened.
+ * @param added - the output of `ufw show added`
+ */
+export function ufwSshRules(port: number, added: string): readonly Rule[] {
+  const names = [`${port}`, `${port}/tcp`, ...(port === 22 ? ['OpenSSH', 'SSH'] : [])]
+  const rules = added
+    .split('\n')
+    .map((line) =>
+      line
+        .replace(/ comment .*/, '')
+        .trim()
+        .split(' ')
+        .slice(1),
+    )
+    .filter((words) => !words.includes('out') && words.some((word) => names.includes(word)))
+  const denials = rules.filter(([verb = '', ...rest]) => /^(?:deny|reject)$/.test(verb) && !rest.includes('from'))
+  if (rules.some(([verb]) => verb === 'allow' || verb === 'limit')) return []
+  const allow = ['allow', `${port}/tcp`]
+  return [
+    ...denials.map((rule): Rule => ({ firewall: 'ufw', add: ['ufw', 'delete', ...rule], remove: ['ufw', ...rule] })),
+    { firewall: 'ufw', add: ['ufw', ...allow], remove: ['ufw', 'delete', ...allow] },
+  ]
+}
+
+function addRules(desired: Port, rules: readonly Rule[]): Finding {
+  if (rules.length === 0) return UP_TO_DATE
+  return {
+    action: 'create',
+    notes: rules.map(({ firewall }) => `is closed in ${firewall}`),
+    async perform(target) {
+      const notDone: NotDoneNote[] = []
+      for (const { firewall, add, remove } of rules) {
+        const effect = { what: `${nameOf(desired)} in ${firewall}`, undo: [remove] }
+        const result = await target.effect(effect, () => target.runTool({ argv: add }))
+        if (result === undefined || result.exitCode === 0) continue
+        const output = printable(shorten(new TextDecoder().decode(result.output).trim(), 300))
+        const hint = 'Repair the firewall on the machine, then apply again.'
+        notDone.push({ reason: `${add.join(' ')} failed: ${output}`, needsRoot: false, hint })
+      }
+      return { notDone }
+    },
+  }
 }
 
 function cannotChange(isLive: boolean): Finding {
@@ -86,16 +122,21 @@ async function firewalldRules(desired: Port, machine: TargetMachine): Promise<re
   return rules
 }
 
-async function isUfwEnabled(machine: TargetMachine): Promise<boolean> {
+/** Whether ufw is installed and turned on. */
+export async function isUfwEnabled(machine: TargetMachine): Promise<boolean> {
   const found = await readPresent(machine, await resolveOn(machine, UFW_CONFIG), MAX_CONFIG_BYTES)
   const isEnabled = /^ENABLED=["']?yes/im.test(new TextDecoder().decode(found?.content))
   return isEnabled && (await findProgram(machine.tree, 'ufw')) !== undefined
 }
 
+async function readUfwRules(machine: TargetMachine): Promise<string> {
+  return new TextDecoder().decode((await machine.runTool({ argv: ['ufw', 'show', 'added'] })).output)
+}
+
 /** Any rule for the port counts, because `ufw allow` would replace an administrator's `deny` or `limit`. */
 async function ufwRules(desired: Port, machine: TargetMachine): Promise<readonly Rule[]> {
   const range = rangeOf(desired, ':')
-  const added = new TextDecoder().decode((await machine.runTool({ argv: ['ufw', 'show', 'added'] })).output)
+  const added = await readUfwRules(machine)
   if (desired.trustedInterface !== undefined) return ufwInterfaceRules(desired.trustedInterface, added)
   const targets = Array.from(added.matchAll(/^ufw (?:allow|deny|limit|reject) (?:log\S* )?(\S+)/gm), ([, to]) => to)
   if (targets.some((to) => to === range || `${to}/${desired.protocol ?? 'tcp'}` === range)) return []

@@ -3,7 +3,7 @@ import type { LineHasher } from '@muster/contexts/resources/text-change.ts'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Account } from '../accounts/account-files.ts'
-import type { AccountTrace, Inventory, ManagedResource } from './inventory.ts'
+import type { AccountTrace, AddedPackage, Inventory, ManagedResource } from './inventory.ts'
 import type { OriginalsStore } from './originals-store.ts'
 
 /** Length of a line digest in base64 characters (72 bits). */
@@ -18,6 +18,8 @@ export interface InventoryDraft {
   readonly resources: Map<string, ManagedResource>
   /** See `Inventory`. */
   readonly parents: Set<string>
+  /** By name, including dependencies. */
+  readonly packages: Map<string, AddedPackage>
   /** Returns a short keyed digest that identifies a line. */
   readonly hashLine: LineHasher
   /** Returns a keyed digest of any content. */
@@ -43,11 +45,13 @@ export function createInventoryDraft(
   const salt = before?.salt ?? Buffer.from(random.bytes(SALT_BYTES)).toString('hex')
   const resources = new Map(before?.resources.map((one) => [one.address, one]))
   const parents = new Set(before?.parents)
+  const packages = new Map(Object.entries(before?.packages ?? {}))
   const digestBytes = (content: Uint8Array | string) => createHmac('sha256', salt).update(content).digest('hex')
   return {
     context: before?.context ?? undefined,
     resources,
     parents,
+    packages,
     digestBytes,
     hashLine: (line) => createHmac('sha256', salt).update(line).digest('base64').slice(0, LINE_DIGEST_LENGTH),
     async keep(content) {
@@ -62,6 +66,7 @@ export function createInventoryDraft(
       salt,
       resources: [...resources.values()],
       parents: [...parents],
+      ...(packages.size === 0 ? {} : { packages: Object.fromEntries(packages) }),
     }),
   }
 }
@@ -98,4 +103,12 @@ export function writtenPaths({ resources }: InventoryDraft): readonly string[] {
   return [...resources.values()]
     .filter(({ kind }) => kind === 'file' || kind === 'sudo')
     .flatMap(({ traces }) => traces.flatMap((trace) => (trace.of === 'entry' ? trace.path : [])))
+}
+
+/** Records the packages that were new in an installation of `requests`. */
+export function recordAdded({ packages }: InventoryDraft, requests: readonly string[], added: readonly string[]): void {
+  for (const name of added) {
+    const known = packages.get(name)
+    packages.set(name, { ...known, requests: [...new Set([...(known?.requests ?? []), ...requests])] })
+  }
 }

@@ -2,6 +2,7 @@ import { type ResourceKind, UNDO_BY_KIND } from '@muster/contexts/resources/reso
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
+import { UnitOpening } from '../openings/opening.ts'
 
 /** Name of the inventory file in the state directory. */
 export const INVENTORY_FILE = 'memory.json'
@@ -89,7 +90,7 @@ export type GroupTrace = Static<typeof GroupTrace>
 
 const PackagesTrace = Type.Object({
   of: Type.Literal('packages'),
-  /** All packages that were new in the transactions that installed this one. Nothing else is ever removed. */
+  /** All packages that were new in the transactions that installed this one. */
   added: Type.Array(Type.String()),
   /** The requested version that was installed; empty for any version, and null if the installation did not finish. */
   version: Type.Union([Type.String(), Type.Null()]),
@@ -112,6 +113,15 @@ const ManagedResource = Type.Object({
 /** A resource that a context created or changed on this machine. */
 export type ManagedResource = Static<typeof ManagedResource>
 
+const AddedPackage = Type.Object({
+  /** The names whose installation brought it. */
+  requests: Type.Array(Type.String()),
+  /** Set while no context needs it: its daemons, as they were before they were stopped. */
+  stopped: Type.Optional(Type.Array(UnitOpening)),
+})
+/** A package that a context has installed. It stays on record after that context has left. */
+export type AddedPackage = Static<typeof AddedPackage>
+
 const Inventory = Type.Object({
   version: Type.Literal(1),
   /** The machine's current context. */
@@ -121,6 +131,7 @@ const Inventory = Type.Object({
   resources: Type.Array(ManagedResource),
   /** Parent directories, and files for edited lines, that were created implicitly. They are removed once empty. */
   parents: Type.Array(Type.String()),
+  packages: Type.Optional(Type.Record(Type.String(), AddedPackage)),
 })
 /** The inventory of resources that contexts manage on this machine, comparable to Terraform state. */
 export type Inventory = Static<typeof Inventory>

@@ -5,6 +5,9 @@ import type { Finding, HandlerWarning } from '../handlers/handler.ts'
 import { isRestart } from '../journal/undo.ts'
 import type { TargetMachine } from '../machine.ts'
 import { releaseUnitFile } from '../openings/units.ts'
+import { formatProtection, isProtection } from '../services/protections.ts'
+import { readSshPorts } from '../services/ssh-ports.ts'
+import { unitName } from '../services/unit-files.ts'
 import { contextKey } from '../state/applied-contexts.ts'
 import type { EffectTrace, ManagedResource, PackagesTrace, Trace } from './inventory.ts'
 import { specDigestOf } from './record-change.ts'
@@ -16,8 +19,7 @@ import { releaseEntry, releaseLines } from './release-path.ts'
 const EFFECT_TIMEOUT_MS = 120_000
 
 /**
- * Removal order: services before their files, files before their packages, packages before their repositories,
- * keys and passwords before their accounts, accounts before their groups.
+ * Removal order: services before their files, keys and passwords before their accounts, accounts before their groups.
  */
 const ORDER: Readonly<Record<ManagedResource['kind'], number>> = {
   port: 0,
@@ -89,6 +91,8 @@ function depthOf({ kind, address }: ManagedResource): number {
 export async function inspectPruned(managed: ManagedResource, machine: TargetMachine): Promise<Finding> {
   if (UNDO_BY_KIND[managed.kind] === 'none') return forgetRun(managed)
   if (managed.address === `path:${JOIN_FILE}`) return staysMember(managed)
+  const reason = await findReasonToKeep(managed, machine)
+  if (reason !== undefined) return keep(managed, `kept: ${reason}`)
   const releases: Release[] = []
   for (const trace of managed.traces.toReversed())
     if (trace.of !== 'effect' && trace.of !== 'packages') releases.push(await releaseOf(trace, managed, machine))
@@ -170,8 +174,23 @@ function releaseEffect(trace: Trace): readonly Release[] {
  * Membership usually comes from user-data, and the next context may need cluster values. So a context that omits the
  * join file does not make the machine leave.
  */
-function staysMember({ address }: ManagedResource): Finding {
+function staysMember(managed: ManagedResource): Finding {
   const message = `kept so that the machine stays in its cluster; to leave the cluster, remove ${JOIN_FILE}`
+  return keep(managed, message)
+}
+
+/** Returns why a resource stays although no context declares it; undefined if it is removed. */
+async function findReasonToKeep({ kind, address, traces }: ManagedResource, { tree }: TargetMachine) {
+  const name = address.slice(kind.length + 1)
+  if (kind === 'package') return 'it stays installed, with its configuration and data'
+  if (kind === 'port' && (await readSshPorts(tree)).some((port) => name === `${port}` || name === `${port}/tcp`))
+    return 'ssh needs this port'
+  const isStarted = kind === 'service' && traces.some((trace) => trace.of !== 'effect' || !isRestart(trace))
+  return isStarted && (await isProtection(tree, unitName(name))) ? formatProtection(unitName(name)) : undefined
+}
+
+/** Leaves a resource on the machine, and only removes it from the inventory. */
+function keep({ address }: ManagedResource, message: string): Finding {
   return {
     action: 'none',
     warnings: [{ code: 'kept', message }],

@@ -51,15 +51,13 @@ export interface EffectRecord {
   readonly accounts?: AccountNames
 }
 
-/** One run of a package manager that installs or removes packages. */
+/** One run of a package manager that installs packages. */
 export interface PackageChange {
   readonly manager: PackageManager
   /** Names to install, as the context has them. */
   readonly requested: readonly string[]
   /** Packages that will be new on the machine, including dependencies. */
   readonly added: readonly string[]
-  /** Packages that will be removed, without their dependencies. */
-  readonly removed: readonly string[]
 }
 
 /** Names of a machine's accounts. */

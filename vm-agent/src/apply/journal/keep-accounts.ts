@@ -33,7 +33,7 @@ export async function readAccountNames(root: string): Promise<AccountNames> {
 
 /**
  * Adds the accounts that packages created to the saved copies of the account files, so that restoring those keeps them.
- * A removed package leaves files that its account owns, and dpkg stops working if such an account disappears.
+ * The packages stay, with files that their accounts own, and dpkg stops working if such an account disappears.
  * @param before - the accounts before the packages were installed
  * @param earlier - the records before that installation, which are undone next
  */

@@ -50,7 +50,7 @@ export interface Transaction {
   around<T>(paths: readonly string[], work: () => Promise<T>): Promise<T>
   /** Runs `work` that affects more than files, and records the commands that undo it. */
   effect<T>(effect: Pick<EffectRecord, 'what' | 'undo'>, work: () => Promise<T>): Promise<T>
-  /** Runs `work` that installs or removes packages, after recording which ones. */
+  /** Runs `work` that installs packages, after recording which ones. */
   changePackages<T>(change: PackageChange, work: () => Promise<T>): Promise<T>
   /** Records a host directory to remove when the transaction is undone. Call it before creating the directory. */
   scratch(path: string): Promise<void>

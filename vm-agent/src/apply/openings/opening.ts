@@ -11,7 +11,7 @@ const Common = {
 }
 
 /** A unit that was enabled or started. */
-const UnitOpening = Type.Object({
+export const UnitOpening = Type.Object({
   ...Common,
   type: Type.Literal('unit'),
   unit: Type.String(),

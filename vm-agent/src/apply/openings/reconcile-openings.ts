@@ -19,7 +19,7 @@ import { readListeningPorts, stopPrograms, watchPrograms } from './programs.ts'
 import { closeUnit, reopenUnit, watchUnits } from './units.ts'
 
 /** Where the steps report. */
-interface Reported {
+export interface Reported {
   readonly changes: Change[]
   readonly warnings: ApplyWarning[]
 }

@@ -6,6 +6,7 @@ import type { Release } from '../inventory/release.ts'
 import type { TargetMachine, ToolCall } from '../machine.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
 import { hasSystemd, restartUnit } from '../services/live-service.ts'
+import { formatProtection, isProtection } from '../services/protections.ts'
 import type { UnitLink } from '../services/unit-files.ts'
 import { findUnit } from '../services/unit-files.ts'
 import { isRunning, journalHint, readUnitState } from '../services/unit-state.ts'
@@ -15,9 +16,9 @@ import { unitOpeningKey } from './opening.ts'
 const LINK_DIRECTORY = '/etc/systemd/system'
 /** Timeout for starting or stopping a unit. It exceeds systemd's default of 90 s. */
 const TIMEOUT_MS = 120_000
-/** Units that keep the machine reachable or protected, and those that systemd starts for sessions and connections. */
+/** Units that keep the machine reachable, and those that systemd starts for sessions and connections. */
 const NEVER_STOPPED =
-  /^(?:muster-(?:agent|cloud-init)|cloud-|systemd-|network|ifup|dhc|dbus|user[@-]|.*getty|sshd?[.@-]|(?:cron|crond|chronyd?|ufw|firewalld|nftables|netfilter-persistent|ip6?tables|apparmor|auditd)\.)/i
+  /^(?:muster-(?:agent|cloud-init|deferred)|cloud-|systemd-|network|ifup|dhc|dbus|user[@-]|.*getty|sshd?[.@-]|(?:cron|crond|chronyd?)\.)/i
 
 /** Starts watching for units that are enabled or started. @returns a function that lists them */
 export async function watchUnits(machine: TargetMachine): Promise<() => Promise<readonly Opening[]>> {
@@ -29,12 +30,7 @@ export async function watchUnits(machine: TargetMachine): Promise<() => Promise<
     for (const unit of new Set([...links.map(({ path }) => nameOf(path)), ...started])) {
       // A unit that was enabled before is the machine's own, even if it has only started now.
       if (NEVER_STOPPED.test(unit) || oldLinks.some(({ path }) => nameOf(path) === unit)) continue
-      const opening = await toOpening(
-        unit,
-        links.filter(({ path }) => nameOf(path) === unit),
-        started.includes(unit),
-        machine,
-      )
+      const opening = await toOpening(unit, await readLinksOf(machine.tree, unit), started.includes(unit), machine)
       if (opening !== undefined) openings.push(opening)
     }
     return openings
@@ -64,12 +60,38 @@ async function toOpening(
   return { type: 'unit', subject, unit, links, isStarted: isStarted && !isJob, isPackaged }
 }
 
-/** Stops and disables a unit. */
+/**
+ * Returns the enabled or started ones of a package's units, including instances. Sockets and timers come first, since
+ * they would start their services again.
+ * @param deferred - units that count as started
+ */
+export async function findUnitsInUse(
+  names: readonly string[],
+  deferred: readonly string[],
+  machine: TargetMachine,
+): Promise<readonly OpeningOf<'unit'>[]> {
+  const started = [...(await listActiveUnits(machine, 'failed')), ...deferred]
+  const enabled = (await readLinks(machine.tree)).map(({ path }) => nameOf(path))
+  const isListed = (unit: string) => names.includes(unit) || names.includes(unit.replace(/@.*\./, '@.'))
+  const openings: OpeningOf<'unit'>[] = []
+  for (const unit of new Set([...names, ...enabled, ...started].filter(isListed))) {
+    const links = await readLinksOf(machine.tree, unit)
+    if (NEVER_STOPPED.test(unit) || (links.length === 0 && !started.includes(unit))) continue
+    const opening = await toOpening(unit, links, started.includes(unit), machine)
+    if (opening?.type === 'unit') openings.push({ ...opening, isPackaged: true })
+  }
+  return openings.toSorted(
+    (left, right) => Number(left.unit.endsWith('.service')) - Number(right.unit.endsWith('.service')),
+  )
+}
+
+/** Stops and disables a unit, unless it protects the machine. */
 export async function closeUnit(unit: string, machine: TargetMachine): Promise<Release> {
-  const links = (await readLinks(machine.tree)).filter(({ path }) => nameOf(path) === unit)
+  const links = await readLinksOf(machine.tree, unit)
   const state = (await hasSystemd(machine)) ? await readUnitState(machine, unit) : undefined
   const isUp = state !== undefined && state.active !== 'inactive' && state.active !== 'failed'
   if (!isUp && links.length === 0) return {}
+  if (await isProtection(machine.tree, unit)) return { stays: formatProtection(unit) }
   return {
     note: `${unit} is stopped and disabled`,
     async perform(target) {
@@ -93,8 +115,8 @@ export async function reopenUnit(opening: OpeningOf<'unit'>, machine: TargetMach
   const exists = (await findUnit(machine.tree, unit)).found === 'unit' || state?.enabled === 'generated'
   // A dry run has not installed the context's packages.
   if (!exists && !(machine.isPreview && opening.isPackaged)) return undefined
-  const present = await readLinks(machine.tree)
-  const missing = links.filter(({ path }) => !present.some((link) => link.path === path))
+  const missing: UnitLink[] = []
+  for (const link of links) if ((await machine.tree.entry(link.path)) === undefined) missing.push(link)
   // A daemon that the script only enabled was started by the next boot.
   const needsStart =
     state !== undefined && !isRunning(state) && (opening.isStarted || (!state.isOnDemand && !opening.isPackaged))
@@ -143,6 +165,18 @@ export function stopCall(unit: string): ToolCall {
   return { argv: ['sh', '-c', script, 'stop', unit], timeoutMs: TIMEOUT_MS, isWaiting: true }
 }
 
+/** Reads the links that enable a unit, and its aliases, by which a display manager or a D-Bus service is started. */
+async function readLinksOf(tree: TreeReader, unit: string): Promise<UnitLink[]> {
+  const links = (await readLinks(tree)).filter(({ path }) => nameOf(path) === unit)
+  const top = await resolveInRoot(tree, LINK_DIRECTORY)
+  for (const name of (await tree.names(top)).filter((one) => one !== unit)) {
+    const path = childOf(top, name)
+    const entry = await tree.entry(path)
+    if (entry?.type === 'link' && nameOf(entry.target) === unit) links.push({ path, target: entry.target })
+  }
+  return links
+}
+
 /** Reads the links that enable units. @see systemd.unit(5) */
 async function readLinks(tree: TreeReader): Promise<readonly UnitLink[]> {
   const top = await resolveInRoot(tree, LINK_DIRECTORY)
@@ -158,10 +192,10 @@ async function readLinks(tree: TreeReader): Promise<readonly UnitLink[]> {
   return links
 }
 
-async function listActiveUnits(machine: TargetMachine): Promise<readonly string[]> {
+async function listActiveUnits(machine: TargetMachine, ...otherStates: string[]): Promise<readonly string[]> {
   if (!(await hasSystemd(machine))) return []
-  const script =
-    'systemctl list-units --plain --no-legend --full --type=service,socket,timer,path --state=active,activating,reloading | cut -d " " -f 1'
+  const states = ['active', 'activating', 'reloading', ...otherStates].join(',')
+  const script = `systemctl list-units --plain --no-legend --full --type=service,socket,timer,path --state=${states} | cut -d " " -f 1`
   const { output } = await machine.runTool({ argv: ['sh', '-c', script] })
   return new TextDecoder().decode(output).match(/^\w\S*\.\w+$/gm) ?? []
 }

@@ -175,18 +175,8 @@ export const aptDriver: PackageDriver = {
     const damaged = await namesIn(host, ['damaged'])
     return failureOf(await changeWithApt(host, ['install', '--fix-broken', '--no-remove', '--reinstall', ...damaged]))
   },
-  async remove(host, { roots, candidates, kept, isRecommendedKept }) {
-    for (const [reason, names] of [['auto', roots] as const, ['manual', kept] as const]) {
-      if (names.length > 0) await runManager(host, { argv: ['apt-mark', reason, ...names], env: ENVIRONMENT })
-    }
-    const importance = [`RecommendsImportant=${isRecommendedKept}`, 'SuggestsImportant=false']
-    const options = importance.flatMap((option) => ['-o', `APT::AutoRemove::${option}`])
-    const simulation = await runApt(host, [...options, '--simulate', 'autoremove', '--auto-remove'])
-    const unneeded = simulated(simulation, 'Remv').filter((name) => candidates.includes(name))
-    if (unneeded.length === 0) return failureOf(simulation)
-    // Unlike apt-get, dpkg never removes more than it is given.
-    return failureOf(await runDpkg(host, ['--remove', '--', ...unneeded]))
-  },
+  listFiles: async (host, name) =>
+    (await runManager(host, { argv: ['dpkg-query', '--listfiles', name], isQuery: true })).lines,
   clean: async (host) => void (await runApt(host, ['clean'], { isChanging: true })),
   async readProxy(host, { protocol, hostname }) {
     const { lines } = await runManager(host, { argv: ['apt-config', 'dump', 'Acquire'], isQuery: true })

@@ -35,7 +35,7 @@ export async function deferringPath({ setting, tree }: PackageHost): Promise<str
     }
     return `${folder}:${setting.path}`
   } catch (error) {
-    // Packages must be removable from a full disk.
+    // A half-installed package must be removable from a full disk.
     if (systemCode(error) === 'ENOSPC') return setting.path
     throw error
   }
@@ -64,14 +64,17 @@ done
 `
 }
 
-/** What starting units needs, in an apply or after a rollback. */
-interface UnitHost extends Pick<TargetMachine, 'report' | 'runTool'> {
-  readonly setting: { readonly stateDirectory: string }
+/** Reads the units whose start was deferred. */
+export async function readDeferredUnits(stateDirectory: string): Promise<readonly string[]> {
+  const text = await readFile(join(stateDirectory, FOLDER, LIST), 'utf8').catch(() => '')
+  return (text.match(/^\w[\w@.:\\-]*$/gm) ?? []).map(unitName)
 }
 
-/** Forgets the units whose start was deferred. */
-export function dropDeferredUnits(stateDirectory: string): Promise<void> {
-  return rm(join(stateDirectory, FOLDER, LIST), { force: true })
+/** Forgets that the start of these units was deferred. */
+export async function dropDeferredUnits(stateDirectory: string, units: readonly string[]): Promise<void> {
+  const list = join(stateDirectory, FOLDER, LIST)
+  const left = (await readDeferredUnits(stateDirectory)).filter((unit) => !units.includes(unit))
+  await (left.length === 0 ? rm(list, { force: true }) : writeFile(list, `${left.join('\n')}\n`))
 }
 
 /**
@@ -80,17 +83,16 @@ export function dropDeferredUnits(stateDirectory: string): Promise<void> {
  * @param checked - units whose failure a later step reports
  */
 export async function startDeferredUnits(
-  machine: UnitHost,
+  machine: TargetMachine,
   managed: readonly string[] = [],
   checked: ReadonlyMap<string, unknown> = new Map(),
 ): Promise<readonly HandlerWarning[]> {
-  const list = join(machine.setting.stateDirectory, FOLDER, LIST)
-  const text = await readFile(list, 'utf8').catch(() => undefined)
-  if (text === undefined) return []
-  const listed = new Set((text.match(/^\w[\w@.:\\-]*$/gm) ?? []).map(unitName))
+  const deferred = await readDeferredUnits(machine.setting.stateDirectory)
+  if (deferred.length === 0) return []
+  const listed = new Set(deferred)
   for (const unit of managed) listed.delete(unitName(unit))
   const failed = listed.size === 0 ? [] : await start(machine, [...listed])
-  await dropDeferredUnits(machine.setting.stateDirectory)
+  await dropDeferredUnits(machine.setting.stateDirectory, deferred)
   return failed
     .filter((unit) => !checked.has(unit))
     .map((unit) => ({
@@ -100,9 +102,9 @@ export async function startDeferredUnits(
 }
 
 /** @returns the units that failed */
-async function start(machine: UnitHost, units: readonly string[]): Promise<readonly string[]> {
+async function start(machine: TargetMachine, units: readonly string[]): Promise<readonly string[]> {
   machine.report('starting the services of the new packages')
-  // Removing a package stops its units, so there is nothing to journal.
+  // A rollback is followed by `stopUnneededDaemons`, so there is nothing to journal.
   const call = { argv: ['systemctl', 'start', ...units], timeoutMs: START_TIMEOUT_MS, isWaiting: true } as const
   if ((await machine.runTool(call)).exitCode === 0) return []
   const { output } = await machine.runTool({ argv: ['systemctl', 'is-failed', ...units] })

@@ -98,7 +98,8 @@ export async function fetchMetadata(
 
 async function readInstalled(host: PackageHost): Promise<InstalledPackages> {
   const format =
-    '= %{NAME} %{EPOCHNUM}:%{VERSION}-%{RELEASE} %{NAME}.%{ARCH} %{NAME}-%{VERSION} %{NVR} %{NVRA}[ %{PROVIDENAME}]\\n'
+    '= %{NAME} %{EPOCHNUM}:%{VERSION}-%{RELEASE} %{NAME}.%{ARCH} %{NAME}-%{VERSION} %{NVR} %{NVRA}[ %{PROVIDENAME}]' +
+    '\\t[ %{REQUIRENAME}]\\t[ %{RECOMMENDNAME}]\\n'
   const run = await runRpm(host, ['--query', '--all', '--queryformat', format], { isQuery: true })
   if (!run.isOk) {
     throw new ApplyError('command-failed', `rpm cannot read its database: ${parseDnfFailure(run.lines).message}`, {
@@ -107,10 +108,12 @@ async function readInstalled(host: PackageHost): Promise<InstalledPackages> {
   }
   const packages = new Map<string, InstalledPackage>()
   for (const line of run.lines.filter((one) => one.startsWith('= '))) {
-    const [, name = '', version = '', ...provides] = line.split(' ')
+    const [own = [], depends = [], recommends = []] = line.split('\t').map((part) => part.split(' ').slice(1))
+    const [name = '', version = '', ...provides] = own
     const known = packages.get(name)
     const versions = [...(known?.versions ?? []), version]
-    packages.set(name, { versions, provides: [...(known?.provides ?? []), ...provides], state: 'installed' })
+    const allProvided = [...(known?.provides ?? []), ...provides]
+    packages.set(name, { versions, provides: allProvided, depends, recommends, state: 'installed' })
   }
   return packages
 }
@@ -163,16 +166,7 @@ export const dnfDriver: PackageDriver = {
       await runDnf(host, ['remove', '--duplicates'], { isChanging: true })
     return isRemoved ? undefined : failureOf(await runDnf(host, ['reinstall', ...ours], { isChanging: true }))
   },
-  async remove(host, { roots, candidates, kept }) {
-    for (const [reason, names] of [['remove', roots] as const, ['install', kept] as const]) {
-      if (names.length > 0) await runDnf(host, [OFFLINE, 'mark', reason, ...names])
-    }
-    const query = await runDnf(host, ['--quiet', OFFLINE, 'repoquery', '--unneeded', '--queryformat=%{name}'])
-    const unneeded = query.lines.filter((name) => candidates.includes(name))
-    if (unneeded.length === 0) return failureOf(query)
-    // Unlike dnf, rpm never removes more than it is given.
-    return failureOf(await runRpm(host, ['--erase', '--allmatches', '--', ...unneeded]))
-  },
+  listFiles: async (host, name) => (await runRpm(host, ['--query', '--list', name], { isQuery: true })).lines,
   clean: async (host) => void (await runDnf(host, ['clean', 'packages'], { isChanging: true })),
   async readProxy({ tree }) {
     const text = (await readOptionalText(tree, '/etc/dnf/dnf.conf')) ?? ''

@@ -53,7 +53,13 @@ export function parseDpkgStatus(text: string): InstalledPackages {
     const virtual = isForeign ? [] : (get('Provides').match(/(?<=^|, )[^\s,]+/g) ?? [])
     const provides = isForeign ? [] : [...virtual, `${name}:${native}`]
     if (state === undefined) packages.delete(name)
-    else packages.set(name, { versions: [get('Version')], provides, state })
+    else packages.set(name, { versions: [get('Version')], provides, ...relationsOf(get), state })
   }
   return packages
+}
+
+/** Reads the names in fields such as `Depends: a (>= 1) | b, c:any`. */
+function relationsOf(get: (field: string) => string): Pick<InstalledPackage, 'depends' | 'recommends'> {
+  const namesIn = (field: string) => get(field).match(/(?<=^|[,|] )[^\s,:]+/g) ?? []
+  return { depends: [...namesIn('Pre-Depends'), ...namesIn('Depends')], recommends: namesIn('Recommends') }
 }

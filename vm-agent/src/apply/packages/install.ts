@@ -137,7 +137,7 @@ async function transact(job: Job, group: readonly PackageResource[]): Promise<Pa
   const installed = await driver.readInstalled(machine)
   const added = names.filter((name) => !installed.has(name))
   for (const name of added) journaled.add(name)
-  const change = { manager: driver.name, requested: group.map(({ name }) => name), added, removed: [] }
+  const change = { manager: driver.name, requested: group.map(({ name }) => name), added }
   return machine.changePackages(change, async () => {
     const failed =
       (await waitForLocks(machine)) ?? (await withReserve(machine, () => driver.install(machine, requests)))

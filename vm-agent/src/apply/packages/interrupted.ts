@@ -4,7 +4,9 @@ import { type Static, Type } from 'typebox'
 import type { PackagesRecord } from '../journal/journal-record.ts'
 import type { UndoResult } from '../journal/undo.ts'
 import { readStateText, writeStateText } from '../state/state-text.ts'
-import { formatNames } from './package-manager.ts'
+import { DRIVERS } from './drivers.ts'
+import { formatNames, type PackageHost } from './package-manager.ts'
+import { waitForLocks } from './wait.ts'
 
 /** Name of the record in the state directory. */
 export const INTERRUPTED_FILE = 'interrupted-packages.json'
@@ -18,7 +20,7 @@ const Interrupted = Type.Object({
   /** Those of them whose installation did not finish and has not been repaired. */
   unfinished: Names,
 })
-/** The packages of applies that a crash interrupted. The next apply adopts them, and keeps or prunes them. */
+/** The packages of applies that were interrupted or rolled back, until the inventory has adopted them. */
 export type InterruptedPackages = Static<typeof Interrupted>
 
 /** Returns undefined if no apply was interrupted after it had changed packages. @throws {ApplyError} */
@@ -37,7 +39,7 @@ export function writeInterrupted(stateDirectory: string, packages: InterruptedPa
  */
 export async function postponePackages(
   stateDirectory: string,
-  { manager, requested, added, removed }: PackagesRecord,
+  { manager, requested, added }: PackagesRecord,
   isFinished: boolean,
 ): Promise<UndoResult> {
   const known = await readInterrupted(stateDirectory)
@@ -48,9 +50,17 @@ export async function postponePackages(
     added: union(known?.added, added),
     unfinished: union(known?.unfinished, isFinished ? [] : added),
   })
-  const what =
-    removed.length > 0
-      ? `the removal of ${formatNames(removed)}; the next apply installs what it needs`
-      : `the installation of ${formatNames(requested)}; the next apply completes or removes it`
-  return { problems: [], irreversible: [`not rolled back: ${what}`] }
+  const what = `the installation of ${formatNames(requested)}, because packages stay installed`
+  return { problems: [], irreversible: added.length === 0 ? [] : [`not rolled back: ${what}`] }
+}
+
+/** Rolls back a journaled change: the packages stay, except for those that are half installed. */
+export async function undoPackages(
+  host: PackageHost,
+  record: PackagesRecord,
+  isFinished: boolean,
+): Promise<UndoResult> {
+  const failure =
+    (await waitForLocks(host)) ?? (await DRIVERS[record.manager].repair(host, isFinished ? [] : record.added))
+  return postponePackages(host.setting.stateDirectory, record, isFinished || failure === undefined)
 }

@@ -38,6 +38,9 @@ export interface InstalledPackage {
   readonly versions: readonly string[]
   /** Names of the virtual packages that it provides. */
   readonly provides: readonly string[]
+  /** The names that it requires, including all alternatives. */
+  readonly depends: readonly string[]
+  readonly recommends: readonly string[]
   /** `unconfigured` needs its scripts to be run, and `damaged` needs to be unpacked again. */
   readonly state: 'installed' | 'unconfigured' | 'damaged'
 }
@@ -60,18 +63,6 @@ export interface PackageFailure {
 /** The result of resolving and downloading a transaction: the names that it will install or upgrade. */
 export type Download = { readonly names: readonly string[] } | { readonly failure: PackageFailure }
 
-/** Packages that contexts installed and no longer declare. */
-export interface Removal {
-  /** The packages that were requested. */
-  readonly roots: readonly string[]
-  /** These and their dependencies. Nothing else may be removed. */
-  readonly candidates: readonly string[]
-  /** Candidates that are still declared. */
-  readonly kept: readonly string[]
-  /** Whether packages that are merely recommended by a remaining package are kept. */
-  readonly isRecommendedKept: boolean
-}
-
 /** apt or dnf on the running system. No method prompts, and those that change packages finish despite an abort. */
 export interface PackageDriver {
   readonly name: PackageManager
@@ -87,8 +78,8 @@ export interface PackageDriver {
    * @param added - packages that this installation added. They are removed if they cannot be completed.
    */
   repair(host: PackageHost, added: readonly string[]): Promise<PackageFailure | undefined>
-  /** Removes the candidates that no other package needs. Configuration and data are never purged. */
-  remove(host: PackageHost, removal: Removal): Promise<PackageFailure | undefined>
+  /** Returns the paths of an installed package's files. */
+  listFiles(host: PackageHost, name: string): Promise<readonly string[]>
   /** Deletes downloaded packages. */
   clean(host: PackageHost): Promise<void>
   /** Returns the proxy that the package manager is configured to use for a URL, if any. */

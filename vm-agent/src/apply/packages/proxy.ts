@@ -21,8 +21,12 @@ export function proxyVariablesOf(env: Readonly<Record<string, string | undefined
  * systemd does not pass it to services and the context may just have written it.
  */
 export async function readProxyVariables({ tree, setting }: PackageHost): Promise<ProxyVariables> {
-  const text = (await readOptionalText(tree, '/etc/environment')) ?? ''
+  return { ...parseProxyVariables((await readOptionalText(tree, '/etc/environment')) ?? ''), ...setting.proxy }
+}
+
+/** Returns the proxy variables in the text of /etc/environment. */
+export function parseProxyVariables(text: string): ProxyVariables {
   const assignments = [...text.matchAll(/^[ \t]*(?:export[ \t]+)?(\w+)=["']?([^"'\n\0]*)/gm)]
   const fromFile = Object.fromEntries(assignments.map(([, name = '', value = '']) => [name, value.trim()]))
-  return { ...proxyVariablesOf(fromFile), ...setting.proxy }
+  return proxyVariablesOf(fromFile)
 }

@@ -8,10 +8,13 @@ import {
 import { ApplyError } from '../apply-error.ts'
 import { type Finding, type HandlerWarning, type NotDoneNote, UP_TO_DATE } from '../handlers/handler.ts'
 import type { ManagedResource, PackagesTrace } from '../inventory/inventory.ts'
+import { recordAdded } from '../inventory/inventory-draft.ts'
 import type { TargetMachine } from '../machine.ts'
+import type { Reported } from '../openings/reconcile-openings.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { findConfiguredDaemons } from '../services/configured-daemons.ts'
 import type { Absence } from './absent-software.ts'
+import { resumeDaemons } from './daemons.ts'
 import { startDeferredUnits } from './deferred-units.ts'
 import { DRIVERS, findDriver } from './drivers.ts'
 import { noteOf } from './failures.ts'
@@ -27,7 +30,6 @@ import {
   type PackageFailure,
   type PackageHost,
 } from './package-manager.ts'
-import { findRoots, NEVER_REMOVED, removePackages } from './remove.ts'
 import { inspectRepository } from './repository.ts'
 import { waitForCloudInit, waitForLocks, waitForPreinstall } from './wait.ts'
 
@@ -38,12 +40,10 @@ export interface Software {
   inspectRepository(desired: RepositoryResource, machine: TargetMachine): Promise<Finding>
   /** Installs a package together with those that directly follow it. The result has nothing left to perform. */
   install(desired: PackageResource, machine: TargetMachine): Promise<Finding>
-  /** Removes a package of an earlier context, together with all others in `pruned`. Nothing is left to perform. */
-  remove(managed: ManagedResource, pruned: readonly ManagedResource[], machine: TargetMachine): Promise<Finding>
   /** Waits for cloud-init and for package locks. @returns a failure if a lock is never released */
   waitUntilIdle(machine: TargetMachine): Promise<PackageFailure | undefined>
-  /** Starts the daemons of new packages, except those that the plan starts itself. */
-  startDaemons(machine: TargetMachine): Promise<readonly HandlerWarning[]>
+  /** Starts the daemons of new and returning packages, except those that the plan starts itself. */
+  startDaemons(machine: TargetMachine, reported: Reported): Promise<readonly HandlerWarning[]>
   /** Undefined unless packages that came up so far are absent without having failed. */
   absence(): Absence | undefined
 }
@@ -74,8 +74,8 @@ export function createSoftware(
 ): Software {
   const packages = resources.filter((resource) => resource.kind === 'package')
   const findings = new Map<string, Finding>()
-  const removals = new Map<string, Finding>()
   let hasWaited = false
+  let hasResumed = false
   let absence: Absence | undefined
 
   async function waitUntilIdle(machine: TargetMachine): Promise<PackageFailure | undefined> {
@@ -117,6 +117,9 @@ export function createSoftware(
     const { missing, locked } = await findMissingWhenIdle(batch, machine)
     const driver = await findDriver(machine)
     for (const one of batch) findings.set(one.name, UP_TO_DATE)
+    // A package that an earlier context has left belongs to this one now.
+    for (const one of batch)
+      if (!missing.includes(one) && machine.inventory.packages.has(one.name)) track(machine, one, [], true)
     const requests = missing.filter((one) => {
       const note = findUnmet(one) ?? findObstacle(machine, driver) ?? findInvalid(one, driver)
       const obstacle = note ?? (locked && noteOf(machine, one, locked))
@@ -146,30 +149,14 @@ export function createSoftware(
     findings.set(first.name, { action: 'create', warnings: [{ code: 'not-undoable', message }] })
   }
 
-  async function removeBatch(pruned: readonly ManagedResource[], machine: TargetMachine): Promise<void> {
-    const driver = await findDriver(machine)
-    const obstacle = findObstacle(machine, driver)
-    if (driver === undefined || obstacle !== undefined) {
-      const warnings = [{ code: 'kept', message: `kept: ${obstacle?.reason}` } as const]
-      for (const { address } of pruned) removals.set(address, { ...UP_TO_DATE, warnings })
-      return
-    }
-    await waitUntilIdle(machine)
-    for (const [address, finding] of await prunePackages(machine, driver, pruned, packages))
-      removals.set(address, finding)
-  }
-
   return {
     waitUntilIdle,
     absence: () => absence,
     async recover(machine) {
       const interrupted = machine.setting.isLive ? await readInterrupted(machine.setting.stateDirectory) : undefined
       if (interrupted === undefined) return
-      const { manager, requested, added } = interrupted
       if (canChange(machine) && (await waitUntilIdle(machine)) === undefined) await repairInterrupted(machine)
-      // From here on, they count as installed by this apply, so that rolling it back removes them.
-      await machine.changePackages({ manager, requested, added, removed: [] }, async () => {})
-      for (const name of requested) track(machine, { name }, added, false)
+      recordAdded(machine.inventory, interrupted.requested, interrupted.added)
     },
     inspectRepository: (desired, machine) => inspectNeededRepository(desired, machine).catch(notDoneBecause),
     async install(desired, machine) {
@@ -183,12 +170,9 @@ export function createSoftware(
       }
       return findings.get(desired.name) ?? UP_TO_DATE
     },
-    async remove({ address }, pruned, machine) {
-      const batch = pruned.filter(({ kind }) => kind === 'package')
-      if (!removals.has(address)) await removeBatch(batch, machine)
-      return removals.get(address) ?? UP_TO_DATE
-    },
-    async startDaemons(machine) {
+    async startDaemons(machine, reported) {
+      if (!hasResumed) await resumeDaemons(resources, machine, reported)
+      hasResumed = true
       const managed = resources.flatMap((resource) => (resource.kind === 'service' ? resource.unit : []))
       return canChange(machine) ? startDeferredUnits(machine, managed, findConfiguredDaemons(resources)) : []
     },
@@ -277,6 +261,7 @@ function track(
   isComplete: boolean,
 ): void {
   if (added.length === 0 && !isComplete) return
+  recordAdded(inventory, [request.name], added)
   const resource = { kind: 'package', origin: { plugin: 'packages' }, ...request } as const
   const address = addressOf(resource)
   const known = traceOf(inventory.resources.get(address))
@@ -290,57 +275,4 @@ function track(
     specDigest: '',
     traces,
   })
-}
-
-/**
- * Removes the packages that earlier contexts added for these resources, except those that anything still needs.
- * @returns the result for each address
- */
-async function prunePackages(
-  machine: TargetMachine,
-  driver: PackageDriver,
-  pruned: readonly ManagedResource[],
-  declared: readonly PackageResource[],
-): Promise<ReadonlyMap<string, Finding>> {
-  const before = await driver.readInstalled(machine)
-  const addedFor = (address: string) => traceOf(machine.inventory.resources.get(address))?.added ?? []
-  const candidates = [...new Set(pruned.flatMap(({ address }) => addedFor(address)))].filter((name) => before.has(name))
-  const rootsOf = (address: string, among: readonly string[]) =>
-    findRoots(before, [address.slice('package:'.length)], among).filter((name) => candidates.includes(name))
-  const keptFor = (one: PackageResource) =>
-    rootsOf(addressOf(one), findProviders(before, one.name) === undefined ? addedFor(addressOf(one)) : candidates)
-  const heirs = declared.filter((one) => keptFor(one).length > 0)
-  const kept = [...heirs.flatMap(keptFor), ...candidates.filter((name) => NEVER_REMOVED.includes(name))]
-  const rootsByAddress = new Map(
-    pruned.map(({ address }) => [address, rootsOf(address, addedFor(address)).filter((name) => !kept.includes(name))]),
-  )
-  const roots = [...new Set([...rootsByAddress.values()].flat())]
-  const removal = { roots, candidates, kept, isRecommendedKept: heirs.length > 0 }
-  const change = { manager: driver.name, requested: [], added: [], removed: roots }
-  const problem =
-    candidates.length === 0
-      ? undefined
-      : await machine.changePackages(change, () => removePackages(machine, driver, removal))
-  const after = await driver.readInstalled(machine)
-  const isLeft = (name: string) => (machine.isPreview ? !roots.includes(name) : after.has(name))
-  // Whatever stays for the sake of a declared package is removed with that package.
-  const inherited = candidates.filter(isLeft)
-  const owners = declared.filter((one) => heirs.includes(one) || machine.inventory.resources.has(addressOf(one)))
-  for (const one of owners) track(machine, one, inherited, false)
-  const results = new Map<string, Finding>()
-  for (const [address, own] of rootsByAddress) {
-    const stays = own.some(isLeft)
-    if (!stays || problem === undefined) machine.inventory.resources.delete(address)
-    const warning: HandlerWarning =
-      problem === undefined
-        ? { code: 'kept', message: 'kept: other packages need it' }
-        : { code: 'not-removed', message: `could not be removed: ${problem}` }
-    const removed: Finding = { action: 'remove', notes: ['its configuration and data are kept'] }
-    results.set(address, stays ? { ...UP_TO_DATE, warnings: [warning] } : own.length > 0 ? removed : UP_TO_DATE)
-  }
-  for (const name of NEVER_REMOVED.filter((one) => candidates.includes(one) && results.has(`package:${one}`))) {
-    const warnings = [{ code: 'kept', message: 'kept: administrators may need it' } as const]
-    results.set(`package:${name}`, { ...UP_TO_DATE, warnings })
-  }
-  return results
 }

@@ -11,6 +11,7 @@ import { SCRIPT_SCOPE_PREFIX } from '../openings/programs.ts'
 import { stopCall } from '../openings/units.ts'
 import { OUTPUT_LIMIT, outputPathOf, PROGRESS_INTERVAL_MS, reportOutput } from '../programs/program-output.ts'
 import { hasSystemd } from '../services/live-service.ts'
+import { deferShutdown } from './defer-shutdown.ts'
 import type { ProgramResource } from './owner-script.ts'
 import { ownerScriptOf } from './owner-script.ts'
 
@@ -31,6 +32,7 @@ export async function runOnLiveSystem(
   const { clock, signal, stateDirectory, isUserData } = machine.setting
   const request = { ...call, clock, signal, timeoutMs: desired.timeoutSeconds * 1000, outputLimit: OUTPUT_LIMIT }
   const script = ownerScriptOf(desired, machine)
+  if (script !== undefined || desired.kind === 'script') await deferShutdown(machine)
   if (script === undefined) return runProgram({ ...request, onLine: reportOutput(machine) })
 
   const name = `${SCRIPT_SCOPE_PREFIX}${randomBytes(8).toString('hex')}`

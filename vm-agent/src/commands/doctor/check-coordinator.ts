@@ -1,7 +1,7 @@
 import type { FetchResponse } from '@muster/protocol/api/requester.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { createMachineFetch } from '../../machine/machine-fetch.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { DoctorCheck, DoctorResult } from './checks.ts'
 
@@ -35,7 +35,7 @@ export const coordinatorCheck: DoctorCheck = {
 
 async function fetchLiveness(coordinatorUrl: string, signal: AbortSignal): Promise<FetchResponse> {
   const how = { method: 'GET', headers: {}, redirect: 'manual', credentials: 'same-origin' } as const
-  const response = await createFetch()(`${coordinatorUrl}/livez`, { ...how, signal })
+  const response = await createMachineFetch()(`${coordinatorUrl}/livez`, { ...how, signal })
   await response.body?.cancel()
   return response
 }

@@ -1,0 +1,64 @@
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { toApplyError } from '../apply-error.ts'
+import { runTool } from '../create-machine.ts'
+import { createDiskTree } from '../filesystem/disk-tree.ts'
+import type { ApplySetting, TargetMachine } from '../machine.ts'
+import { hasSystemd } from '../services/live-service.ts'
+import { APPLY_LOCK } from '../state/apply-lock.ts'
+
+/*
+ * A reboot during an apply would roll the apply back. However a script requests one, systemd ends up starting
+ * reboot.target. So from its first script on, an apply overrides that target with one that waits for the apply's lock.
+ */
+
+/** Time for the agent to report the outcome of an apply before the machine may go down. */
+export const REPORT_SECONDS = 15
+
+const FOLDER = '/run/systemd/system'
+const ACTIONS = ['reboot', 'poweroff']
+const SERVICE = `${FOLDER}/muster-deferred@.service`
+const FILES = [...ACTIONS.map((action) => `${FOLDER}/${action}.target`), SERVICE]
+const RESTORE = `rm -f ${FILES.join(' ')}; systemctl daemon-reload`
+
+/** Defers reboots and poweroffs until this apply has ended. A rollback cancels them. @throws {ApplyError} */
+export async function deferShutdown(machine: TargetMachine): Promise<void> {
+  const { root, stateDirectory } = machine.setting
+  if (!(await hasSystemd(machine)) || (await machine.tree.entry(SERVICE)) !== undefined) return
+  const cancel = `systemctl stop 'muster-deferred@*'; ${RESTORE}; true`
+  await machine.effect({ what: 'deferral of reboots', undo: [['sh', '-c', cancel]] }, async () => {
+    try {
+      await writeFile(join(root, SERVICE), renderService(join(stateDirectory, APPLY_LOCK)))
+      for (const action of ACTIONS) await writeFile(join(root, FOLDER, `${action}.target`), renderTarget(action))
+    } catch (error) {
+      throw toApplyError(error, FOLDER, 'written')
+    }
+    await machine.runTool({ argv: ['systemctl', 'daemon-reload'] })
+  })
+}
+
+/** Reverts `deferShutdown` after an apply has been recorded. A reboot that was requested meanwhile still follows. */
+export async function allowShutdown(setting: ApplySetting): Promise<void> {
+  if (!setting.isLive || !setting.isRoot || (await createDiskTree(setting.root).entry(SERVICE)) === undefined) return
+  for (const path of FILES) await rm(join(setting.root, path), { force: true })
+  await runTool({ ...setting, signal: new AbortController().signal }, { argv: ['systemctl', 'daemon-reload'] })
+}
+
+function renderTarget(action: string): string {
+  return `[Unit]
+Description=Deferred ${action}
+Wants=muster-deferred@${action}.service
+StopWhenUnneeded=yes
+`
+}
+
+/** It restores the targets too, so that a machine whose agent was killed can still shut down. */
+function renderService(lock: string): string {
+  return `[Unit]
+Description=Wait for Muster's apply, then %i
+
+[Service]
+Environment=${JSON.stringify(`LOCK=${lock.replaceAll('%', '%%')}`)}
+ExecStart=/bin/sh -c 'flock "$$LOCK" true; sleep ${REPORT_SECONDS}; exec 9>>"$$LOCK"; flock 9; ${RESTORE}; systemctl %i'
+`
+}
