@@ -43,6 +43,15 @@ test('a download resumes at any byte, and starts again if the seed has changed',
   expect(changed.payload.match(/BEGIN [A-Z ]+/g)).toEqual(['BEGIN CERTIFICATE'])
 })
 
+test("the seed carries the operator's proxy, but never its password", async () => {
+  const { folder, get } = await servingApp()
+  writeFileSync(join(folder, 'proxy.env'), '# Campus\nhttps_proxy=http://proxy.example.org:3128\n')
+  expect((await get('seed.iso')).payload).toContain("'https_proxy=http://proxy.example.org:3128' >>/etc/environment")
+  writeFileSync(join(folder, 'proxy.env'), 'https_proxy=http://ada:sesame@proxy.example.org:3128\n')
+  const refused = await get('seed.iso')
+  expect([refused.statusCode >= 400, refused.payload.includes('sesame')]).toEqual([true, false])
+})
+
 test('the newest version is served, and a half-copied OVA is not', async () => {
   const { folder, ova, app, get } = await servingApp()
   expect((await get('muster.qcow2')).statusCode).toBe(404)

@@ -22,7 +22,6 @@ const PACKAGES: readonly TestPackage[] = [
   { name: 'two', depends: [LONG_NAME] },
   { name: 'squid', recommends: ['two'] },
   { name: 'suite', recommends: ['one'] },
-  { name: 'addon', depends: ['one'] },
   { name: 'pinned', version: '1.0' },
   { name: 'pinned', version: '2.0' },
   { name: 'faulty', beforeInstall: 'exit 3' },

@@ -4,7 +4,7 @@ import type { Resource } from '../resources/resource.ts'
 import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 import { problem } from '../userdata/diagnostics/problem.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import { START } from '../plugins/slurm/layout.ts'
+import { START } from '../userdata/text.ts'
 
 /** A call through the search path. One by its full path, such as from /cvmfs, needs no installation. */
 const CALL = /(?<![\w/.-])(?:singularity|apptainer) +(?:-\S{1,20} +){0,3}(?:exec|run|shell|pull|build|instance)\b/

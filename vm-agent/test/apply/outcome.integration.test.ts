@@ -34,6 +34,13 @@ describe('a check', () => {
     expect((await applyAs(deps, 'b', [], LIVE)).changes).toEqual([])
   })
 
+  test('reports its real error, not the last attempt that was cut short', async () => {
+    const marker = `${makeTree()}/tried`
+    const command = `test -e ${marker} && exec sleep 60; touch ${marker}; exit 7`
+    const { warnings } = await applyAs(depsFor(makeTree()), 'a', [check({ type: 'command', command }, 3)], LIVE)
+    expect(warnings).toMatchObject([{ code: 'check-failed', message: expect.stringContaining('code 7') }])
+  })
+
   test('gets more time on a slow machine', async () => {
     const deps = depsFor(makeTree(), { clock: { ...systemClock, timeoutFactor: 50 } })
     const url = `http://127.0.0.1:${await serve(503, 200)}/`
