@@ -150,7 +150,7 @@ describe('undo reverses no half of a change', { tags: ['nspawn-machines'] }, () 
   afterAll(() => stock?.remove())
 
   async function mustApply(text: string): Promise<void> {
-    const { code, stdout, stderr } = await stock.apply(`#cloud-config\n${text}`)
+    const { code, stdout, stderr } = await stock.apply(`#cloud-config\n${text}`, '--rerun')
     expect(code, stdout + stderr).toBe(0)
   }
   const nginx = () => stock.must('systemctl is-active nginx; systemctl is-enabled nginx; true')

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
-import { parseProxyVariables, proxyVariablesOf } from '../apply/packages/proxy.ts'
+import { proxyFor } from '@muster/runtime/http/proxy.ts'
+import { parseProxyVariables } from '../apply/packages/proxy.ts'
 
 /**
  * Creates the `fetch` for the coordinator, which also knows the proxy of /etc/environment. That proxy may be meant for
@@ -9,10 +10,12 @@ import { parseProxyVariables, proxyVariablesOf } from '../apply/packages/proxy.t
 export function createMachineFetch(path = '/etc/environment'): ReturnType<typeof createFetch> {
   const fromFile = parseProxyVariables(readIfPossible(path))
   if (Object.keys(fromFile).length === 0) return createFetch()
-  const proxied = createFetch({ proxies: { ...fromFile, ...proxyVariablesOf(process.env) } })
+  const proxied = createFetch({ proxies: fromFile })
   const plain = createFetch()
   let [route, working]: [typeof plain, typeof plain | undefined] = [proxied, undefined]
   return async (url, init) => {
+    // The agent's own variables override the file.
+    if (proxyFor(url) !== undefined) return plain(url, init)
     const taken = route
     const other = taken === proxied ? plain : proxied
     try {

@@ -13,7 +13,7 @@ import { readSshPorts } from '../../src/apply/services/ssh-ports.ts'
 import { depsFor, ORIGIN, openMachine } from './apply-fixture.ts'
 import { MINIMAL, makeTree } from './tree-fixture.ts'
 
-const WANTS = 'etc/systemd/system/multi-user.target.wants'
+const LINKS = 'etc/systemd/system/multi-user.target.wants'
 const UNITS = 'lib/systemd/system'
 
 describe('the daemons of packages', () => {
@@ -28,7 +28,7 @@ describe('the daemons of packages', () => {
         `${UNITS}/${name}.service`,
         `${name === 'guard' ? 'Before=network-pre.target\n' : ''}WantedBy=multi-user.target\n`,
       ],
-      [`${WANTS}/${name}.service`, { link: `/${UNITS}/${name}.service` }],
+      [`${LINKS}/${name}.service`, { link: `/${UNITS}/${name}.service` }],
     ])
     const tools = makeTree({
       'dpkg-query': { text: `#!/bin/sh\necho /${UNITS}/$2.service\n`, mode: 0o755 },
@@ -51,7 +51,7 @@ describe('the daemons of packages', () => {
       const resources = names.map((name): Resource => ({ kind: 'package', name, origin: ORIGIN }))
       await planStoppingDaemons({ contextDigest: '', resources }, reported).run(machine)
       await resumeDaemons(resources, machine, reported)
-      return readdirSync(join(root, WANTS)).map((unit) => unit.replace('.service', ''))
+      return readdirSync(join(root, LINKS)).map((unit) => unit.replace('.service', ''))
     }
     return { root, reported, switchTo }
   }

@@ -49,7 +49,7 @@ async function run(desired: Check, machine: TargetMachine): Promise<Performed | 
   const { name, hint, secrets = [] } = desired
   const timeoutSeconds = stretched(clock, desired.timeoutSeconds)
   const deadline = clock.monotonic() + timeoutSeconds * 1000
-  let telling: Attempt | undefined
+  let clearest: Attempt | undefined
   for (;;) {
     // The attempt stretches its own timeout.
     const leftMs = (deadline - clock.monotonic()) / stretched(clock, 1)
@@ -57,8 +57,8 @@ async function run(desired: Check, machine: TargetMachine): Promise<Performed | 
     throwIfStopped(signal)
     if (latest.problem === undefined) return undefined
     // An attempt that the deadline has cut short says less than an earlier one that ended by itself.
-    if (telling === undefined || latest.isTimedOut !== true) telling = latest
-    const { problem, keep } = telling
+    if (clearest === undefined || latest.isTimedOut !== true) clearest = latest
+    const { problem, keep } = clearest
     if (clock.monotonic() + RETRY_MS >= deadline) {
       const message = `the check ${name} did not pass within ${timeoutSeconds} s: ${(await keep?.()) ?? problem}`
       const shownHint = hint === undefined ? {} : { hint: hideSecrets(hint, secrets) }

@@ -55,7 +55,7 @@ export function ufwSshRules(port: number, added: string): readonly Rule[] {
         .split(' ')
         .slice(1),
     )
-    .filter((words) => !words.includes('out') && words.some((word) => names.includes(word)))
+    .filter((rule) => !rule.includes('out') && rule.some((part) => names.includes(part)))
   const denials = rules.filter(([verb = '', ...rest]) => /^(?:deny|reject)$/.test(verb) && !rest.includes('from'))
   if (rules.some(([verb]) => verb === 'allow' || verb === 'limit')) return []
   const allow = ['allow', `${port}/tcp`]

@@ -65,8 +65,8 @@ async function stopUnneededDaemons(
   const driver = inUse.length > 0 && (await canManageUnits(machine)) ? await findDriver(machine) : undefined
   if (driver === undefined) return
   const installed = await driver.readInstalled(machine)
-  const wanted = findWanted(requested, installed, machine)
-  const unneeded = inUse.filter(([name]) => installed.has(name) && !wanted.has(name))
+  const desired = findDesired(requested, installed, machine)
+  const unneeded = inUse.filter(([name]) => installed.has(name) && !desired.has(name))
   if (unneeded.length === 0) return
   const foreign = [...installed.keys()].filter((name) => !packages.has(name))
   const neededByOthers = withDependencies(foreign, installed, false)
@@ -105,9 +105,9 @@ export async function resumeDaemons(
   const idle = [...packages].filter(([, { stopped }]) => stopped !== undefined)
   const driver = idle.length > 0 && (await canManageUnits(machine)) ? await findDriver(machine) : undefined
   if (driver === undefined) return
-  const wanted = findWanted(requestedBy(resources), await driver.readInstalled(machine), machine)
+  const desired = findDesired(requestedBy(resources), await driver.readInstalled(machine), machine)
   const declared = resources.flatMap((one) => (one.kind === 'service' ? unitName(one.unit) : []))
-  for (const [name, { stopped = [], ...known }] of idle.filter(([one]) => wanted.has(one))) {
+  for (const [name, { stopped = [], ...known }] of idle.filter(([one]) => desired.has(one))) {
     for (const daemon of stopped) {
       // A declared service is started by its own step, which may have to wait for others.
       const isStarted = daemon.isStarted && !declared.includes(daemon.unit)
@@ -122,7 +122,7 @@ async function canManageUnits(machine: TargetMachine): Promise<boolean> {
   return machine.setting.isRoot && (await hasSystemd(machine))
 }
 
-function findWanted(requested: readonly string[], installed: InstalledPackages, { inventory }: TargetMachine) {
+function findDesired(requested: readonly string[], installed: InstalledPackages, { inventory }: TargetMachine) {
   const installedFor = (pattern: string) =>
     [...inventory.packages].flatMap(([name, { requests }]) => (requests.includes(pattern) ? name : []))
   const roots = requested.flatMap((name) => findProviders(installed, name) ?? installedFor(name))
