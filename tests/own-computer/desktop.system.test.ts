@@ -46,7 +46,7 @@ describe('a desktop in a local VM', { tags: ['own-computer', 'Xtigervnc', 'qemu-
   test('is open in a window, where she can work in her folder', async () => {
     using screen = await openVncViewer(join(computer.home, 'screen'))
     const isDrawn = async () => (await screen.screenshot()).colors > MIN_COLORS || undefined
-    const hasShell = async () => (await inVm('pgrep --euid user --exact bash || true')) || undefined
+    const hasShell = async () => (await inVm('pgrep --euid physicist --exact bash || true')) || undefined
     const type = async () => {
       if (existsSync(join(computer.home, 'work/typed'))) return true
       screen.click(400, 400)

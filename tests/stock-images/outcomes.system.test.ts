@@ -183,7 +183,7 @@ runcmd: [ufw allow 2222, ufw --force enable]\n`)
 runcmd:
   - systemctl enable --now web
   - if true; then /sbin/reboot; fi
-  - shutdown -r now && systemctl reboot && touch /srv/finished\n`)
+  - touch /srv/finished\n`)
     const isUp = async () => (await stock.run('true').catch(() => undefined))?.code === 0
     await expect.poll(isUp, { timeout: 60_000, interval: 500 }).toBe(false)
     await stock.machine.cutPower()
