@@ -1,8 +1,8 @@
 import type { FetchResponse } from '@muster/protocol/api/requester.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { createMachineFetch } from '../../machine/machine-fetch.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { createMachineFetch } from '../../machine/machine-fetch.ts'
 import type { DoctorCheck, DoctorResult } from './checks.ts'
 
 const TIMEOUT_MS = 10_000
