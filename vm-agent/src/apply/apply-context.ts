@@ -15,7 +15,6 @@ import type { HistoryEntry } from '@muster/protocol/wire/orders/order-messages.t
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { readOverview } from './read-overview.ts'
 import { ApplyError, toApplyError } from './apply-error.ts'
 import type {
   ApplyDeps,
@@ -47,6 +46,7 @@ import { stopRolledBackDaemons } from './packages/daemons.ts'
 import { postponePackages, readInterrupted, undoPackages } from './packages/interrupted.ts'
 import type { PackageHost } from './packages/package-manager.ts'
 import { findProgram } from './programs/find-program.ts'
+import { readOverview } from './read-overview.ts'
 import { allowShutdown } from './scripts/defer-shutdown.ts'
 import { withEarlierDigests } from './scripts/script-inputs.ts'
 import { withRestarts } from './services/configured-daemons.ts'

@@ -1,12 +1,12 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import { findRollout } from '@muster/protocol/format/blocked-orders.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconArrowUp } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { machinesQuery } from '../api/queries.ts'
-import { findRollout } from '@muster/protocol/format/blocked-orders.ts'
 import { RolloutAlert } from '../machines/blocked-orders.tsx'
 import { UpdateMachines } from './update-machines.tsx'
 
