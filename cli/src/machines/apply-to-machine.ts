@@ -33,8 +33,6 @@ export interface ApplyWork {
   readonly decisions?: readonly Decision[]
   /** Whether the user has already accepted the context, so that the plan is not shown. */
   readonly isReviewed?: boolean
-  /** Whether the plan shows the modes, sizes and settings of files. @default false */
-  readonly hasDetails?: boolean
 }
 
 /**
@@ -54,7 +52,7 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
     })
   }
   if (work.isReviewed !== true) {
-    showPlan(terminal, plan, work.hasDetails)
+    showPlan(terminal, plan)
     showParameters(deps, plan.parameters ?? [])
     if (plan.changes.length + (plan.prompts?.length ?? 0) > 0) showReview(deps, work.proposal)
   }

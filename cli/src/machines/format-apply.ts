@@ -52,13 +52,12 @@ export function describeMachine(deps: CliDeps, { facts, seenFrom }: Claim): stri
 export function showPlan(
   terminal: Terminal,
   plan: Pick<Planned, 'overview' | 'changes' | 'total' | 'diagnostics' | 'remains' | 'prompts'>,
-  hasDetails = false,
 ): void {
   if (plan.overview !== undefined) terminal.note(`${plan.overview.map((one) => printable(one)).join('\n')}\n`)
   showProblems(terminal, plan.diagnostics)
   for (const { action, summary, undo, notes = [] } of plan.changes) {
     const sign = terminal.paint(STYLE[action], CHANGE_SIGN[action], 'errors')
-    terminal.note(`${sign} ${printable(hasDetails ? summary : withoutDetails(summary))}${UNDO_NOTE[undo]}`)
+    terminal.note(`${sign} ${printable(withoutDetails(summary))}${UNDO_NOTE[undo]}`)
     for (const note of notes) terminal.note(`    ${printable(note)}`)
   }
   for (const what of plan.remains ?? []) terminal.note(`= remains: ${printable(what)}`)

@@ -26,7 +26,6 @@ import { readProposal } from '../../machines/proposal.ts'
 
 interface ApplyOptions extends ParameterOptions, DecisionOptions {
   readonly allWith?: string
-  readonly details?: boolean
   readonly passphraseFile?: string
   readonly strict?: boolean
   readonly force?: boolean
@@ -51,7 +50,6 @@ export function addMachineApply(parent: Command, host: CommandHost): void {
     .argument('<machine>', 'Machine name or ID; with --all-with, the context to apply')
     .argument('[context]', 'NAME or NAME@VERSION')
     .option('--all-with <context>', 'Update all machines that use any version of this context')
-    .option('--details', 'Also show the modes, sizes and settings of files in the plan')
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
     .option('--strict', 'Reject the context if it has warnings')
     .option('--force', 'Repair: also restore what has changed on the machine, and ask about every script')
@@ -88,7 +86,6 @@ async function apply(
     proposal,
     decisions: decisionsOf(options),
     needsConfirmation: options.yes !== true,
-    hasDetails: options.details === true,
   }
   return reportApply(deps, work, await applyToMachine(deps, connectToMachine(deps, client, machine), work))
 }
@@ -120,7 +117,6 @@ async function applyToAll(
         proposal,
         decisions: decisionsOf(options),
         needsConfirmation: isFirst && options.yes !== true,
-        hasDetails: options.details === true,
       }
       return applyToMachine(shown, connectToMachine(deps, client, machine), work)
     },
