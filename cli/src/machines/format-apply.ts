@@ -100,7 +100,7 @@ export function extraReportLines(report: readonly string[]): readonly string[] {
   return report.filter((line, position) => {
     if (isChange(line)) return isNote(report[position + 1])
     if (line.startsWith('… and ')) return !isChange(report[position - 1])
-    return !/^(Applied|Undone|Partly applied|Nothing to change)\. /.test(line)
+    return !/^(Applied|Undone|Partly applied|Nothing to change|Nothing was changed, [a-z ]+)\. /.test(line)
   })
 }
 

@@ -167,6 +167,7 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
     const history: string[] = []
     onTestFailed(() => void process.stderr.write(`${history.join('\n')}\n`))
     let model = NEW_MACHINE
+    let exerciseRevision: number | undefined
     const visited = new Set<string | undefined>()
     for (let step = 1; step <= STEPS; step += 1) {
       const operation = pick(OPERATIONS)
@@ -192,6 +193,11 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
         expect(await readUntouched(model), 'what the step did not touch').toEqual(before.untouched)
         if (model.current?.revision === before.model.current?.revision)
           expect(await lines(`cat ${EXERCISE_FILE}`)).toEqual(before.exercise)
+      }
+      if (model.current?.context.name === 'exercise') {
+        if (model.current.revision === exerciseRevision)
+          expect(await lines(`cat ${EXERCISE_FILE}`), 'what leaving had kept').toEqual(before.exercise)
+        exerciseRevision = model.current.revision
       }
       visited.add(model.current?.context.name)
       written.push(...(await writeFiles(step)))

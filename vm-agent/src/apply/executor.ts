@@ -24,7 +24,7 @@ import type { IncompleteReason } from './inventory/incomplete-plan.ts'
 import { mayBeDeclared } from './inventory/incomplete-plan.ts'
 import type { ManagedResource } from './inventory/inventory.ts'
 import { inspectPruned, resourcesToPrune } from './inventory/prune.ts'
-import { digestDeclaration, performAndRecord, recordResult, recordUnchanged } from './inventory/record-change.ts'
+import { performAndRecord, recordResult, recordUnchanged } from './inventory/record-change.ts'
 import { removeEmptyParents } from './inventory/release-path.ts'
 import { planClosing, planReopening } from './openings/reconcile-openings.ts'
 import { skipWhatIsMissing, stepEnding, withPatience } from './outcome.ts'
@@ -38,7 +38,9 @@ import { hasSystemd } from './services/live-service.ts'
 import { keepSshReachable } from './services/ssh-ports.ts'
 import { isRunning, readUnitState } from './services/unit-state.ts'
 import { controlsAccess, namesAccessAfter } from './updates/access.ts'
-import { canDrift, isAffected } from './updates/drift.ts'
+import { digestApplied } from './updates/applied.ts'
+import { canDrift, inspectDrifted, isAffected } from './updates/drift.ts'
+import { adoptKeptFiles, rememberKeptFile } from './updates/kept-files.ts'
 import { isFailure, isRefusedWhenStrict } from './warning-codes.ts'
 
 /** Maximum displayed length of a resource address. SSH key addresses exceed it. */
@@ -134,6 +136,7 @@ export async function executePlan(
   const reportRepair = (detail: string) =>
     options.onProgress?.({ index: 1, total, address: 'packages', phase: 'started', detail })
   await software.recover({ ...machine, report: reportRepair })
+  adoptKeptFiles(plan, machine.inventory)
   const unnamed = resourcesToPrune(machine, plan)
   const removals = chooseRemovals(unnamed, options.incomplete, execution).map(
     (managed): Step => ({
@@ -254,13 +257,18 @@ function startRun(
 /** Records which declarations the next update may leave alone. A step that was not done is tried again. */
 function recordApplied({ resources }: Plan, { inventory, setting }: RecordingMachine, planRun: PlanRun): void {
   const { execution, options } = planRun
-  if (options.incomplete === undefined || setting.isMember) inventory.applied.clear()
+  if (options.incomplete === undefined || setting.isMember) {
+    // A file that the agent never had to write is not pruned.
+    const declared = new Set(resources.map(addressOf))
+    for (const address of inventory.applied.keys()) if (!declared.has(address)) rememberKeptFile(address, inventory)
+    inventory.applied.clear()
+  }
   if (setting.isMember) return
   const notDone = new Set([...execution.notDone, ...execution.warnings.filter(isFailure)].map(({ address }) => address))
   for (const resource of resources.filter(canDrift)) {
     const address = addressOf(resource)
     if (notDone.has(shownAddress(address))) inventory.applied.delete(address)
-    else inventory.applied.set(address, digestDeclaration(resource, inventory))
+    else inventory.applied.set(address, digestApplied(resource, inventory))
   }
 }
 
@@ -370,18 +378,12 @@ async function staysStopped(resource: Resource, machine: RecordingMachine, { exe
   return (await hasSystemd(machine)) && !isRunning(await readUnitState(machine, resource.unit))
 }
 
-const DRIFT: HandlerWarning = {
-  code: 'drift',
-  message: 'has changed on the machine, and is left alone',
-  hint: 'To restore it, repair the machine (--force).',
-}
-
 /** Returns the change that a resource needs. Packages are installed here, since they share one transaction. */
 async function inspectStep(resource: Resource, machine: RecordingMachine, planRun: PlanRun): Promise<Finding> {
   const { software, options, failed } = planRun
   if (options.drift?.has(addressOf(resource)) === true && !isAffected(resource, machine)) {
     planRun.drifted.add(addressOf(resource))
-    return { ...UP_TO_DATE, warnings: [DRIFT] }
+    return inspectOrLeaveOut(() => inspectDrifted(resource, machine))
   }
   if (resource.kind === 'package') return software.install(resource, machine)
   const kept = await keepAsRuncmdLeftIt(resource, planRun.scripts, machine)
@@ -436,11 +438,11 @@ const FATAL = new Set<ApplyErrorCode>(['aborted', 'disk-full'])
 /** Removes a resource of an earlier context. If that fails, it warns, and the next apply tries again. */
 async function prune(managed: ManagedResource, machine: RecordingMachine, { execution }: PlanRun): Promise<void> {
   const address = shownAddress(managed.address)
-  machine.inventory.applied.delete(managed.address)
   try {
     // Empty parents of other resources may be all that the directory still contains.
     if (managed.kind === 'directory') await removeEmptyParents(machine)
     const finding = await inspectPruned(managed, machine)
+    if (finding.action === 'none') rememberKeptFile(managed.address, machine.inventory)
     execution.changes.push(changeOf({ ...managed, summary: describeRemoval(managed) }, finding))
     note(execution, address, [], finding.warnings)
     note(execution, address, [], (await finding.perform?.(machine))?.warnings)
@@ -450,6 +452,7 @@ async function prune(managed: ManagedResource, machine: RecordingMachine, { exec
     if (!(error instanceof ApplyError) || FATAL.has(error.code)) throw error
     note(execution, address, [], [{ code: 'not-removed', message: `could not be removed: ${error.message}` }])
   }
+  machine.inventory.applied.delete(managed.address)
 }
 
 function changeOf({ address, kind, summary }: Pick<Change, 'address' | 'kind' | 'summary'>, finding: Finding): Change {

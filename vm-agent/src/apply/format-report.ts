@@ -36,9 +36,15 @@ export function reportLines(report: Omit<ApplyReport, 'lines'>): readonly string
   lines.push(...report.waitingFor.map((text) => `waiting for ${text}`))
   if (error !== undefined) lines.push(`error: ${error.message} [${error.code}]`)
   if (error?.hint !== undefined) lines.push(`hint: ${error.hint}`)
-  const outcome = isWaiting ? 'Waiting for a decision' : OUTCOME[summary.outcome]
-  lines.push(`${isCanceled(summary) ? 'Canceled and rolled back' : outcome}.${sumOf(report)}`)
+  lines.push(`${formatOutcome(report)}.${sumOf(report)}`)
   return lines
+}
+
+function formatOutcome({ summary, warnings }: Omit<ApplyReport, 'lines'>): string {
+  if (isCanceled(summary)) return 'Canceled and rolled back'
+  if (needsDecision(summary)) return 'Waiting for a decision'
+  const isScriptLeftOut = summary.outcome === 'unchanged' && warnings.some(({ code }) => code === 'not-repeated')
+  return isScriptLeftOut ? 'Nothing was changed, and no script was run again' : OUTCOME[summary.outcome]
 }
 
 function hasChanges({ summary }: Pick<ApplyReport, 'summary'>): boolean {
@@ -87,8 +93,16 @@ function sumOf(report: Omit<ApplyReport, 'lines'>): string {
   if (summary.skipped !== undefined) parts.push(`${summary.skipped} skipped`)
   if (summary.warnings > 0) parts.push(formatCount(summary.warnings, 'warning'))
   parts.push(`${(summary.durationMs / 1000).toFixed(2)} s`)
-  const next = summary.outcome === 'partial' ? ' The next apply tries again what was not done.' : ''
-  return ` ${parts.join(', ')}.${next}`
+  return ` ${parts.join(', ')}.${summary.outcome === 'partial' ? formatRetry(report.notDone) : ''}`
+}
+
+/** The next apply does not try a script, or a step that lacks consent, unless the owner agrees. */
+function formatRetry(notDone: readonly NotDone[]): string {
+  const undecided = notDone.filter(({ code = '' }) =>
+    ['script-failed', 'script-timeout', 'needs-consent'].includes(code),
+  )
+  if (undecided.length === 0) return ' The next apply tries again what was not done.'
+  return undecided.length === notDone.length ? '' : ' The next apply tries again what needs no consent.'
 }
 
 /** Formats the recovery of an interrupted apply. */

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { decisionsOf } from '@muster/protocol/wire/orders/order-messages.ts'
 import { describe, expect, test } from 'vitest'
@@ -78,6 +78,77 @@ describe('an update', { tags: ['namespaces'] }, () => {
   })
 })
 
+describe('a file that a user has changed', { tags: ['namespaces'] }, () => {
+  const app = (entry: object = {}) =>
+    render({ users: ['student'], write_files: [{ path: '/etc/app.conf', content: 'one', ...entry }] })
+  const OTHER = render({ users: ['student'] })
+  const edit = (path: string) => writeFileSync(path, 'mine')
+  const replaceByLink = (path: string) => {
+    rmSync(path)
+    symlinkSync('passwd', path)
+  }
+  const look = (path: string) => existsSync(path) && [statSync(path).mode, readTree(path, '')]
+
+  async function start(change: (path: string) => void) {
+    const deps = depsFor(makeTree())
+    const path = join(deps.root, 'etc/app.conf')
+    await applyText(deps, app())
+    change(path)
+    return { deps, path }
+  }
+
+  test.each([
+    ['edited', edit],
+    ['made private', (path: string) => chmodSync(path, 0o600)],
+    ['replaced by a link', replaceByLink],
+    ['deleted', (path: string) => rmSync(path)],
+  ])('stays %s whenever its context returns', async (_, change) => {
+    const { deps, path } = await start(change)
+    const before = look(path)
+    for (const isUndo of [true, false]) {
+      await applyText(deps, OTHER)
+      expect((await applyText(deps, app(), { isUndo })).warnings).toMatchObject([{ code: 'drift' }])
+      expect(look(path)).toEqual(before)
+    }
+  })
+
+  test('stays on return although the agent never had to write it', async () => {
+    const deps = depsFor(makeTree())
+    writeFileSync(join(deps.root, 'etc/app.conf'), 'one', { mode: 0o644 })
+    await applyText(deps, app())
+    edit(join(deps.root, 'etc/app.conf'))
+    for (const text of [OTHER, app()]) await applyText(deps, text)
+    expect(readTree(deps.root, 'etc/app.conf')).toBe('mine')
+  })
+
+  test('is written on return if another context has replaced it, and by a repair', async () => {
+    const { deps, path } = await start(edit)
+    for (const text of [OTHER, app({ content: 'two' }), app()]) await applyText(deps, text)
+    expect(readTree(path, '')).toBe('one')
+    writeFileSync(path, 'again')
+    await applyText(deps, OTHER)
+    await applyText(deps, app(), { isForced: true })
+    expect(readTree(path, '')).toBe('one')
+  })
+
+  test('gets a new mode and owner without waiting, and still counts as edited', async () => {
+    const { deps, path } = await start(edit)
+    await applyText(deps, app({ permissions: '0600' }), AUTOMATIC)
+    expect(look(path)).toEqual([0o100600, 'mine'])
+    await applyText(deps, app({ owner: 'student:student' }), AUTOMATIC)
+    expect([look(path), statSync(path).uid > 0]).toEqual([[0o100644, 'mine'], true])
+    for (const entry of [{ content: 'two' }, { permissions: '04755' }])
+      expect((await applyText(deps, app(entry), AUTOMATIC)).summary).toMatchObject(WAITING)
+  })
+
+  test('does not pass a new mode on to the target of her link', async () => {
+    const { deps, path } = await start(replaceByLink)
+    const before = look(path)
+    await applyText(deps, app({ permissions: '0666' }))
+    expect(look(path)).toEqual(before)
+  })
+})
+
 describe('an automatic update', { tags: ['namespaces'] }, () => {
   const tutor = {
     name: 'tutor',
@@ -108,7 +179,7 @@ describe('an automatic update', { tags: ['namespaces'] }, () => {
   test("waits instead of replacing a user's own file with a new entry", async () => {
     const { deps } = await startCourse()
     await applyText(deps, render({ users: ['student'] }))
-    expect((await applyText(deps, course('starter'), AUTOMATIC)).summary).toMatchObject(WAITING)
+    expect((await applyText(deps, course('second'), AUTOMATIC)).summary).toMatchObject(WAITING)
   })
 
   test.each([
@@ -147,6 +218,8 @@ describe('an update of a context with a script', { tags: ['namespaces', 'ps'] },
       write_files: [
         { path: '/etc/motd', content: motd },
         { path: '/etc/app/app.env', content: settings },
+        { path: '/opt/outer.sh', content: '. /opt/inner.sh' },
+        { path: '/opt/inner.sh', content: 'cat /etc/app/app.env' },
       ],
       runcmd: ['printf a >>/tmp/log', command],
     })
@@ -154,7 +227,11 @@ describe('an update of a context with a script', { tags: ['namespaces', 'ps'] },
   test.each([
     ['names', 'cat /etc/app/app.env'],
     ['names by a relative path', 'cd /etc/app; cat app.env'],
-    ['has edited', 'for file in /etc/app/*; do echo filled >$file; done'],
+    ['names by a glob', 'cat /etc/*/*.env'],
+    ['names by a relative glob', 'cd /etc; cat */*.env'],
+    ['names by its directory', 'echo /etc /etc/app/'],
+    ['names through other scripts', '. /opt/outer.sh'],
+    ['has edited', 'cd /etc; for file in app/*; do echo filled >$file; done'],
   ])('waits only if a file changes that the script %s', async (_, command) => {
     const deps = depsFor(makeShellTree())
     const read = () => ['tmp/log', 'etc/motd', 'etc/app/app.env'].map((path) => readTree(deps.root, path))
@@ -168,6 +245,25 @@ describe('an update of a context with a script', { tags: ['namespaces', 'ps'] },
     await applyText(deps, next, { decisions: decisionsOf({ rerun: true }) })
     expect(await applyText(deps, withScript(command, 'four', 'new'), AUTOMATIC)).toMatchObject({ notDone: [] })
     expect(read().slice(0, 2)).toEqual(['aa', 'four'])
+  })
+
+  test('does not wait for a script that only creates the directory of a changed file', async () => {
+    const deps = depsFor(makeShellTree())
+    const command = 'echo mkdir -p /etc/app; echo "*"'
+    await applyText(deps, withScript(command, 'one'))
+    expect((await applyText(deps, withScript(command, 'one', 'new'), AUTOMATIC)).summary.outcome).toBe('applied')
+  })
+
+  test('promises no retry of a script, and does not take its edits for those of a person', async () => {
+    const deps = depsFor(makeShellTree())
+    const report = async (text: string, how = {}) => (await applyText(deps, text, how)).lines.join('\n')
+    const text = withScript('echo filled >/etc/app/app.env', 'one')
+    await report(text)
+    expect(await report(text, { isForced: true })).toContain('Nothing was changed, and no script was run again.')
+    const unanswered = await report(withScript('exit 1', 'one', 'new'))
+    const failed = await report(withScript('exit 1', 'one', 'new'), { decisions: decisionsOf({ rerun: true }) })
+    expect(unanswered).toContain('the current file is saved')
+    for (const lines of [unanswered, failed]) expect(lines).toMatch(/Partly applied\. .* s\.$/)
   })
 
   test('does not run a failed script again, and does not wait for it', async () => {

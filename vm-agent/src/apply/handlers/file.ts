@@ -11,6 +11,8 @@ import { type Finding, type ResourceHandler, type ResourceOf, UP_TO_DATE } from 
 
 /** Maximum size of a file that is copied from elsewhere on the machine. */
 const MAX_COPIED_BYTES = 1024 * 1024
+/** Maximum size of an edited file that can be given to another owner. */
+const MAX_EDITED_FILE_BYTES = 16 * 1024 * 1024
 
 /**
  * Manages a whole file: content, mode and owner. A link at its path is followed within the machine, unless another user
@@ -20,8 +22,7 @@ const MAX_COPIED_BYTES = 1024 * 1024
 export const fileHandler: ResourceHandler<'file'> = {
   kind: 'file',
   async inspect(desired, machine) {
-    const followLast = (desired.owner.user ?? 'root') === 'root'
-    const path = await resolveOn(machine, await pathWithId(machine, desired), { followLast })
+    const path = await locate(desired, machine)
     const entry = await machine.tree.entry(path)
     if (isInTheWay(entry) && (await isOpenToOthers(machine.tree, parentOf(path)))) {
       return leftOut('path-taken', `${path} was not created: something else already exists at that path`)
@@ -52,6 +53,50 @@ export const fileHandler: ResourceHandler<'file'> = {
       },
     } satisfies Finding
   },
+}
+
+async function locate(desired: ResourceOf<'file'>, machine: TargetMachine): Promise<string> {
+  const followLast = (desired.owner.user ?? 'root') === 'root'
+  return resolveOn(machine, await pathWithId(machine, desired), { followLast })
+}
+
+/** Whether a file exists with its declared content, whatever its mode and owner. */
+export async function hasDeclaredContent(desired: ResourceOf<'file'>, machine: TargetMachine): Promise<boolean> {
+  const path = await locate(desired, machine)
+  const entry = await machine.tree.entry(path)
+  const content = await contentOf(desired.content, machine)
+  return entry?.type === 'file' && !(content instanceof ApplyError) && hasContent(machine, path, entry, content)
+}
+
+/** The note of a change that leaves the content of an edited file alone. */
+export const KEEPS_CONTENT = 'keeps its edited content'
+
+/** Returns the change that gives an edited file its declared mode and owner. Anything but a file is left alone. */
+export async function inspectEditedFile(desired: ResourceOf<'file'>, machine: TargetMachine): Promise<Finding> {
+  // The target of a link that someone has put there is not the context's file.
+  const path = await resolveOn(machine, await pathWithId(machine, desired), { followLast: false })
+  const entry = await machine.tree.entry(path)
+  if (entry?.type !== 'file' || entry.isForeign) return UP_TO_DATE
+  const { differs, notes, notDone, owner } = await compareAttributes(machine, entry, desired)
+  if (!differs) return { ...UP_TO_DATE, notDone }
+  // As above, a new owner gets a new file.
+  const hasNewOwner = owner !== undefined && owner.uid !== entry.uid
+  const present = hasNewOwner ? await readPresent(machine, path, MAX_EDITED_FILE_BYTES) : undefined
+  const attributes = { path, mode: desired.mode, owner }
+  return {
+    action: 'update',
+    notes: [KEEPS_CONTENT, ...notes],
+    notDone,
+    // It bypasses the machine that records traces, which would take the edited content for the agent's own.
+    async perform() {
+      await machine.change([
+        present === undefined
+          ? { do: 'attributes', ...attributes }
+          : { do: 'write', content: present.content, ...attributes },
+      ])
+      return undefined
+    },
+  }
 }
 
 /**

@@ -3,7 +3,7 @@ import type { LineHasher } from '@muster/contexts/resources/text-change.ts'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Account } from '../accounts/account-files.ts'
-import type { AccountTrace, AddedPackage, Inventory, ManagedResource } from './inventory.ts'
+import type { AccountTrace, AddedPackage, Inventory, KeptFile, ManagedResource } from './inventory.ts'
 import type { OriginalsStore } from './originals-store.ts'
 
 /** Length of a line digest in base64 characters (72 bits). */
@@ -16,8 +16,9 @@ export interface InventoryDraft {
   readonly context: ContextReference | undefined
   /** Keyed by address, in creation order. */
   readonly resources: Map<string, ManagedResource>
-  /** These two are as in `Inventory`. */
+  /** These three are as in `Inventory`. */
   readonly applied: Map<string, string>
+  readonly keptFiles: Map<string, KeptFile>
   readonly parents: Set<string>
   /** By name, including dependencies. */
   readonly packages: Map<string, AddedPackage>
@@ -46,6 +47,7 @@ export function createInventoryDraft(
   const salt = before?.salt ?? Buffer.from(random.bytes(SALT_BYTES)).toString('hex')
   const resources = new Map(before?.resources.map((one) => [one.address, one]))
   const applied = new Map(Object.entries(before?.applied ?? {}))
+  const keptFiles = new Map(Object.entries(before?.keptFiles ?? {}))
   const parents = new Set(before?.parents)
   const packages = new Map(Object.entries(before?.packages ?? {}))
   const digestBytes = (content: Uint8Array | string) => createHmac('sha256', salt).update(content).digest('hex')
@@ -53,6 +55,7 @@ export function createInventoryDraft(
     context: before?.context ?? undefined,
     resources,
     applied,
+    keptFiles,
     parents,
     packages,
     digestBytes,
@@ -69,6 +72,7 @@ export function createInventoryDraft(
       salt,
       resources: [...resources.values()],
       applied: Object.fromEntries(applied),
+      ...(keptFiles.size === 0 ? {} : { keptFiles: Object.fromEntries(keptFiles) }),
       parents: [...parents],
       ...(packages.size === 0 ? {} : { packages: Object.fromEntries(packages) }),
     }),

@@ -113,6 +113,14 @@ const ManagedResource = Type.Object({
 /** A resource that a context created or changed on this machine. */
 export type ManagedResource = Static<typeof ManagedResource>
 
+const KeptFile = Type.Object({
+  /** Its former entries in `applied` and `resources`. It has no resource if the agent never had to write it. */
+  applied: Type.String(),
+  resource: Type.Optional(ManagedResource),
+})
+/** A file that was left as it was when its context stopped declaring it. */
+export type KeptFile = Static<typeof KeptFile>
+
 const AddedPackage = Type.Object({
   /** The names whose installation brought it. */
   requests: Type.Array(Type.String()),
@@ -129,8 +137,10 @@ const Inventory = Type.Object({
   /** Salt for all digests, so that they cannot be looked up in precomputed tables. */
   salt: Type.String(),
   resources: Type.Array(ManagedResource),
-  /** The declarations that were applied in full, by address; see `digestDeclaration`. */
+  /** The declarations that were applied in full, by address; see `digestApplied`. */
   applied: Type.Optional(Type.Record(Type.String(), Type.String())),
+  /** By address, oldest first. */
+  keptFiles: Type.Optional(Type.Record(Type.String(), KeptFile)),
   /** Parent directories, and files for edited lines, that were created implicitly. They are removed once empty. */
   parents: Type.Array(Type.String()),
   packages: Type.Optional(Type.Record(Type.String(), AddedPackage)),

@@ -203,8 +203,9 @@ async function saveReplacedFile(
   const isWork =
     known === undefined ? (await machine.tree.entry(`/etc/skel/${nameOf(path)}`)) === undefined : known.after !== now
   const ownCopy = kind === 'file' && isWork && !machine.setting.isMember ? await copyForUser(machine, path) : undefined
+  const edited = isWork ? 'edited' : 'current'
   return [
-    `the ${known === undefined ? 'existing' : 'edited'} file is saved as ${copy}`,
+    `the ${known === undefined ? 'existing' : edited} file is saved as ${copy}`,
     ...(ownCopy === undefined ? [] : [`its user gets a note, and a copy as ${ownCopy}`]),
   ]
 }

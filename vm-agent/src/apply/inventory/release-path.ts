@@ -36,7 +36,7 @@ export async function releaseEntry(
   if (mutation === undefined) return { stays: `the original ${path} was too large to save` }
   if (!isFile || kind === 'swap' || now === trace.written) return { perform: (target) => change(target, mutation) }
   return {
-    note: `the edited file is saved as ${await savedPathOf(machine.setting, path)}`,
+    note: `the ${now === trace.after ? 'current' : 'edited'} file is saved as ${await savedPathOf(machine.setting, path)}`,
     async perform(target) {
       if (!target.isPreview) await saveCopy(target.setting, path)
       return change(target, mutation)

@@ -1,9 +1,9 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { addressOf, type Resource, type ScriptResource } from '@muster/contexts/resources/resource.ts'
-import { nameOf } from '../filesystem/entry.ts'
 import { digestDeclaration } from '../inventory/record-change.ts'
 import { isUnattended, type TargetMachine } from '../machine.ts'
+import { findNamedFiles } from './named-files.ts'
 import { ownerScriptOf } from './owner-script.ts'
 import { runsOf } from './past-runs.ts'
 
@@ -24,18 +24,24 @@ export function withEarlierDigests(plan: Plan, machine: TargetMachine): Plan {
   if (isUnattended(machine.setting) || machine.pastRuns.length === 0) return plan
   const files = digestFiles(plan.resources, machine)
   const resources = plan.resources.map((one) =>
-    one.kind === 'script' ? { ...one, digest: findEarlierDigest(one, files, machine) ?? one.digest } : one,
+    one.kind === 'script' ? { ...one, digest: findEarlierDigest(one, plan, files, machine) ?? one.digest } : one,
   )
   return { ...plan, resources }
 }
 
-function findEarlierDigest(resource: ScriptResource, files: FileDigests, machine: TargetMachine): string | undefined {
+function findEarlierDigest(
+  resource: ScriptResource,
+  plan: Plan,
+  files: FileDigests,
+  machine: TargetMachine,
+): string | undefined {
   const script = ownerScriptOf(resource, machine)
   // The key of a script that reads its whole context is more than its digest.
   if (script?.key !== resource.digest || script.isRepeatable) return undefined
   const runs = runsOf(script, machine)
   const edited = new Set(runs.flatMap(({ edits }) => edits.map(({ address }) => pathOf(address))))
-  const isInput = (path: string) => edited.has(path) || isNamed(path, script.text)
+  const isNamed = findNamedFiles(script.text, plan.resources, machine.inventory.parents)
+  const isInput = (path: string) => edited.has(path) || isNamed(path)
   const text = digestText(script.text)
   return runs.findLast(
     ({ declared }) =>
@@ -48,14 +54,4 @@ function findEarlierDigest(resource: ScriptResource, files: FileDigests, machine
 
 function pathOf(address: string): string {
   return address.replace(/^path:|^append:|:\d+$/g, '')
-}
-
-/** A file is named by its path, or by a relative path. A plain word such as `nginx` counts only for a program. */
-function isNamed(path: string, text: string): boolean {
-  if (/\s/.test(path)) return text.includes(path)
-  const name = nameOf(path)
-  return text.split(/[\s'"`;&|<>()=:,]+/).some((token) => {
-    if (token.startsWith('/')) return token === path
-    return token === name ? name.includes('.') || /\/s?bin\//.test(path) : token.endsWith(`/${name}`)
-  })
 }

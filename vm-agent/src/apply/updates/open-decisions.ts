@@ -2,6 +2,7 @@ import type { Change } from '@muster/contexts/resources/change.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { NotDone } from '../apply-report.ts'
 import type { Execution } from '../executor.ts'
+import { KEEPS_CONTENT } from '../handlers/file.ts'
 import { fingerprintEntry, NOTHING_THERE } from '../inventory/fingerprint-entry.ts'
 import { resolveOn, type TargetMachine } from '../machine.ts'
 import { problemsOf } from '../outcome.ts'
@@ -26,6 +27,7 @@ export async function findOpenDecisions(rehearsal: Execution, before: TargetMach
 async function replacesEditedFile(change: Change, machine: TargetMachine): Promise<boolean> {
   const { action, kind, address } = change
   if (kind !== 'file' || (action !== 'update' && action !== 'remove') || controlsAccess(change)) return false
+  if (change.notes.includes(KEEPS_CONTENT)) return false
   const { inventory, tree } = machine
   const trace = inventory.resources.get(address)?.traces.findLast((one) => one.of === 'entry')
   if (trace !== undefined)
