@@ -87,7 +87,7 @@ describe('a file that a user has changed', { tags: ['namespaces'] }, () => {
     rmSync(path)
     symlinkSync('passwd', path)
   }
-  const look = (path: string) => existsSync(path) && [statSync(path).mode, readTree(path, '')]
+  const snapshot = (path: string) => existsSync(path) && [statSync(path).mode, readTree(path, '')]
 
   async function start(change: (path: string) => void) {
     const deps = depsFor(makeTree())
@@ -104,11 +104,11 @@ describe('a file that a user has changed', { tags: ['namespaces'] }, () => {
     ['deleted', (path: string) => rmSync(path)],
   ])('stays %s whenever its context returns', async (_, change) => {
     const { deps, path } = await start(change)
-    const before = look(path)
+    const before = snapshot(path)
     for (const isUndo of [true, false]) {
       await applyText(deps, OTHER)
       expect((await applyText(deps, app(), { isUndo })).warnings).toMatchObject([{ code: 'drift' }])
-      expect(look(path)).toEqual(before)
+      expect(snapshot(path)).toEqual(before)
     }
   })
 
@@ -134,18 +134,18 @@ describe('a file that a user has changed', { tags: ['namespaces'] }, () => {
   test('gets a new mode and owner without waiting, and still counts as edited', async () => {
     const { deps, path } = await start(edit)
     await applyText(deps, app({ permissions: '0600' }), AUTOMATIC)
-    expect(look(path)).toEqual([0o100600, 'mine'])
+    expect(snapshot(path)).toEqual([0o100600, 'mine'])
     await applyText(deps, app({ owner: 'student:student' }), AUTOMATIC)
-    expect([look(path), statSync(path).uid > 0]).toEqual([[0o100644, 'mine'], true])
+    expect([snapshot(path), statSync(path).uid > 0]).toEqual([[0o100644, 'mine'], true])
     for (const entry of [{ content: 'two' }, { permissions: '04755' }])
       expect((await applyText(deps, app(entry), AUTOMATIC)).summary).toMatchObject(WAITING)
   })
 
   test('does not pass a new mode on to the target of her link', async () => {
     const { deps, path } = await start(replaceByLink)
-    const before = look(path)
+    const before = snapshot(path)
     await applyText(deps, app({ permissions: '0666' }))
-    expect(look(path)).toEqual(before)
+    expect(snapshot(path)).toEqual(before)
   })
 })
 

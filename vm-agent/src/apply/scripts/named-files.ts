@@ -3,7 +3,7 @@ import type { FileResource, Resource } from '@muster/contexts/resources/resource
 import { Secret } from '@muster/protocol/secret.ts'
 import { nameOf, parentOf } from '../filesystem/entry.ts'
 
-/** A word with up to four wildcards. More could take very long to match. */
+/** A token with up to four wildcards. More could take very long to match. */
 const GLOB = /^[^*?[]*(?:[*?[][^*?[]*){1,4}$/
 /** Directories that hold much more than a context's files, even if it had to create them. */
 const SHARED_DIRECTORY = /^(?:\/home)?\/[^/]*$/
@@ -38,13 +38,13 @@ function readText({ content }: FileResource): string {
 
 function createPathTest(text: string, created: ReadonlySet<string>): PathTest {
   // Creating a directory does not read it.
-  const words = [...new Set(text.replace(/\bmkdir\b[^\n;&|]*/g, '').split(/[\s'"`;&|<>()=:,]+/))]
-  const absolute = words.filter((word) => word.startsWith('/')).map((word) => posix.resolve(word))
+  const tokens = [...new Set(text.replace(/\bmkdir\b[^\n;&|]*/g, '').split(/[\s'"`;&|<>()=:,]+/))]
+  const absolute = tokens.filter((token) => token.startsWith('/')).map((token) => posix.resolve(token))
   return (path) => {
     if (/\s/.test(path) && text.includes(path)) return true
     const paths = [path, ...findOwnDirectories(path, created)]
-    if (absolute.some((word) => paths.some((one) => matches(one, word)))) return true
-    return words.some((word) => !word.startsWith('/') && isRelativeName(path, word))
+    if (absolute.some((token) => paths.some((one) => matches(one, token)))) return true
+    return tokens.some((token) => !token.startsWith('/') && isRelativeName(path, token))
   }
 }
 
@@ -54,14 +54,14 @@ function findOwnDirectories(path: string, created: ReadonlySet<string>): readonl
 }
 
 /** A plain word such as `nginx` counts only for a program, and a pattern only if it is more than wildcards. */
-function isRelativeName(path: string, word: string): boolean {
+function isRelativeName(path: string, token: string): boolean {
   const name = nameOf(path)
-  if (word === name) return name.includes('.') || /\/s?bin\//.test(path)
-  if (word.endsWith(`/${name}`)) return true
-  const pattern = posix.basename(word)
+  if (token === name) return name.includes('.') || /\/s?bin\//.test(path)
+  if (token.endsWith(`/${name}`)) return true
+  const pattern = posix.basename(token)
   return GLOB.test(pattern) && /^[^\w[]*\w/.test(pattern) && matches(name, pattern)
 }
 
-function matches(path: string, word: string): boolean {
-  return word === path || (GLOB.test(word) && !word.includes('{') && posix.matchesGlob(path, word))
+function matches(path: string, token: string): boolean {
+  return token === path || (GLOB.test(token) && !token.includes('{') && posix.matchesGlob(path, token))
 }
