@@ -159,6 +159,15 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
     )
   }
 
+  let exerciseRevision: number | undefined
+
+  /** Her edits stay while the revision does, even if the machine has had other contexts in between. */
+  async function expectExerciseKept({ current }: Model, before: readonly string[]): Promise<void> {
+    if (current?.context.name !== 'exercise') return
+    if (current.revision === exerciseRevision) expect(await lines(`cat ${EXERCISE_FILE}`)).toEqual(before)
+    exerciseRevision = current.revision
+  }
+
   test(`loses no file, reruns no script and leaves nothing open in ${STEPS} steps, with seed ${SEED}`, async () => {
     const random = createSeededRandom(SEED)
     const pick = <T>(items: readonly T[]) => items[Buffer.from(random.bytes(4)).readUInt32BE() % items.length] as T
@@ -167,7 +176,6 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
     const history: string[] = []
     onTestFailed(() => void process.stderr.write(`${history.join('\n')}\n`))
     let model = NEW_MACHINE
-    let exerciseRevision: number | undefined
     const visited = new Set<string | undefined>()
     for (let step = 1; step <= STEPS; step += 1) {
       const operation = pick(OPERATIONS)
@@ -194,11 +202,7 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
         if (model.current?.revision === before.model.current?.revision)
           expect(await lines(`cat ${EXERCISE_FILE}`)).toEqual(before.exercise)
       }
-      if (model.current?.context.name === 'exercise') {
-        if (model.current.revision === exerciseRevision)
-          expect(await lines(`cat ${EXERCISE_FILE}`), 'what leaving had kept').toEqual(before.exercise)
-        exerciseRevision = model.current.revision
-      }
+      await expectExerciseKept(model, before.exercise)
       visited.add(model.current?.context.name)
       written.push(...(await writeFiles(step)))
 
