@@ -448,7 +448,13 @@ async function prune(managed: ManagedResource, machine: RecordingMachine, { exec
       machine.noteChangedPath(managed.address.replace(PATH, ''))
   } catch (error) {
     if (!(error instanceof ApplyError) || FATAL.has(error.code)) throw error
-    note(execution, address, [], [{ code: 'not-removed', message: `could not be removed: ${error.message}` }])
+    const { message, hint } = error
+    note(
+      execution,
+      address,
+      [],
+      [{ code: 'not-removed', message: `could not be removed: ${message}`, ...(hint && { hint }) }],
+    )
   }
 }
 

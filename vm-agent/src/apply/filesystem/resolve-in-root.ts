@@ -9,6 +9,8 @@ export interface ResolveOptions {
   readonly followLast?: boolean
   /** Never follow links under this canonical directory. It belongs to a user, regardless of its current owner. */
   readonly noLinksBelow?: string
+  /** Follow every link, as other programs do. The result is only safe to inspect. @default false */
+  readonly followsUntrusted?: boolean
 }
 
 /**
@@ -21,7 +23,7 @@ export interface ResolveOptions {
  * @throws {ApplyError} link-loop; wrong-type - untrusted link, NUL byte, or a relative or overlong path
  */
 export async function resolveInRoot(tree: TreeReader, path: string, options: ResolveOptions = {}): Promise<string> {
-  const { noLinksBelow, followLast = true } = options
+  const { noLinksBelow, followLast = true, followsUntrusted = false } = options
   const resolved = await resolvePath(path, {
     followLast,
     async linkAt(candidate) {
@@ -29,7 +31,7 @@ export async function resolveInRoot(tree: TreeReader, path: string, options: Res
       return entry?.type === 'link' ? entry.target : undefined
     },
     mayFollow: async (candidate) =>
-      !isBelow(candidate, noLinksBelow) && !(await isOpenToOthers(tree, parentOf(candidate))),
+      followsUntrusted || (!isBelow(candidate, noLinksBelow) && !(await isOpenToOthers(tree, parentOf(candidate)))),
   })
   if ('path' in resolved) return resolved.path
   switch (resolved.fault) {

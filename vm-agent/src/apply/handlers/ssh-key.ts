@@ -66,6 +66,11 @@ function parseKey(line: string): { readonly options: string; readonly material: 
   return { options, material: type === undefined ? line.trim() : `${type} ${data}` }
 }
 
+/** Returns the type and material of the key in a line of authorized_keys; the trimmed line if it has none. */
+export function keyMaterialOf(line: string): string {
+  return parseKey(line).material
+}
+
 /** Removes every line with this key from the text of an authorized_keys file, whatever its options and comment. */
 export function withoutKey(text: string, key: string): string {
   const { material } = parseKey(key)

@@ -52,6 +52,8 @@ const LinesTrace = Type.Object({
     ),
     openEndAfter: Type.Optional(Type.Integer()),
   }),
+  /** For keys and sudo rules: the hash of each added line, by the hash of what it grants; see `grantOf`. */
+  grants: Type.Optional(Type.Record(Type.String(), Type.String())),
 })
 export type LinesTrace = Static<typeof LinesTrace>
 

@@ -1,6 +1,6 @@
 import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts'
-import { compareTexts, revertTextChange } from '@muster/contexts/resources/text-change.ts'
+import { compareTexts } from '@muster/contexts/resources/text-change.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
 import { type Mutation, nameOf } from '../filesystem/entry.ts'
@@ -9,6 +9,7 @@ import type { TargetMachine } from '../machine.ts'
 import { isUnattended } from '../machine.ts'
 import { saveCopy, savedPathOf } from '../state/saved-files.ts'
 import { copyForUser } from '../updates/user-copy.ts'
+import { digestGrants, listsGrants, revertLines } from './grants.ts'
 import { fingerprintEntry } from './fingerprint-entry.ts'
 import type { EffectTrace, EntryTrace, LinesTrace, ManagedResource, Trace } from './inventory.ts'
 import type { InventoryDraft } from './inventory-draft.ts'
@@ -263,7 +264,12 @@ async function noteLines(machine: TargetMachine, mutation: Mutation, traces: Tra
     textOf(mutation.content),
     inventory.hashLine,
   )
-  const trace: LinesTrace = { of: 'lines', path, change: { ...change, ranges: [...change.ranges.map(copyRange)] } }
+  const trace: LinesTrace = {
+    of: 'lines',
+    path,
+    change: { ...change, ranges: [...change.ranges.map(copyRange)] },
+    ...(listsGrants(path) && { grants: digestGrants(path, textOf(mutation.content), change, inventory) }),
+  }
   const index = traces.findIndex((known) => known.of === 'lines' && known.path === path)
   if (index === -1) traces.push(trace)
   else traces[index] = trace
@@ -275,7 +281,7 @@ function copyRange({ added, removed, ...rest }: ReturnType<typeof compareTexts>[
 
 function withoutLines(text: string, traces: readonly Trace[], path: string, inventory: InventoryDraft): string {
   const known = traces.find((trace): trace is LinesTrace => trace.of === 'lines' && trace.path === path)
-  return known === undefined ? text : revertTextChange(text, known.change, inventory.hashLine).text
+  return known === undefined ? text : revertLines(text, known, inventory).text
 }
 
 /** Keeps the first `undo` commands, which restore the original state, and the latest `done` commands. */

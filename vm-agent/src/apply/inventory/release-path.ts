@@ -1,9 +1,9 @@
-import { revertTextChange } from '@muster/contexts/resources/text-change.ts'
 import type { Entry, Mutation } from '../filesystem/entry.ts'
 import { withoutKey } from '../handlers/ssh-key.ts'
 import { givenOwner, type TargetMachine } from '../machine.ts'
 import { saveCopy, savedPathOf } from '../state/saved-files.ts'
 import { fingerprintEntry, NOTHING_THERE } from './fingerprint-entry.ts'
+import { findLinkTarget, listsGrants, revertLines, stillGrantedError } from './grants.ts'
 import type { EntryTrace, LinesTrace, ManagedResource } from './inventory.ts'
 import { bytesOf, textOf } from './record-change.ts'
 import type { Release } from './release.ts'
@@ -17,6 +17,7 @@ const GRANTS_ACCESS =
 /**
  * Removes an entry that a context created and restores the previous one. An entry that was modified since is kept,
  * unless it grants access. A file that is not as the agent wrote it is saved first.
+ * @throws {ApplyError} wrong-type - a file of keys or rules is still in effect behind a link
  */
 export async function releaseEntry(
   trace: EntryTrace,
@@ -24,6 +25,8 @@ export async function releaseEntry(
   machine: TargetMachine,
 ): Promise<Release> {
   const { path } = trace
+  const linked = await findLinkTarget(machine, path)
+  if (linked !== undefined && kind !== 'link') return releaseLinkedFile(trace, kind, linked, machine)
   const now = await fingerprintEntry(machine, path, kind)
   if (now === NOTHING_THERE) return {}
   const entry = await machine.tree.entry(path)
@@ -44,6 +47,17 @@ export async function releaseEntry(
   }
 }
 
+/** Only the fingerprint of a whole file is known, so one that differs may be the user's own. */
+async function releaseLinkedFile(
+  { path, after }: EntryTrace,
+  kind: ManagedResource['kind'],
+  linked: string,
+  machine: TargetMachine,
+): Promise<Release> {
+  if ((await fingerprintEntry(machine, linked, kind)) === after) throw stillGrantedError(path, linked)
+  return { stays: `${path} now leads to another file; check which access that file grants` }
+}
+
 function restoreMutation(
   { path, content }: EntryTrace,
   before: Entry | null,
@@ -61,25 +75,27 @@ function restoreMutation(
 /**
  * Removes a context's lines from a file and restores the lines they replaced. All other lines are kept.
  * @param key - an ssh key that is removed even if its line has been edited or repeated
+ * @throws {ApplyError} wrong-type - a key or a rule is still in effect behind a link
  */
-export async function releaseLines(
-  { path, change: made }: LinesTrace,
-  machine: TargetMachine,
-  key?: string,
-): Promise<Release> {
+export async function releaseLines(trace: LinesTrace, machine: TargetMachine, key?: string): Promise<Release> {
   const { tree, inventory } = machine
-  const entry = await tree.entry(path)
+  const { path, change: made } = trace
+  const linked = await findLinkTarget(machine, path)
+  const entry = await tree.entry(linked ?? path)
   if (entry === undefined) return {}
-  if (entry.type !== 'file' || entry.size > MAX_LINES_BYTES)
+  // Padding a file must not preserve a key. Reading it fails, so the key stays in the inventory.
+  if (entry.type !== 'file' || (entry.size > MAX_LINES_BYTES && !listsGrants(path)))
     return { stays: `${path} has been replaced by something else` }
-  const { entry: present, content } = await tree.file(path, MAX_LINES_BYTES)
-  if (present.isForeign) return { stays: `${path} has multiple hard links and may be someone else's file` }
+  const { entry: present, content } = await tree.file(linked ?? path, MAX_LINES_BYTES)
+  if (present.isForeign && !listsGrants(path))
+    return { stays: `${path} has multiple hard links and may be someone else's file` }
   const before = textOf(content)
-  const reverted = revertTextChange(before, made, inventory.hashLine)
+  const reverted = revertLines(before, trace, inventory)
   const isNewKey = key !== undefined && made.ranges.every(({ removed }) => removed.length === 0)
   const text = isNewKey ? withoutKey(reverted.text, key) : reverted.text
   const stays = reverted.isWhole || isNewKey ? {} : { stays: `lines of ${path} were modified after the apply` }
   if (text === before) return stays
+  if (linked !== undefined || present.isForeign) throw stillGrantedError(path, linked ?? path)
   const owner = givenOwner(machine, present)
   const mutation: Mutation =
     text === '' && inventory.parents.has(path)

@@ -4,6 +4,7 @@ import type { FileContent } from '../filesystem/entry.ts'
 import { childOf, nameOf } from '../filesystem/entry.ts'
 import { readPresent } from '../handlers/file.ts'
 import { withoutKey } from '../handlers/ssh-key.ts'
+import { findLinkTarget, grantOf, stillGrantedError } from '../inventory/grants.ts'
 import { writtenPaths } from '../inventory/inventory-draft.ts'
 import { bytesOf, textOf } from '../inventory/record-change.ts'
 import type { Release } from '../inventory/release.ts'
@@ -57,10 +58,12 @@ export async function switchLines(
   machine: TargetMachine,
 ): Promise<Release> {
   const { path, before, after } = opening
+  const linked = state === 'closed' && !isWholeFile(opening) ? await findLinkTarget(machine, path) : undefined
+  if (linked !== undefined) return closeLinkedLines(opening, linked, machine)
   if ((await resolveOn(machine, path)) !== path) return { stays: `${path} has been replaced by a link` }
   const file = await readPresent(machine, path, MAX_BYTES)
   const present = file === undefined ? '' : textOf(file.content)
-  const text = state === 'open' ? replaceLines(present, before, after) : closeLines(present, opening)
+  const text = state === 'open' ? replaceLines(path, present, before, after) : closeLines(present, opening)
   if (text === present || (file === undefined && state === 'closed')) return {}
   const attributes = file?.entry ?? opening.attributes
   const isEdited = state === 'closed' && isWholeFile(opening) && present !== after
@@ -86,6 +89,17 @@ export async function switchLines(
   }
 }
 
+/** @throws {ApplyError} wrong-type - the script's key or rule is still in effect behind the link */
+async function closeLinkedLines(
+  opening: OpeningOf<'lines'>,
+  linked: string,
+  { tree }: TargetMachine,
+): Promise<Release> {
+  const present = (await tree.entry(linked))?.type === 'file' ? textOf(await tree.content(linked, MAX_BYTES)) : ''
+  if (closeLines(present, opening) !== present) throw stillGrantedError(opening.path, linked)
+  return {}
+}
+
 /** Whether the script has created a file in which nobody else has a reason to write. */
 function isWholeFile({ path, before }: OpeningOf<'lines'>): boolean {
   return before === '' && path.startsWith('/etc/')
@@ -94,16 +108,17 @@ function isWholeFile({ path, before }: OpeningOf<'lines'>): boolean {
 function closeLines(present: string, opening: OpeningOf<'lines'>): string {
   const { path, before, after } = opening
   if (isWholeFile(opening)) return ''
-  return path.endsWith(KEYS) && before === '' ? withoutKey(present, after) : replaceLines(present, after, before)
+  return path.endsWith(KEYS) && before === '' ? withoutKey(present, after) : replaceLines(path, present, after, before)
 }
 
 /** Makes the change between two versions of a file in a third. */
-function replaceLines(present: string, from: string, to: string): string {
+function replaceLines(path: string, present: string, from: string, to: string): string {
   if (present === from) return to
-  const removed = missingLines(from, to)
+  const removed = new Set(missingLines(from, to).map((line) => grantOf(path, line)))
+  const desired = new Set(to.split('\n'))
   const kept = present
     .split('\n')
-    .filter((line) => !removed.includes(line))
+    .filter((line) => desired.has(line) || !removed.has(grantOf(path, line)))
     .join('\n')
   const added = missingLines(to, `${from}\n${kept}`)
   if (added.length === 0) return kept

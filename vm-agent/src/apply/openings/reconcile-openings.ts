@@ -168,7 +168,8 @@ function toStep(opening: Opening, state: OpeningState, { changes, warnings }: Re
   async function run(machine: TargetMachine): Promise<void> {
     const release = await inspect(opening, state, machine).catch((error: unknown) => {
       if (!(error instanceof ApplyError) || error.code === 'aborted') throw error
-      warnings.push({ address, code: state === 'open' ? 'path-taken' : 'not-removed', message: error.message })
+      const { message, hint } = error
+      warnings.push({ address, code: state === 'open' ? 'path-taken' : 'not-removed', message, ...(hint && { hint }) })
     })
     if (release === undefined) return
     const { note, stays, perform } = release

@@ -1,7 +1,8 @@
-import { chmodSync, existsSync, linkSync, readlinkSync, rmSync, statSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, existsSync, linkSync, readlinkSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { expect, test } from 'vitest'
+import { isFailure } from '../../../src/apply/warning-codes.ts'
 import { applyAs, depsFor, ORIGIN } from '../apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, readTree } from '../tree-fixture.ts'
 
@@ -67,8 +68,60 @@ test("a key is not removed from a file that has become a hard link to someone el
   const { root, release } = await applyKey()
   linkSync(join(root, KEYS), join(root, 'etc/other'))
   chmodSync(join(root, 'root/.ssh'), 0o777)
-  const { warnings } = await release()
-  expect(warnings).toMatchObject([{ code: 'kept', message: expect.stringContaining('hard links') }])
+  expect((await release()).warnings).toMatchObject([{ code: 'not-removed' }])
+  expect(readTree(root, 'etc/other')).toContain(KEY)
+})
+
+function appendTo(path: string, text: string): Resource {
+  return { kind: 'append', path: `/${path}`, content: Buffer.from(text), origin: ORIGIN }
+}
+
+const ADA_KEYS = 'home/ada/.ssh/authorized_keys'
+
+test.each<[string, string, Resource]>([
+  ['a key', 'home/ada/.ssh', { kind: 'ssh-key', user: 'ada', key: KEY, origin: ORIGIN }],
+  ['a key', ADA_KEYS, { kind: 'ssh-key', user: 'ada', key: KEY, origin: ORIGIN }],
+  ['an appended key', 'home/ada/.ssh', appendTo(ADA_KEYS, `${KEY}\n`)],
+  [
+    'a file of keys',
+    'home/ada/.ssh',
+    { kind: 'file', path: `/${ADA_KEYS}`, content: Buffer.from(KEY), mode: 0o600, owner: {}, origin: ORIGIN },
+  ],
+])('%s is not done until it is gone, if %s has become a link', { tags: ['root'] }, async (_, moved, resource) => {
+  const passwd = `${MINIMAL['etc/passwd']}ada:x:1000:100::/home/ada:/bin/sh\n`
+  const deps = depsFor(makeTree({ ...MINIMAL, 'etc/passwd': passwd, 'home/ada': { directory: 0o777 } }))
+  await applyAs(deps, 'with', [resource])
+  renameSync(join(deps.root, moved), join(deps.root, `${moved}.real`))
+  symlinkSync(`${basename(moved)}.real`, join(deps.root, moved))
+  const real = ADA_KEYS.replace(moved, '$&.real')
+  for (const _ of [1, 2]) {
+    const warnings = [{ code: 'not-removed', hint: expect.stringContaining(real) }]
+    expect(await applyAs(deps, 'without', [])).toMatchObject({ warnings })
+  }
+  expect(readTree(deps.root, real)).toContain(KEY)
+  fillTree(deps.root, { [real]: `${OWN_KEY}\n` })
+  expect((await applyAs(deps, 'without', [])).warnings.filter(isFailure)).toEqual([])
+})
+
+test.each([
+  [KEYS, OWN_KEY, `${KEY} guest`, `no-pty ${KEY} laptop`],
+  ['etc/sudoers', 'root ALL=(ALL) ALL', 'ada ALL=(ALL) ALL', 'ada  ALL = (ALL)\tALL # tutor'],
+])('a line appended to %s is withdrawn after a cosmetic edit', async (path, own, added, edited) => {
+  for (const rest of ['', '# empty\n']) {
+    const deps = depsFor(makeTree({ ...MINIMAL, [path]: `${own}\n` }))
+    await applyAs(deps, 'with', [appendTo(path, `${added}\n`)])
+    fillTree(deps.root, { [path]: `${own}\n${edited}\n` })
+    const { warnings } = await applyAs(deps, 'without', rest === '' ? [] : [appendTo(path, rest)])
+    expect([readTree(deps.root, path), warnings]).toEqual([`${own}\n${rest}`, []])
+  }
+})
+
+test("the user's own line stays if a context has appended the same key", async () => {
+  const deps = depsFor(makeTree({ ...MINIMAL, [KEYS]: `${KEY} mine\n` }))
+  await applyAs(deps, 'with', [appendTo(KEYS, `${KEY} guest\n`)])
+  fillTree(deps.root, { [KEYS]: `${KEY} mine\n` })
+  await applyAs(deps, 'without', [])
+  expect(readTree(deps.root, KEYS)).toBe(`${KEY} mine\n`)
 })
 
 test('a link that has replaced a file that grants access is kept', async () => {

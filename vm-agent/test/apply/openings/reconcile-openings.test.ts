@@ -82,6 +82,25 @@ describe("when a script's context leaves,", () => {
     expect([sudoers, crontab, 'etc/ssh/sshd_config'].map(read)).toEqual(['old\nmine\n', 'mine\n', 'packaged\n'])
   })
 
+  test('its rule in /etc/sudoers is withdrawn even if the spacing has changed', async () => {
+    const own = 'root ALL=(ALL) ALL\n'
+    const { root, leave, read } = await afterScript({ 'etc/sudoers': own }, { 'etc/sudoers': `${own}ada ALL=ALL\n` })
+    fillTree(root, { 'etc/sudoers': `${own}ada  ALL = ALL\n` })
+    await leave()
+    expect(read('etc/sudoers')).toBe(own)
+  })
+
+  test('its key behind a link is reported until it is gone', async () => {
+    const { root, leave, reported } = await afterScript({}, { [KEYS]: 'ssh-ed25519 AAAAkey\n' })
+    rmSync(join(root, KEYS))
+    fillTree(root, { [KEYS]: { link: '../keys' } })
+    for (const text of ['ssh-ed25519 AAAAkey laptop\n', '']) {
+      fillTree(root, { 'home/ada/keys': text })
+      await leave()
+      expect(reported.warnings).toMatchObject([{ code: 'not-removed', hint: expect.stringContaining('/ada/keys') }])
+    }
+  })
+
   test('a key or a rule is withdrawn even if it was edited since, and the edited rule is saved', async () => {
     const rule = 'etc/sudoers.d/ada'
     const { root, deps, leave, read } = await afterScript({}, { [rule]: 'new\n', [KEYS]: 'ssh-ed25519 AAAAnew\n' })
