@@ -21,6 +21,8 @@ export interface Change {
   readonly summary: string
   /** Detail lines, such as what cannot be applied and why. They contain no secrets. */
   readonly notes: readonly string[]
+  /** Clauses for the plan's overview that the action and address do not imply, such as `ada leaves the group sudo`. */
+  readonly accountChanges?: readonly string[]
 }
 
 /** Whether a step changes the machine. */

@@ -18,15 +18,24 @@ export interface MachineChanges {
   readonly reruns: number
 }
 
-type Step = Pick<Change, 'action' | 'kind' | 'address'>
+type Step = Pick<Change, 'action' | 'kind' | 'address' | 'accountChanges'>
 
 /** Maximum number of names in one list. The rest are counted. */
 const MAX_NAMES = 5
 const MAX_NAME_CHARS = 120
 const ADMIN_GROUPS: ReadonlySet<string> = new Set(['sudo', 'wheel', 'admin'])
 const ACCOUNT_KINDS: ReadonlySet<Step['kind']> = new Set(['user', 'password', 'ssh-key', 'sudo'])
+/** The first line of sshd's configuration that `ssh_pwauth` produces, and what it means. */
+const PASSWORD_LOGINS: ReadonlyMap<string, string> = new Map([
+  ['PasswordAuthentication yes', 'SSH logins by password are allowed'],
+  ['PasswordAuthentication no', 'SSH logins by password are forbidden'],
+])
 /** Files that grant access without any resource for an account. */
 const ACCESS_FILE = /^\/etc\/(?:ssh\/|lightdm\/|sudoers|pam\.d\/|passwd$|shadow$|group$)|\/authorized_keys2?$/
+const CRON_FILE =
+  /^\/(?:etc\/(?:crontab$|cron\.(?:d|hourly|daily|weekly|monthly)\/)|var\/spool\/cron\/(?:crontabs\/)?root$)/
+const UNIT_FILE = /\/systemd\/system\/[^/]+\.(?:service|socket|timer|path)(?:\.d\/[^/]+\.conf)?$/
+const INIT_FILE = /^\/etc\/(?:rc\.d\/)?(?:rc\.local$|init\.d\/)/
 
 /**
  * Summarizes a plan in four sentences: what it replaces, who can log in, what is installed or opened, and what runs as
@@ -42,14 +51,14 @@ export function formatOverview(resources: readonly Resource[], machine?: Machine
   const secrets = [...new Set(resources.flatMap((one) => one.secrets ?? []))]
   return [
     machine === undefined ? "This replaces the machine's context, if it has one." : formatReplacement(machine),
-    formatLogins(resources, changed, removed),
+    formatLogins(resources, changed, steps ?? []),
     formatSoftware(changed, removed),
     formatPrograms(changed, machine?.reruns ?? 0),
   ].map((sentence) => hideSecrets(printable(sentence), secrets))
 }
 
 function formatReplacement({ present, next }: MachineChanges): string {
-  if (present === undefined) return 'This replaces nothing: the machine has no context yet.'
+  if (present === undefined) return 'The machine has no context yet, so nothing is replaced.'
   if (next === undefined) return `This removes ${titleOf(present)}, and leaves the machine without a context.`
   if ((present.id ?? present.name) !== (next.id ?? next.name))
     return `This replaces ${titleOf(present)} with ${titleOf(next)}, and reverts what only ${present.name} has set up.`
@@ -63,25 +72,49 @@ function titleOf({ name, version }: ContextReference): string {
   return version === undefined ? name : `version ${version} of ${name}`
 }
 
-function formatLogins(all: readonly Resource[], changed: readonly Resource[], removed: readonly Step[]): string {
+function formatLogins(all: readonly Resource[], changed: readonly Resource[], steps: readonly Step[]): string {
   const accounts = Map.groupBy(all, accountOf)
-  const logins = [...new Set(changed.flatMap((one) => accountOf(one) ?? []))].map((name) =>
-    formatLogin(shorten(name, MAX_NAME_CHARS), accounts.get(name) ?? []),
-  )
-  const losses = Map.groupBy(
-    removed.filter(({ kind }) => ACCOUNT_KINDS.has(kind)),
+  const stepsByAccount = Map.groupBy(
+    steps.filter(
+      ({ kind, accountChanges }) => ACCOUNT_KINDS.has(kind) && (kind === 'user' || accountChanges === undefined),
+    ),
     ({ address }) => address.split(':')[1] ?? '',
   )
-  const paths = [...changed.map(addressOf), ...removed.map(({ address }) => address)].flatMap(
-    (address) => /^(?:path|append):([^:]*)/.exec(address)?.[1] ?? [],
+  const logins = [...new Set(changed.flatMap((one) => accountOf(one) ?? []))].flatMap((name) =>
+    formatLogin(shorten(name, MAX_NAME_CHARS), accounts.get(name) ?? [], stepsByAccount.get(name) ?? []),
   )
-  const files = paths.filter((path) => ACCESS_FILE.test(path))
+  const losses = [...stepsByAccount].flatMap(([name, own]) => formatLoss(name, accounts.get(name) ?? [], own))
+  const others = [...new Set(steps.flatMap(({ accountChanges = [] }) => accountChanges))]
   const clauses = [
     ...bounded(logins, 'other account changes', 'other accounts change'),
-    ...bounded([...losses].map(formatLoss), 'other account loses access', 'other accounts lose access'),
-    ...(files.length === 0 ? [] : [`access settings change in ${listOf(files)}`]),
+    ...bounded(losses, 'other account loses access', 'other accounts lose access'),
+    ...bounded(others, 'other account setting changes', 'other account settings change'),
+    ...formatAccessFiles(changed, steps),
   ]
   return clauses.length === 0 ? 'No account, password or SSH key changes.' : `Afterward, ${clauses.join('; ')}.`
+}
+
+function formatAccessFiles(changed: readonly Resource[], steps: readonly Step[]): readonly string[] {
+  const settings = changed.map((one) => ({ address: addressOf(one), lines: sshdLinesOf(one) }))
+  const passwordLogins = settings.flatMap(({ lines }) => PASSWORD_LOGINS.get(lines[0] ?? '') ?? [])
+  const unexplained = settings.filter(({ lines }) => lines.length > 1 || !PASSWORD_LOGINS.has(lines[0] ?? ''))
+  const files = [...unexplained, ...steps.filter(({ action }) => action === 'remove')]
+    .flatMap(({ address }) => /^(?:path|append):([^:]*)/.exec(address)?.[1] ?? [])
+    .filter((path) => ACCESS_FILE.test(path))
+  // Which of several conflicting files wins depends on the machine.
+  const isClear = new Set(passwordLogins).size === 1
+  return [
+    ...passwordLogins.slice(0, 1).map((clause) => (isClear ? clause : 'the rules for SSH logins by password change')),
+    ...(files.length === 0 ? [] : [`access settings change in ${listOf(files)}`]),
+  ]
+}
+
+/** Returns the lines that a resource puts at the top of a file of sshd's configuration; empty for any other line. */
+function sshdLinesOf(resource: Resource): readonly string[] {
+  if (!('path' in resource) || !resource.path.startsWith('/etc/ssh/sshd_config')) return []
+  if (resource.kind === 'edit') return resource.edits.map((one) => (one.edit === 'first-line' ? one.line : ''))
+  if (resource.kind !== 'file' || !(resource.content instanceof Uint8Array)) return []
+  return new TextDecoder().decode(resource.content).trim().split('\n')
 }
 
 function accountOf(resource: Resource): string | undefined {
@@ -91,14 +124,17 @@ function accountOf(resource: Resource): string | undefined {
 }
 
 /** @param resources - all that the context declares for this account */
-function formatLogin(name: string, resources: readonly Resource[]): string {
+function formatLogin(name: string, resources: readonly Resource[], steps: readonly Step[]): readonly string[] {
   const keys = resources.filter(({ kind }) => kind === 'ssh-key').length
   const ways = [
     ...(resources.some((one) => one.kind === 'password' && isKnownPassword(one)) ? ['a password'] : []),
     ...(keys === 0 ? [] : [formatCount(keys, 'SSH key')]),
   ]
   const who = resources.some(grantsAdmin) ? `${name} (administrator)` : name
-  return ways.length === 0 ? `${who} gets no password or SSH key` : `${who} can log in with ${ways.join(' or ')}`
+  if (ways.length > 0) return [`${who} can log in with ${ways.join(' or ')}`]
+  const isNew = steps.length === 0 || steps.some(({ kind, action }) => kind === 'user' && action === 'create')
+  if (isNew) return [`${who} gets no password or SSH key`]
+  return resources.some(grantsAdmin) ? [`${name} is an administrator`] : []
 }
 
 function isKnownPassword({ password: { form }, isLocked }: PasswordResource): boolean {
@@ -111,15 +147,19 @@ function grantsAdmin(resource: Resource): boolean {
   return [resource.group ?? '', ...resource.groups, ...resource.groupsWhenCreated].some((one) => ADMIN_GROUPS.has(one))
 }
 
-function formatLoss([name, steps]: readonly [string, readonly Step[]]): string {
-  const count = (kind: Step['kind']) => steps.filter((step) => step.kind === kind).length
-  if (count('user') > 0) return `${name} loses the access that the earlier context gave`
+/** @param resources - all that the context declares for this account */
+function formatLoss(name: string, resources: readonly Resource[], steps: readonly Step[]): readonly string[] {
+  const count = (kind: Step['kind']) => steps.filter((step) => step.kind === kind && step.action === 'remove').length
+  // A password's step is an update only if the account has one that works.
+  const isPasswordLocked =
+    steps.some(({ kind, action }) => kind === 'password' && action === 'update') &&
+    resources.some((one) => one.kind === 'password' && !isKnownPassword(one))
   const lost = [
-    ...(count('password') === 0 ? [] : ['a password']),
+    ...(count('password') > 0 || isPasswordLocked ? ['a password'] : []),
     ...(count('ssh-key') === 0 ? [] : [formatCount(count('ssh-key'), 'SSH key')]),
     ...(count('sudo') === 0 ? [] : ['sudo rules']),
   ]
-  return `${name} loses ${joinWithAnd(lost)}`
+  return lost.length === 0 ? [] : [`${shorten(name, MAX_NAME_CHARS)} loses ${joinWithAnd(lost)}`]
 }
 
 function formatSoftware(changed: readonly Resource[], removed: readonly Step[]): string {
@@ -143,15 +183,28 @@ function formatSoftware(changed: readonly Resource[], removed: readonly Step[]):
 }
 
 function formatPrograms(changed: readonly Resource[], reruns: number): string {
-  const kinds = changed.flatMap((one) => rootProgramOf(one) ?? [])
-  const programs = [...Map.groupBy(kinds, (kind) => kind)].map(([kind, { length }]) => formatCount(length, kind))
+  const programs = countKinds(changed.flatMap((one) => rootProgramOf(one) ?? []))
+  const installed = countKinds(changed.flatMap((one) => installedProgramOf(one) ?? []))
   const isJoining = changed.some((one) => addressOf(one) === `path:${JOIN_FILE}`)
   const clauses = [
     ...(programs.length === 0 ? [] : [`runs ${joinWithAnd(programs)} as root`]),
     ...(reruns === 0 ? [] : [`runs ${formatCount(reruns, 'script')} again as root if you agree`]),
+    ...(installed.length === 0 ? [] : [`sets up ${joinWithAnd(installed)}, which can run commands as root`]),
     ...(isJoining ? ['joins a cluster, whose owner can then run commands as root'] : []),
   ]
   return clauses.length === 0 ? 'It runs no script or command as root.' : `It ${clauses.join('; it ')}.`
+}
+
+function countKinds(kinds: readonly string[]): readonly string[] {
+  return [...Map.groupBy(kinds, (kind) => kind)].map(([kind, { length }]) => formatCount(length, kind))
+}
+
+/** Names the kind of file that a resource writes, if the machine later runs its commands as root. */
+function installedProgramOf(resource: Resource): string | undefined {
+  if (!('path' in resource) || resource.kind === 'directory' || rootProgramOf(resource) !== undefined) return undefined
+  if (CRON_FILE.test(resource.path)) return 'cron file'
+  if (UNIT_FILE.test(resource.path)) return 'systemd unit file'
+  return INIT_FILE.test(resource.path) ? 'init script' : undefined
 }
 
 /** Names the kind of program that a resource runs as root, if any. */

@@ -54,17 +54,29 @@ test('the overview of an update mentions only what changes', () => {
 
 test('the overview of a switch says what is lost', () => {
   const changes: MachineChanges['changes'] = [
-    { action: 'remove', kind: 'user', address: 'user:ada' },
+    { action: 'remove', kind: 'user', address: 'user:ada', accountChanges: ['the account ada is locked'] },
     { action: 'remove', kind: 'ssh-key', address: `ssh-key:root:${KEY}` },
     { action: 'remove', kind: 'file', address: 'path:/etc/sudoers.d/lab' },
     { action: 'remove', kind: 'service', address: 'service:ssh' },
   ]
   expect(formatOverview([], { present: version(3, 'desktop'), next: version(1, 'motd'), changes, reruns: 1 })).toEqual([
     'This replaces version 3 of desktop with version 1 of motd, and reverts what only desktop has set up.',
-    'Afterward, ada loses the access that the earlier context gave; root loses 1 SSH key; access settings change in /etc/sudoers.d/lab.',
+    'Afterward, root loses 1 SSH key; the account ada is locked; access settings change in /etc/sudoers.d/lab.',
     'It installs no package and opens no port; it withdraws the service ssh.',
     'It runs 1 script again as root if you agree.',
   ])
+})
+
+test.each([
+  ['ssh_pwauth: true', 'Afterward, SSH logins by password are allowed.'],
+  ['ssh_pwauth: false', 'Afterward, SSH logins by password are forbidden.'],
+  ['write_files: [{ path: /etc/cron.d/x, content: x }]', 'It sets up 1 cron file, which can run commands as root.'],
+  [
+    'write_files: [{ path: /etc/systemd/system/x.service, content: x }]',
+    'It sets up 1 systemd unit file, which can run commands as root.',
+  ],
+])('the overview explains %s', (text, sentence) => {
+  expect(formatOverview(resourcesOf(`#cloud-config\n${text}\n`))).toContain(sentence)
 })
 
 test('the overview masks a secret that is part of a name', () => {

@@ -459,8 +459,8 @@ async function prune(managed: ManagedResource, machine: RecordingMachine, { exec
 }
 
 function changeOf({ address, kind, summary }: Pick<Change, 'address' | 'kind' | 'summary'>, finding: Finding): Change {
-  const { action, undo = UNDO_BY_KIND[kind], notes = [] } = finding
-  return { action, address, kind, undo, summary, notes }
+  const { action, undo = UNDO_BY_KIND[kind], notes = [], accountChanges = [] } = finding
+  return { action, address, kind, undo, summary, notes, ...(accountChanges.length > 0 && { accountChanges }) }
 }
 
 function note(

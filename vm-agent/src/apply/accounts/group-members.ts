@@ -82,3 +82,11 @@ function withMember(fields: readonly string[], name: string): readonly string[] 
   const members = membersOf(fields)
   return members.includes(name) ? fields : fields.with(3, [...members, name].join(','))
 }
+
+/** Describes a change of an account's memberships, in one clause for each group. */
+export function formatMemberships(name: string, joined: readonly string[], left: readonly string[]): string[] {
+  return [
+    ...joined.map((group) => `${name} joins the group ${group}`),
+    ...left.map((group) => `${name} leaves the group ${group}`),
+  ]
+}

@@ -39,6 +39,8 @@ export interface Finding {
   readonly undo?: Undo
   /** Human-readable differences. Must not contain secrets. */
   readonly notes?: readonly string[]
+  /** See `Change.accountChanges`. */
+  readonly accountChanges?: readonly string[]
   readonly notDone?: readonly NotDoneNote[]
   readonly warnings?: readonly HandlerWarning[]
   /** Makes the change. Present for every action except `none`. */

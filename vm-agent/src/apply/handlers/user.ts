@@ -13,7 +13,7 @@ import {
 import { entryOf } from '../accounts/account-lines.ts'
 import { hasLockedPassword, unlockAccount } from '../accounts/account-locks.ts'
 import { changeAccounts } from '../accounts/change-accounts.ts'
-import { changeGroups, groupsOf, membersOf } from '../accounts/group-members.ts'
+import { changeGroups, formatMemberships, groupsOf, membersOf } from '../accounts/group-members.ts'
 import { homeMutations, regroupMutations } from '../accounts/home-directory.ts'
 import type { LoginDefs } from '../accounts/login-defs.ts'
 import { ApplyError } from '../apply-error.ts'
@@ -188,6 +188,10 @@ function update(
   return {
     action: 'update',
     notes,
+    accountChanges: [
+      ...(isLocked ? [`the account ${desired.name} is unlocked`] : []),
+      ...formatMemberships(desired.name, missing, extra),
+    ],
     notDone,
     async perform(target) {
       await changeAccounts(target, {

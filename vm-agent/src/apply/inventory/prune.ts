@@ -108,6 +108,7 @@ export async function inspectPruned(managed: ManagedResource, machine: TargetMac
     action: performs.length === 0 ? 'none' : 'remove',
     undo: managed.traces.some((trace) => trace.of === 'effect') ? 'best-effort' : 'exact',
     notes,
+    accountChanges: releases.flatMap((release) => release.accountChanges ?? []),
     warnings: stays.map((reason) => ({ code: 'kept', message: `kept: ${reason}` })),
     async perform(target) {
       const warnings: HandlerWarning[] = []

@@ -9,7 +9,7 @@ import {
 } from '../accounts/account-files.ts'
 import { LONG_EXPIRED, lockAccount, restorePassword } from '../accounts/account-locks.ts'
 import { changeAccounts } from '../accounts/change-accounts.ts'
-import { changeGroups, groupsOf, hasMembers, removeGroup } from '../accounts/group-members.ts'
+import { changeGroups, formatMemberships, groupsOf, hasMembers, removeGroup } from '../accounts/group-members.ts'
 import { regroupMutations } from '../accounts/home-directory.ts'
 import { hasPassword } from '../accounts/password-hash.ts'
 import type { TargetMachine, ToolCall } from '../machine.ts'
@@ -25,6 +25,7 @@ export async function releaseAccount(trace: AccountTrace, machine: TargetMachine
   if (trace.before !== null) return restoreLogin(trace, account, commentOf(files, trace.name), groups)
   return {
     note: `is locked; its home ${account.home} is kept, and its sessions and programs keep running`,
+    accountChanges: [`the account ${trace.name} is locked`],
     after: { ...trace, joined: [], isLocked: true },
     async perform(target) {
       const lock: ToolCall = { argv: ['usermod', '--lock', '--expiredate', LONG_EXPIRED, trace.name] }
@@ -39,6 +40,7 @@ export async function releaseAccount(trace: AccountTrace, machine: TargetMachine
 
 /** A change of an account's memberships, as commands and as an edit of the account files. */
 interface GroupChange {
+  readonly clauses: readonly string[]
   readonly tools: readonly ToolCall[]
   readonly edit: (files: AccountFiles) => AccountFiles
 }
@@ -50,6 +52,7 @@ function restoreGroups({ name, before, joined, left = [] }: AccountTrace, files:
     before === null ? [] : left.filter((group) => findGroupId(files, group) !== undefined && !isMember(group))
   const gpasswd = (option: string, group: string): ToolCall => ({ argv: ['gpasswd', option, name, group] })
   return {
+    clauses: formatMemberships(name, join, leave),
     tools: [...leave.map((group) => gpasswd('--delete', group)), ...join.map((group) => gpasswd('--add', group))],
     edit: (now) => changeGroups(now, name, { join, leave }),
   }
@@ -69,6 +72,7 @@ function restoreLogin(trace: AccountTrace, account: Account, present: string, gr
     : [{ argv: ['usermod', '--shell', shell, '--gid', `${gid}`, ...naming, name] }]
   return {
     note: 'is restored to its original settings',
+    accountChanges: [...groups.clauses, ...(isSame ? [] : [`the account ${name} gets its original settings back`])],
     async perform(target) {
       await changeAccounts(target, {
         tools: [...login, ...groups.tools],

@@ -10,6 +10,8 @@ export interface Release {
   readonly stays?: string
   /** Human-readable outcome, if it is something other than removal. */
   readonly note?: string
+  /** See `Change.accountChanges`. */
+  readonly accountChanges?: readonly string[]
   /** The trace that remains in the inventory. */
   readonly after?: Trace
 }

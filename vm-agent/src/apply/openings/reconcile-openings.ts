@@ -177,7 +177,18 @@ function toStep(opening: Opening, state: OpeningState, { changes, warnings }: Re
     if (note !== undefined) {
       const action = state === 'open' ? 'create' : 'remove'
       const undo = opening.type === 'programs' ? 'none' : 'exact'
-      changes.push({ action, address, kind: KINDS[opening.type], undo, summary: `from a script: ${note}`, notes: [] })
+      const kind = KINDS[opening.type]
+      const accountChanges = release.accountChanges ?? [note]
+      const isOfAccount = kind === 'user' || kind === 'password'
+      changes.push({
+        action,
+        address,
+        kind,
+        undo,
+        summary: `from a script: ${note}`,
+        notes: [],
+        ...(isOfAccount && { accountChanges }),
+      })
     }
     const problems = (await perform?.(machine))?.warnings ?? []
     warnings.push(...problems.map((one) => ({ address, ...one })))
