@@ -450,14 +450,20 @@ async function prune(managed: ManagedResource, machine: RecordingMachine, { exec
       machine.noteChangedPath(managed.address.replace(PATH, ''))
   } catch (error) {
     if (!(error instanceof ApplyError) || FATAL.has(error.code)) throw error
-    note(execution, address, [], [{ code: 'not-removed', message: `could not be removed: ${error.message}` }])
+    const { message, hint } = error
+    note(
+      execution,
+      address,
+      [],
+      [{ code: 'not-removed', message: `could not be removed: ${message}`, ...(hint && { hint }) }],
+    )
   }
   machine.inventory.applied.delete(managed.address)
 }
 
 function changeOf({ address, kind, summary }: Pick<Change, 'address' | 'kind' | 'summary'>, finding: Finding): Change {
-  const { action, undo = UNDO_BY_KIND[kind], notes = [] } = finding
-  return { action, address, kind, undo, summary, notes }
+  const { action, undo = UNDO_BY_KIND[kind], notes = [], accountChanges = [] } = finding
+  return { action, address, kind, undo, summary, notes, ...(accountChanges.length > 0 && { accountChanges }) }
 }
 
 function note(
