@@ -171,7 +171,11 @@ export async function createPairingWorld(): Promise<PairingWorld> {
     },
     runMuster: (login, args) =>
       runHere(args, {
-        env: { MUSTER_SERVER: URL_OF_COORDINATOR, MUSTER_TOKEN: tokens.get(login)?.reveal() ?? '' },
+        env: {
+          HOME: join(folder, login),
+          MUSTER_SERVER: URL_OF_COORDINATOR,
+          MUSTER_TOKEN: tokens.get(login)?.reveal() ?? '',
+        },
         fetch: fetchFrom(() => coordinator?.app),
       }),
     async close() {
