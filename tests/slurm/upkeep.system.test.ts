@@ -76,8 +76,8 @@ describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
     expect(await head.must('dpkg --audit; find /usr/local/lib -name "*.pth"')).toBe('')
   })
 
-  test("a tool that is removed with the owner's packages comes back", async () => {
-    await apply('on', [])
+  test('a tool that somebody has removed comes back', async () => {
+    await head.must('dpkg --remove make')
     expect(await asAda('make --version')).toMatchObject({ code: 0, stdout: expect.stringContaining('GNU Make') })
   })
 })

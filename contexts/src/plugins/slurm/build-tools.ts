@@ -8,7 +8,7 @@ import { ORIGIN, scriptFile, textFile } from './layout.ts'
 /*
  * Compilers take longer to install than everything else on a worker, and most jobs need none. So they are no part of
  * the apply. Each program is a stand-in, which requests the installation through a FIFO if the real one is missing, and
- * waits for it. The next call also recovers from a failure, a reboot, or the removal of an owner's packages.
+ * waits for it. The next call also recovers from a failure, a reboot, or the removal of a tool.
  */
 
 /** The packages of the build tools. Enterprise Linux has venv in python3 itself. */
@@ -130,7 +130,7 @@ fi
 exec /usr/bin/$program "\\$@"
 END
     chmod 755 "$state/bin/$program"
-    # A program that is installed now may be removed later, with the owner's packages.
+    # A program that is installed now may be removed later.
     [ -e "/usr/local/bin/$program" ] || ln -sf "$state/bin/$program" "/usr/local/bin/$program"
   done
   # Python runs this line when it starts. A stand-in for python3 would slow down and confuse every other use.
