@@ -148,7 +148,7 @@ describe('leaving a context keeps sshd hardened, and a way in', { tags: ['nspawn
   let stock: StockMachine
   let key: string
   beforeAll(async () => {
-    stock = await startStockMachine({ release: 'trixie' })
+    stock = await startStockMachine({ release: 'trixie', packages: ['libpam-oath'] })
     key = await stock.must(`rm /root/.ssh/authorized_keys2; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
       printf 'PerSourcePenalties no\\nPasswordAuthentication yes\\n' > /etc/ssh/sshd_config.d/60-site.conf
       rm -f /etc/ssh/sshd_config.d/50-cloud-init.conf; systemctl restart ssh; cat /root/.ssh/id_ed25519.pub`)
@@ -216,6 +216,38 @@ describe('leaving a context keeps sshd hardened, and a way in', { tags: ['nspawn
     expect(await administrators()).toBe('bob')
     await switchTo('course', { users: [{ ...admin('bob'), ssh_authorized_keys: [] }] })
     expect(await administrators()).toBe('')
+  })
+
+  test('with a second factor and the restrictions of a Match block', async () => {
+    const content = `AllowUsers ada eve
+      AuthenticationMethods publickey,keyboard-interactive
+      KbdInteractiveAuthentication yes
+      Match User eve
+      ForceCommand echo "confined # here"
+      AuthenticationMethods publickey
+      PermitTunnel yes\n`
+    const pam = 'auth required pam_oath.so usersfile=/etc/users.oath window=5\n@include common-account\n'
+    await switchTo('strict', {
+      users: [admin('ada'), { name: 'eve', ssh_authorized_keys: [key] }],
+      packages: ['libpam-oath'],
+      write_files: [
+        { path: '/etc/ssh/sshd_config.d/strict.conf', content },
+        { path: '/etc/pam.d/sshd', content: pam },
+        // The secret of RFC 4226's test values, the first of which is 755224.
+        {
+          path: '/etc/users.oath',
+          content: `HOTP ada - ${Buffer.from('12345678901234567890').toString('hex')}\n`,
+          permissions: '0600',
+        },
+      ],
+    })
+    const plan = await switchTo('other', { users: [{ name: 'eve', ssh_authorized_keys: [key] }] })
+    expect.soft(plan).toMatch(/nobody but ada could administer/)
+    expect(await administrators()).toBe('confined # here')
+    expect(await stock.must('sshd -T -C user=eve | grep permittunnel')).toBe('permittunnel no')
+    const withCode = `printf '#!/bin/sh\necho 755224' >/root/code; chmod +x /root/code
+      SSH_ASKPASS=/root/code SSH_ASKPASS_REQUIRE=force ssh -nq ada@127.0.0.1 sudo -n echo ada`
+    expect(await stock.must(withCode)).toBe('ada')
   })
 })
 

@@ -1,11 +1,13 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import type { Change } from '@muster/contexts/resources/change.ts'
 import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
-import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { daysSinceEpoch, passwordHashOf } from './accounts/account-edits.ts'
 import { readAccountFiles } from './accounts/account-files.ts'
 import { type Access, readAccess } from './accounts/administrators.ts'
 import { isLocked } from './accounts/password-hash.ts'
+import { PAM_FOLDER } from './accounts/second-factor.ts'
 import { createPreviewMachine, type RecordingMachine, type Step } from './create-machine.ts'
 import { executeResource } from './execute-resource.ts'
 import { newExecution, shownAddress } from './execution.ts'
@@ -23,13 +25,15 @@ import {
   formatHardening,
   type Hardening,
   KEPT_DROP_IN,
+  type KeptLine,
   readHardening,
   readOtherSettings,
-  withoutLoginRules,
+  relaxStepwise,
+  requiresPam,
   writeHardening,
 } from './services/ssh-hardening.ts'
 import { restartSshd } from './services/sshd.ts'
-import { readSshdSettings, SSHD_CONFIG, type SshdSetting, settingsFor } from './services/sshd-config.ts'
+import { readSshdSettings, SSHD_CONFIG, type SshdSetting } from './services/sshd-config.ts'
 import { KEPT } from './state/run-state.ts'
 import { isSwitch } from './updates/is-switch.ts'
 
@@ -38,21 +42,19 @@ const KINDS: readonly ResourceKind[] = ['group', 'user', 'password', 'ssh-key', 
 /** Captures the account in an address. */
 const OF_ACCOUNT = /^(?:user|account|login|password|ssh-key|sudo):([^:]+)/
 const ROOT_PASSWORD = 'password:root'
-const LIFTED = "sshd's restrictions on logins are lifted, because they would shut out every administrator"
-const LOGINS_ALLOWED: Change = {
-  action: 'update',
-  address: 'ssh:logins',
-  kind: 'edit',
-  undo: 'exact',
-  summary: LIFTED,
-  notes: [],
-  accountChanges: [LIFTED],
-}
 
-/** Whether such a block shuts out an administrator depends on where she connects from, so it cannot safely stay. */
-function conditionLeaves(condition: string): Change {
-  const summary = `sshd's block "Match ${printable(shorten(condition, 100))}" leaves, with any restrictions in it`
-  return { ...LOGINS_ALLOWED, action: 'remove', summary, accountChanges: [summary] }
+/** Reports the restrictions on logins that cannot stay. */
+function liftedChange(lifted: readonly KeptLine[]): Change {
+  const summary = `sshd's restrictions on logins are lifted, because no administrator is known to get past them: ${formatHardening(lifted)}`
+  return {
+    action: 'update',
+    address: 'ssh:logins',
+    kind: 'edit',
+    undo: 'exact',
+    summary,
+    notes: [],
+    accountChanges: [summary],
+  }
 }
 
 /**
@@ -69,13 +71,12 @@ export async function keepAccess(plan: Plan, machine: RecordingMachine, planRun:
   let hardening = await readHardening(tree, isLeaving)
   const earlier = releaseKept(machine)
   let reverted = await readOtherSettings(tree)
-  const conditions = isLeaving ? settingsFor(reverted, 'Match') : []
   if (isLeaving || earlier.length > 0) {
     const mayKeep = (address: string) => isLeaving || earlier.includes(address)
-    const { kept, result } = await chooseKept(machine, hardening, mayKeep, (...choice) =>
+    const { kept, result, lifted } = await chooseKept(machine, hardening, mayKeep, (...choice) =>
       rehearse(plan, setting, planRun, ...choice),
     )
-    if (result.hardening !== hardening) changes.push(LOGINS_ALLOWED)
+    if (lifted.length > 0) changes.push(liftedChange(lifted))
     for (const [address, reason] of kept) {
       machine.setRunState(KEPT + address, 'kept')
       warnings.push({ address: shownAddress(address), code: 'kept', message: `kept: ${reason}` })
@@ -83,13 +84,11 @@ export async function keepAccess(plan: Plan, machine: RecordingMachine, planRun:
     hardening = result.hardening
     reverted = result.reverted
     // Other steps restart sshd, which must not run without its hardening meanwhile.
-    const interim = new Set([...chooseHardening(hardening, reverted, reverted, plan), ...result.lines])
-    if (isLeaving && result.file === KEPT_DROP_IN) await writeHardening(machine, KEPT_DROP_IN, [...interim])
+    const interim = [...chooseHardening(hardening, reverted, reverted, plan), ...result.lines]
+    if (isLeaving && result.file === KEPT_DROP_IN) await writeHardening(machine, KEPT_DROP_IN, interim)
   }
   return async (target) => {
     const { file, lines, isChanged } = await settleHardening(plan, target, hardening, reverted)
-    const remaining = settingsFor(await readOtherSettings(target.tree), 'Match').map(({ value }) => value)
-    for (const { value } of conditions) if (!remaining.includes(value)) changes.push(conditionLeaves(value))
     const address = `path:${file}`
     const names = formatHardening(lines)
     if (names !== '' && isSwitch(target))
@@ -136,46 +135,51 @@ async function chooseKept(
   const isRootLocked = isLocked(passwordHashOf(await readAccountFiles(tree), 'root') ?? '')
   const keepsLock = isRootLocked && whole.unlocksRoot && mayKeep(ROOT_PASSWORD)
   const lock = keepsLock ? [[ROOT_PASSWORD, "root's password stays locked"] as const] : []
-  const reason = `nobody but ${printable(whole.before.join(' and '))} could administer the machine over ssh. The first apply that finds another administrator withdraws this`
-  const needed =
-    whole.after.length > 0 && !keepsLock
-      ? []
-      : await findNeeded(whole, mayKeep, (kept) => rehearseWith(hardening, kept))
-  const logins = needed.map((address) => [address, reason] as const)
+  const pam = whole.pruned
+    .filter((address) => requiresPam(whole.lines) && address.includes(`:${PAM_FOLDER}/`) && mayKeep(address))
+    .map((address) => [address, "it may provide sshd's second factor"] as const)
   // If the context has shut everyone out, leaving it is the owner's way back in.
-  const lenient = withoutLoginRules(hardening)
+  const relaxed = relaxStepwise(hardening)
   const choices = [
-    [hardening, lock],
-    [hardening, [...lock, ...logins]],
-    [lenient, lock],
-    [lenient, []],
-  ] as const
-  for (const [settings, reasons] of choices) {
-    const kept = new Map<string, string>(reasons)
-    const result = settings === hardening && kept.size === 0 ? whole : await rehearseWith(settings, [...kept.keys()])
-    if (result.after.length > 0) return { kept, result }
+    [hardening, [...lock, ...pam]] as const,
+    ...relaxed.map((settings) => [settings, lock] as const),
+    ...relaxed.slice(-1).map((settings) => [settings, []] as const),
+  ]
+  for (const [settings, protections] of choices) {
+    const { needed, result } = await findNeeded(mayKeep, (logins) => {
+      const kept = [...protections.map(([address]) => address), ...logins]
+      return settings === hardening && kept.length === 0 ? whole : rehearseWith(settings, kept)
+    })
+    if (result.remaining.length === 0) continue
+    const reason = `nobody but ${printable(result.remaining.join(' and '))} could administer the machine over ssh. The first apply that finds another administrator withdraws this`
+    const kept = new Map<string, string>([...protections, ...needed.map((address) => [address, reason] as const)])
+    const isLifted = (line: KeptLine) => !result.lines.some((one) => isDeepStrictEqual(one, line))
+    return { kept, result, lifted: settings === hardening ? [] : whole.lines.filter(isLifted) }
   }
   // The machine had no administrator, or the new context itself shuts them out.
-  return { kept: new Map<string, string>(), result: whole }
+  return { kept: new Map<string, string>(), result: whole, lifted: [] }
 }
 
-/** One loss can hide another, as when a file of keys leaves after the setting that names it. */
+/**
+ * Keeps what administrators would lose until one of them remains. One loss can hide another, as when a file of keys leaves
+ * after the setting that names it.
+ */
 async function findNeeded(
-  whole: Rehearsal,
   mayKeep: (address: string) => boolean,
-  rehearseWith: (kept: readonly string[]) => Promise<Rehearsal>,
-): Promise<readonly string[]> {
+  rehearseWith: (kept: readonly string[]) => Rehearsal | Promise<Rehearsal>,
+) {
   const needed: string[] = []
-  for (let result = whole; ; result = await rehearseWith(needed)) {
+  for (;;) {
+    const result = await rehearseWith(needed)
     const more = result.losses.filter((address) => mayKeep(address) && !needed.includes(address))
-    if (more.length === 0) return needed
+    if (result.remaining.length > 0 || more.length === 0) return { needed, result }
     needed.push(...more)
   }
 }
 
 /**
  * Applies what concerns logins in memory. The new context's scripts do not run, so their logins count only later.
- * @returns the administrators before and after, and the addresses of the removals that take something from one
+ * @returns the administrators who remain, and the addresses of the removals that take something from one
  */
 async function rehearse(
   plan: Plan,
@@ -220,8 +224,27 @@ async function rehearse(
   for (const { run } of planReopening(plan, machine, planRun.execution).beforeScripts.filter(concernsLogins))
     await run(machine)
   const { file, lines } = await settleHardening(plan, machine, hardening, reverted)
-  const after = administratorsIn(await readAccess(machine.tree, today))
-  return { before, after, losses, unlocksRoot, hardening, reverted, file, lines }
+  const remaining = findRemaining(initial, await readAccess(machine.tree, today), lines)
+  const pruned = pruning.map(({ address }) => address)
+  return { remaining, losses, pruned, unlocksRoot, hardening, reverted, file, lines }
+}
+
+/**
+ * Returns the administrators who are known to get past the kept lines. The owner may connect from anywhere that has let some
+ * administrator in so far.
+ */
+function findRemaining(
+  before: ReadonlyMap<string, Access>,
+  after: ReadonlyMap<string, Access>,
+  lines: readonly KeptLine[],
+): readonly string[] {
+  const isKept = ({ keyword, value }: SshdSetting) => lines.some(({ text }) => text === `${keyword} ${value}`)
+  const mayBeOwners = (condition: string) =>
+    lines.some((line) => line.condition === condition) &&
+    administratorsIn(before).some((name) => !before.get(name)?.blockedUnder.includes(condition))
+  return [...after].flatMap(([name, { needed, doubts, blockedUnder }]) =>
+    needed.length > 0 && !doubts.some(isKept) && !blockedUnder.some(mayBeOwners) ? name : [],
+  )
 }
 
 function administratorsIn(access: ReadonlyMap<string, Access>): readonly string[] {

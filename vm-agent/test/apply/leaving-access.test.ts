@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { describe, expect, test } from 'vitest'
 import { readOptionalText } from '../../src/apply/filesystem/read-text.ts'
@@ -8,6 +9,8 @@ const MAIN = '/etc/ssh/sshd_config'
 const OWN = '/etc/ssh/sshd_config.d/10-lab.conf'
 const KEPT = '/etc/ssh/sshd_config.d/00-00-muster-kept.conf'
 const INCLUDE = 'Include /etc/ssh/sshd_config.d/*.conf\n'
+const PAM = '/etc/pam.d/sshd'
+const SFTP_ONLY = 'Match Group sftp\nChrootDirectory /srv/%u\nForceCommand internal-sftp\nAllowTcpForwarding no'
 const LIVE = { isLive: true }
 const ROOT_KEYS = 'root/.ssh/authorized_keys'
 const OWNER = { [ROOT_KEYS]: 'ssh-ed25519 AAAAowner\n' }
@@ -67,9 +70,57 @@ describe('leaving a context', { tags: ['root'] }, () => {
       expect((await (await start([...files, ...account])).preview()).removed).toEqual([])
   })
 
-  test('says that a conditional block leaves', async () => {
-    const { preview } = await start([file(OWN, 'Match Address 0.0.0.0/0\nPasswordAuthentication no')], OWNER)
-    expect((await preview()).removed).toContain('ssh:logins')
+  test.each([
+    [SFTP_ONLY, SFTP_ONLY],
+    [
+      'Match Address *,!10.0.0.0/8\nPermitRootLogin no\nBanner /etc/issue',
+      'Match Address *,!10.0.0.0/8\nPermitRootLogin no',
+    ],
+    ['Match User *,!root\nForceCommand echo "no # shell"', 'Match User *,!root\nForceCommand echo "no # shell"'],
+    ['MaxAuthTries 2\nMatch Address 10.0.0.0/8\nMaxAuthTries 4\nX11Forwarding yes', 'MaxAuthTries 2'],
+  ])('keeps of the blocks in %j only the restrictions', async (text, kept) => {
+    const { read, messages } = await (await start([file(OWN, text)], OWNER)).preview()
+    expect(settingsIn(await read(KEPT)).join('\n')).toBe(kept + (kept.includes('Match') ? '\nMatch all' : ''))
+    expect(messages).toContain(kept.split('\n').at(-1))
+  })
+
+  test.each([
+    ['Match User root\nPermitRootLogin no', true],
+    ['Match Group root\nForceCommand /bin/false', true],
+    ['Match Address 0.0.0.0/0\nAllowUsers ada', true],
+    ['Match Address *,!10.0.0.0/8\nDenyUsers *', false],
+    ['Match Group *,!root\nPermitTTY no', false],
+  ])('keeps %j, and with it the only administrator who gets past it: %s', async (text, isKept) => {
+    const { read, removed } = await (await start([file(OWN, text), ...admin('ada')], OWNER)).preview()
+    expect([await read(KEPT), removed.includes('user:ada')]).toEqual([expect.stringContaining(text), !isKept])
+  })
+
+  test('keeps blocks at the end of the main file, through updates, and returning restores it', async () => {
+    const lab = [file(MAIN, `MaxAuthTries 3\n${SFTP_ONLY}\n`)]
+    const { deps } = await start(lab, { ...OWNER, [MAIN.slice(1)]: 'MaxAuthTries 9\n' })
+    const before = snapshot(deps.root)
+    for (const _ of ['switch', 'update']) await applyAs(deps, 'other', [], LIVE)
+    expect(settingsIn(readTree(deps.root, MAIN)).join('\n')).toBe(
+      `MaxAuthTries 3\nMaxAuthTries 9\n${SFTP_ONLY}\nMatch all`,
+    )
+    await applyAs(deps, 'lab', lab, LIVE)
+    expect(snapshot(deps.root)).toEqual(before)
+  })
+
+  test.each([
+    ['pam_google_authenticator.so', '/root/.google_authenticator', true],
+    ['pam_oath.so usersfile=/etc/users.oath', '/etc/users.oath', true],
+    ['pam_google_authenticator.so', '/etc/unrelated', false],
+    ['pam_duo.so', '/etc/duo/pam_duo.conf', false],
+  ])('keeps the second factor %s with %s as a whole, or else lifts only that: %s', async (module, secret, stays) => {
+    const methods = ['AuthenticationMethods publickey,keyboard-interactive', 'KbdInteractiveAuthentication yes']
+    const settings = file(OWN, ['PasswordAuthentication no', ...methods].join('\n'))
+    const lab = [settings, file(PAM, `auth required ${module}\n`), file(secret, 'HOTP root - 00')]
+    const { deps } = await start(lab, { ...OWNER, [MAIN.slice(1)]: `${INCLUDE}KbdInteractiveAuthentication no\n` })
+    expect((await applyAs(deps, 'other', [], LIVE)).changed.includes('update ssh:logins')).toBe(!stays)
+    expect((await applyAs(deps, 'other', [], LIVE)).changed).toEqual([])
+    expect(settingsIn(readTree(deps.root, KEPT))).toEqual(['PasswordAuthentication no', ...(stays ? methods : [])])
+    expect([PAM, secret].map((path) => existsSync(deps.root + path))).toEqual([stays, stays])
   })
 
   test("lets the next context's administrator past a kept list of groups", async () => {

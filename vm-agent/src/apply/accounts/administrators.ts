@@ -6,9 +6,11 @@ import { unlessUnreadable } from '../openings/opening.ts'
 import {
   argumentsOf,
   matchesPattern,
+  meetsCondition,
   readSshdSettings,
   type SshdSetting,
   settingsFor,
+  settingsUnder,
 } from '../services/sshd-config.ts'
 import { passwordHashOf } from './account-edits.ts'
 import { type Account, findAccount, findNameOfId, readAccountFiles } from './account-files.ts'
@@ -16,6 +18,7 @@ import { entriesOf } from './account-lines.ts'
 import { expiryOf } from './account-locks.ts'
 import { groupsOf } from './group-members.ts'
 import { hasPassword } from './password-hash.ts'
+import { passesPam } from './second-factor.ts'
 
 const SUDOERS = '/etc/sudoers'
 const DEFAULT_KEY_FILES = '.ssh/authorized_keys .ssh/authorized_keys2'
@@ -28,11 +31,15 @@ export interface Access {
   readonly parts: readonly string[]
   /** The parts of its best way in, which is by key; none if it has no way in. */
   readonly needed: readonly string[]
+  /** The settings that it may not get past: a forced command, a chroot, or a second factor that it is not known to have. */
+  readonly doubts: readonly SshdSetting[]
+  /** The conditions on a connection, such as `Address 10.0.0.0/8`, under which it has no way in, or a doubtful one. */
+  readonly blockedUnder: readonly string[]
 }
 
 /**
  * Returns the access of each local account that is root or has a sudo rule for all commands. Directory servers,
- * certificates, doas, PAM and conditional `Match` blocks are not considered.
+ * certificates and doas are not considered.
  * @param today - in days since 1970
  * @param names - the accounts to read instead, whatever their rules
  */
@@ -43,6 +50,7 @@ export async function readAccess(
 ): Promise<ReadonlyMap<string, Access>> {
   const files = await readAccountFiles(tree)
   const settings = (await readSshdSettings(tree)) ?? []
+  const conditions = [...new Set(settings.flatMap(({ condition }) => condition ?? []))]
   const allRules = await readSudoRules(tree)
   const found = new Map<string, Access>()
   for (const name of names ?? entriesOf(files.passwd ?? '').map(([one = '']) => one)) {
@@ -54,10 +62,22 @@ export async function readAccess(
       account.uid === 0 ? ['NOPASSWD'] : allRules.filter((one) => grantees.includes(granteeOf(SUDOERS, one) ?? ''))
     if (rules.length === 0 && names === undefined) continue
     const isUnlocked = Number(expiryOf(files, name) || Infinity) > today && !/\/(?:nologin|false)$/.test(account.shell)
-    const sshd = (method: Method) => (permits(settings, account, groups, method) ? [`sshd ${method}`] : [])
     const password = hasPassword(passwordHashOf(files, name)) ? ['password'] : []
-    const keys = await readKeys(tree, account, settings)
-    found.set(name, accessOf({ isUnlocked, rules, keys, password, sshd }))
+    const met = conditions.filter((one) => meetsCondition(one, name, groups))
+    const keys = await readKeys(tree, account, settingsUnder(settings, met))
+    const hasFactor = await passesPam(tree, account, password.length > 0)
+    const accessUnder = (...others: string[]) => {
+      const own = settingsUnder(settings, [...met, ...others])
+      const sshd = (method: Method) => (permits(own, account, groups, method) ? [`sshd ${method}`] : [])
+      return accessOf({ isUnlocked, rules, keys, password, hasFactor, sshd }, own)
+    }
+    const blockedUnder = conditions
+      .filter((one) => meetsCondition(one, name, groups) === undefined)
+      .filter((one) => {
+        const { needed, doubts } = accessUnder(one)
+        return needed.length === 0 || doubts.length > 0
+      })
+    found.set(name, { ...accessUnder(), blockedUnder })
   }
   return found
 }
@@ -67,10 +87,15 @@ interface Credentials {
   readonly rules: readonly string[]
   readonly keys: readonly string[]
   readonly password: readonly string[]
+  /** Whether it passes the keyboard-interactive method. */
+  readonly hasFactor: boolean
   readonly sshd: (method: Method) => readonly string[]
 }
 
-function accessOf({ isUnlocked, rules, keys, password, sshd }: Credentials): Access {
+function accessOf(
+  { isUnlocked, rules, keys, password, hasFactor, sshd }: Credentials,
+  settings: readonly SshdSetting[],
+) {
   const needsPassword = !rules.some((rule) => rule.includes('NOPASSWD'))
   const common = [isUnlocked ? ['account'] : [], rules, ...(needsPassword ? [password] : [])]
   const ways = [
@@ -78,7 +103,23 @@ function accessOf({ isUnlocked, rules, keys, password, sshd }: Credentials): Acc
     [...common, password, sshd('password')],
   ]
   const best = ways.find((way) => way.every((parts) => parts.length > 0))
-  return { parts: ways.flat(2), needed: best?.flat() ?? [] }
+  const has: Record<string, boolean> = {
+    publickey: keys.length > 0,
+    password: password.length > 0,
+    'keyboard-interactive': hasFactor,
+  }
+  const methods = settingsFor(settings, 'AuthenticationMethods')
+    .slice(0, 1)
+    .filter(({ value }) => value.includes(','))
+  const lists = argumentsOf(methods, 'AuthenticationMethods')
+  const passes = lists.some((list) => list.split(',').every((method) => has[method.replace(/:.*/, '')]))
+  const factors = passes ? ['second factor'] : []
+  const confinements = ['ForceCommand', 'ChrootDirectory'].flatMap((keyword) => settingsFor(settings, keyword)[0] ?? [])
+  return {
+    parts: [...ways.flat(2), ...factors],
+    needed: best === undefined ? [] : [...best.flat(), ...factors],
+    doubts: [...(passes ? [] : methods), ...confinements.filter(({ value }) => value !== 'none')],
+  }
 }
 
 function permits(
@@ -97,6 +138,7 @@ function permits(
   const rootLogin = uid === 0 ? (first('PermitRootLogin') ?? 'prohibit-password') : 'yes'
   const methods = settingsFor(settings, 'AuthenticationMethods')[0]?.value ?? 'any'
   return (
+    first('RefuseConnection') !== 'yes' &&
     passes('Users', [name]) &&
     passes('Groups', groups) &&
     (rootLogin === 'yes' || (method === 'publickey' && rootLogin.endsWith('-password'))) &&

@@ -18,7 +18,7 @@ import {
 export const KEPT_DROP_IN = '/etc/ssh/sshd_config.d/00-00-muster-kept.conf'
 const START = '# Hardening that Muster has kept from earlier contexts. You can edit or delete it.\n'
 const END = '# End of the kept hardening.\n'
-const BLOCK = new RegExp(`${START}[^]*?${END}`)
+const BLOCK = new RegExp(`${START}[^]*?${END}`, 'g')
 const OVERRIDDEN = '# Overridden by the current context: '
 const MAX_BYTES = 1024 * 1024
 const MAX_SHOWN_CHARS = 600
@@ -35,20 +35,34 @@ const level = (value: string) => LEVELS.findIndex((one) => one.test(value.toLowe
 const amount = (value: string) =>
   Number.parseInt(value, 10) * (/h$/i.test(value) ? 3600 : /m$/i.test(value) ? 60 : 1) || Infinity
 const isLegacy = (value: string) => !value.startsWith('-') && /^[+^]|cbc|md5|(?:group\d+|exchange)-sha1/.test(value)
+/** The weakest of the alternatives counts. */
+const methodsLevel = (value: string) =>
+  Math.max(...value.split(/\s+/).map((list) => (list.includes(',') ? -1 : list === 'publickey' ? 0 : 1)))
+/** The methods that are often off, and the lines that turn them on. */
+const METHODS = [
+  ['keyboard-interactive', 'KbdInteractiveAuthentication yes'],
+  ['password', 'PasswordAuthentication yes'],
+] as const
 
 /** The keywords that restrict sshd: their default, and how much a value permits. @see sshd_config(5) */
 const RESTRICTIONS: readonly (readonly [keywords: RegExp, initial: string, permits: (value: string) => number])[] = [
-  [/^(?:(?:Password|KbdInteractive|ChallengeResponse)Authentication|Allow\w+Forwarding|PermitUserRC)$/i, 'yes', level],
+  [
+    /^(?:(?:Password|KbdInteractive|ChallengeResponse)Authentication|Allow\w+Forwarding|Permit(?:UserRC|TTY))$/i,
+    'yes',
+    level,
+  ],
   [/^(?:(?:Hostbased|GSSAPI|Kerberos)Authentication|X11Forwarding|GatewayPorts)$/i, 'no', level],
   [/^Permit(?:EmptyPasswords|Tunnel|UserEnvironment)$/i, 'no', level],
   [/^PermitRootLogin$/i, 'prohibit-password', level],
   [/^(?:StrictModes|IgnoreRhosts)$/i, 'yes', (value) => -level(value)],
-  [/^(?:DisableForwarding|IgnoreUserKnownHosts)$/i, 'no', (value) => -level(value)],
+  [/^(?:DisableForwarding|IgnoreUserKnownHosts|RefuseConnection)$/i, 'no', (value) => -level(value)],
   [/^MaxAuthTries$/i, '6', amount],
   [/^MaxSessions$/i, '10', amount],
   [/^LoginGraceTime$/i, '120', amount],
   [/^ClientAliveInterval$/i, '0', amount],
-  [/^AuthenticationMethods$/i, 'any', (value) => (value === 'publickey' ? 0 : 1)],
+  [/^AuthenticationMethods$/i, 'any', methodsLevel],
+  [/^(?:ForceCommand|ChrootDirectory)$/i, 'none', (value) => (value === 'none' ? 1 : 0)],
+  [/^Permit(?:Open|Listen)$/i, 'any', (value) => (value === 'any' ? 2 : value === 'none' ? 0 : 1)],
   [/^(?:Ciphers|MACs|KexAlgorithms)$/i, '', (value) => (isLegacy(value) ? 2 : value === '' ? 1 : 0)],
   // These lines add up. So a second list of those who are allowed is an opening.
   [/^Allow(?:Users|Groups)$/i, '', (value) => (value === '' ? 1 : 0)],
@@ -63,19 +77,33 @@ export interface Hardening {
   readonly overridden: readonly SshdSetting[]
 }
 
+/** A line of the kept hardening. */
+export interface KeptLine {
+  readonly text: string
+  /** The criteria of its `Match` block. */
+  readonly condition: string | undefined
+}
+
 /** Reads the settings that earlier contexts have left, and those in force if the current one is leaving. */
 export async function readHardening(tree: TreeReader, isLeaving: boolean): Promise<Hardening> {
   const texts = [await readOptionalText(tree, KEPT_DROP_IN), await readOptionalText(tree, SSHD_CONFIG)]
-  const block = BLOCK.exec(texts.join('\n'))?.[0] ?? ''
-  const overridden = parseSshdSettings('', block.replace(/^\w.*/gm, '').replaceAll(OVERRIDDEN, ''))
+  const block = texts.join('\n').match(BLOCK)?.join('') ?? ''
+  const overridden = parseSshdSettings('', block.replace(/^(?!Match )\w.*/gm, '').replaceAll(OVERRIDDEN, ''))
   if (!isLeaving) return { candidates: parseSshdSettings('', block), overridden }
   return { candidates: [...overridden, ...((await readSshdSettings(tree)) ?? [])], overridden: [] }
 }
 
-/** Leaves out the settings that decide who can log in, and how. */
-export function withoutLoginRules({ candidates, overridden }: Hardening): Hardening {
-  const isOther = ({ keyword }: SshdSetting) => !/Authentication|Users$|Groups$|RootLogin/i.test(keyword)
-  return { candidates: candidates.filter(isOther), overridden }
+/** Returns the hardening with less and less of what decides who can log in, for when nobody else could. */
+export function relaxStepwise({ candidates, overridden }: Hardening): readonly Hardening[] {
+  const isFactor = ({ keyword, value }: SshdSetting) => /^AuthenticationMethods$/i.test(keyword) && value.includes(',')
+  const isConfinement = ({ keyword }: SshdSetting) => /^(?:ForceCommand|ChrootDirectory)$/i.test(keyword)
+  const isLoginRule = ({ keyword }: SshdSetting) => /Authentication|Users$|Groups$|RootLogin|Refuse/i.test(keyword)
+  const isConditionalRule = (one: SshdSetting) => isLoginRule(one) && one.condition !== undefined
+  const steps = [isFactor, isConditionalRule, isConfinement, isLoginRule]
+  return steps.map((_, last) => ({
+    candidates: candidates.filter((one) => !steps.slice(0, last + 1).some((isLifted) => isLifted(one))),
+    overridden,
+  }))
 }
 
 /** Reads sshd's settings without the kept ones. */
@@ -93,29 +121,40 @@ export function chooseHardening(
   reverted: readonly SshdSetting[],
   present: readonly SshdSetting[],
   { resources }: Plan,
-): readonly string[] {
-  const isNew = ({ path, keyword, value }: SshdSetting) =>
-    !settingsFor(reverted, keyword).some((one) => one.path === path && one.value === value)
+): readonly KeptLine[] {
+  const isNew = ({ path, keyword, value, condition }: SshdSetting) =>
+    !settingsFor(reverted, keyword, condition).some((one) => one.path === path && one.value === value)
   const users = resources.flatMap((one) => (one.kind === 'ssh-key' || one.kind === 'password' ? one.user : []))
   const all = [...candidates, ...overridden]
   return all.flatMap((setting) => {
-    const { keyword } = setting
+    const { keyword, condition } = setting
     const [, initial = '', permits] = RESTRICTIONS.find(([keywords]) => keywords.test(keyword)) ?? []
-    if (permits === undefined || settingsFor(all, keyword)[0] !== setting) return []
-    const value = effectiveValue(all, keyword) ?? initial
-    if (permits(value) >= permits(effectiveValue(present, keyword) ?? initial)) return []
-    if (overridden.includes(setting) || settingsFor(present, keyword).some(isNew))
-      return `${OVERRIDDEN}${keyword} ${value}`
+    if (permits === undefined || settingsFor(all, keyword, condition)[0] !== setting) return []
+    const value = effectiveValue(all, keyword, condition) ?? initial
+    const isStricter = (other = initial) => permits(value.replaceAll('"', '')) < permits(other.replaceAll('"', ''))
+    if (!isStricter(effectiveValue(present, keyword, condition) ?? effectiveValue(present, keyword))) return []
+    // A block that permits more than the general setting is an opening.
+    if (condition !== undefined && !isStricter(effectiveValue(all, keyword))) return []
+    const others = [...settingsFor(present, keyword, condition), ...settingsFor(present, keyword)]
+    if (overridden.includes(setting) || others.some(isNew))
+      return { condition, text: `${OVERRIDDEN}${keyword} ${value}` }
     // The new context's accounts are meant to log in. Each has a group of its own name.
     const names = /^Allow(?:Users|Groups)$/i.test(keyword) ? new Set([...value.split(' '), ...users]) : [value]
-    return [keyword, ...names].join(' ')
+    // sshd refuses to start if a required method is off.
+    const methods = /^AuthenticationMethods$/i.test(keyword) ? METHODS.filter(([name]) => value.includes(name)) : []
+    return [[keyword, ...names].join(' '), ...methods.map(([, line]) => line)].map((text) => ({ condition, text }))
   })
 }
 
-function effectiveValue(settings: readonly SshdSetting[], keyword: string): string | undefined {
-  const names = argumentsOf(settings, keyword)
+function effectiveValue(settings: readonly SshdSetting[], keyword: string, condition?: string): string | undefined {
+  const names = argumentsOf(settings, keyword, condition)
   if (names.length > 0 && /^(?:Allow|Deny)(?:Users|Groups)$/i.test(keyword)) return [...new Set(names)].join(' ')
-  return settingsFor(settings, keyword)[0]?.value.replaceAll('"', '')
+  return settingsFor(settings, keyword, condition)[0]?.value
+}
+
+/** Whether these lines require a factor that PAM provides. */
+export function requiresPam(lines: readonly KeptLine[]): boolean {
+  return lines.some(({ text }) => /^AuthenticationMethods .*keyboard-interactive/i.test(text))
 }
 
 /** Returns the file in which settings take precedence: the drop-in, unless the main file has others before it. */
@@ -125,12 +164,25 @@ export function findFirstFile(settings: readonly SshdSetting[]): string {
   return /^include$/i.test(first?.keyword ?? '') ? KEPT_DROP_IN : SSHD_CONFIG
 }
 
-/** Puts the kept lines at the top of a file, in place of earlier ones. @returns whether the file has changed */
-export async function writeHardening(machine: TargetMachine, file: string, lines: readonly string[]): Promise<boolean> {
+/**
+ * Puts the kept lines into a file, in place of earlier ones. General settings go to the top, where they take precedence.
+ * `Match` blocks go to the end, because what follows one overrides the general settings, even after `Match all`.
+ * @returns whether the file has changed
+ */
+export async function writeHardening(
+  machine: TargetMachine,
+  file: string,
+  lines: readonly KeptLine[],
+): Promise<boolean> {
   const path = await resolveOn(machine, file)
   const found = await readPresent(machine, path, MAX_BYTES)
   const present = found === undefined ? '' : textOf(found.content)
-  const text = (lines.length === 0 ? '' : `${START}${lines.join('\n')}\n${END}`) + present.replace(BLOCK, '')
+  const blocks = Map.groupBy(lines, ({ condition }) => condition)
+  const textsOf = (condition?: string) => new Set(blocks.get(condition)?.map(({ text }) => text))
+  const enclose = (texts: readonly string[]) => (texts.length === 0 ? '' : `${START}${texts.join('\n')}\n${END}`)
+  const conditional = [...blocks.keys()].flatMap((one) => (one === undefined ? [] : [`Match ${one}`, ...textsOf(one)]))
+  let text = enclose([...textsOf()]) + present.replace(BLOCK, '')
+  if (conditional.length > 0) text = text.replace(/[^\n]$/, '$&\n') + enclose([...conditional, 'Match all'])
   if (text === present) return false
   const owner = givenOwner(machine, found?.entry ?? { uid: 0, gid: 0 })
   const write = { do: 'write', path, content: bytesOf(text), mode: found?.entry.mode ?? 0o644, owner } as const
@@ -140,6 +192,9 @@ export async function writeHardening(machine: TargetMachine, file: string, lines
 }
 
 /** Names the kept settings that are in force; empty if there are none. */
-export function formatHardening(lines: readonly string[]): string {
-  return printable(shorten(lines.filter((line) => !line.startsWith(OVERRIDDEN)).join(', '), MAX_SHOWN_CHARS))
+export function formatHardening(lines: readonly KeptLine[]): string {
+  const names = lines
+    .filter(({ text }) => !text.startsWith(OVERRIDDEN))
+    .map(({ text, condition }) => (condition === undefined ? text : `${text} (Match ${condition})`))
+  return printable(shorten(names.join(', '), MAX_SHOWN_CHARS))
 }
