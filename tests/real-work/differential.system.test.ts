@@ -64,8 +64,11 @@ const HUB_SETTINGS = Object.entries(process.env).flatMap(([name, value]) =>
 )
 const ON_LAPTOP = `${TRUST} https_proxy=${PROXY} MUSTER_CLUSTER=campus UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
 export PATH=$PATH:~/bin:/usr/local/bin GIT_{AUTHOR,COMMITTER}_{NAME=Ada,EMAIL=ada@example.org,DATE=2026-01-01T00:00Z}`
-/** Each worker installs on its own disk, and Muster's program runs on the oldest Python that it supports. */
-const ON_CLUSTER = `${TRUST} ${HUB_SETTINGS.join(' ')} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python`
+/**
+ * Each worker installs on its own disk, and Muster's program runs on the oldest Python that it supports. It has the
+ * laptop's compiler even if /usr/local has another, because the programs' checksums are compared.
+ */
+const ON_CLUSTER = `${TRUST} ${HUB_SETTINGS.join(' ')} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python CC=/usr/bin/cc`
 /** Repositories, caches, what installing a package leaves, and the logs of the jobs that a workflow tool submits. */
 const ALWAYS_DIFFERS = ['.git', '__pycache__', '.venv', '*.egg-info', 'slurm-*.out']
 
