@@ -100,6 +100,12 @@ function fromText(pinned: string, path: string, body: string): FoundContext {
   return { pinned, name, version: 1, read: async () => text }
 }
 
+function formatMissingHint(contextOwner: string | undefined, clusterOwner: string | undefined): string {
+  if (contextOwner !== undefined) return `Check the name, or ask ${contextOwner} to share that context with you.`
+  if (clusterOwner === undefined) return FILE_HINT
+  return 'Ask its owner to share it with you. In this cluster, a context of your own is written as YOU/NAME.'
+}
+
 /** @throws {DeployError} unknown-context */
 async function findStored(api: ApiClient, reference: string, options: ContextSources): Promise<FoundContext> {
   const parsed = readContextName(reference)
@@ -107,10 +113,7 @@ async function findStored(api: ApiClient, reference: string, options: ContextSou
     parsed === undefined
       ? undefined
       : await findContext(api, { ...parsed, owner: parsed.owner ?? options.owner }, { signal: options.signal })
-  const hint =
-    options.owner === undefined
-      ? FILE_HINT
-      : `Ask its owner to share it with you. In this cluster, a context of your own is written as YOU/NAME.`
+  const hint = formatMissingHint(parsed?.owner, options.owner)
   if (parsed === undefined || found === undefined) {
     const message = `A service uses the context "${reference}", which was not found`
     throw new DeployError('unknown-context', message, { hint })
@@ -122,7 +125,7 @@ async function findStored(api: ApiClient, reference: string, options: ContextSou
   const { owner, version = found.latest.version } = parsed
   if (version > found.latest.version) {
     const message = `"${found.name}" has no version ${version}; its latest is ${found.latest.version}`
-    throw new DeployError('unknown-context', message, { hint })
+    throw new DeployError('unknown-context', message, { hint: `Leave out "@${version}" to use the latest.` })
   }
   const { id, name } = found
   const read = () => api.contexts.version(id, version, { signal: options.signal })
