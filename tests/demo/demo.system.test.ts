@@ -30,11 +30,13 @@ function readExamples(page: string): readonly string[] {
 async function saveTerminalPicture(browser: Browser, output: string): Promise<void> {
   const text = output
     .slice(output.indexOf('$ muster run'), output.indexOf('\nThe machine to pair'))
+    // These lines describe the computer that takes the picture.
+    .replaceAll(/^ *(?:Using your locale|Not using your Python).*\n/gm, '')
     .replaceAll('&', '&amp;')
   const plot = readFileSync(join(PROJECT_ROOT, 'examples/analysis/pendulum.png'), 'base64')
   const { page, context } = await openPage(browser)
   await page.setContent(`<body style="margin: 0 32px; height: 100vh; display: flex; align-items: center; background: #16181d">
-    <pre style="flex: 1; font: 16px/22px monospace; color: #d5d9e0">${text.replaceAll(/^\$.*/gm, '<b style="color: #7ee0a3">$&</b>')}</pre>
+    <pre style="flex: 1; white-space: pre-wrap; font: 16px/22px monospace; color: #d5d9e0">${text.replaceAll(/^\$.*/gm, '<b style="color: #7ee0a3">$&</b>')}</pre>
     <img width="460" style="border-radius: 8px" src="data:image/png;base64,${plot}">`)
   await saveScreenshot(page, 'demo', 590)
   await context.close()
