@@ -1,6 +1,6 @@
 import type { PeerId } from '@muster/mesh/trust/membership.ts'
 import { afterEach, describe, expect, test } from 'vitest'
-import { rejoinMs, settledWorld as settle, sickObserver, standstill } from './scenarios.ts'
+import { rejoinMs, settledWorld as settle, sickObserver, smallCut, standstill } from './scenarios.ts'
 import type { World, WorldOptions } from './world.ts'
 
 /** Simulations are slow on a busy machine. */
@@ -132,6 +132,10 @@ describe('an unhealthy observer', () => {
   test('that was paused discards its verdicts', () => {
     expect(standstill()).toEqual([])
   })
+})
+
+test('a minute into a partition, neither side sees the servers of the other as alive', PATIENCE, () => {
+  expect(smallCut(5)()).toEqual([])
 })
 
 test('two halves rejoin within 60 s of a 26-hour partition', PATIENCE, () => {

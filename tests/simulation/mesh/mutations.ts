@@ -8,6 +8,7 @@ import {
   halfCutMember,
   heavyLoss,
   lateJoiner,
+  loneWitness,
   longSplit,
   type Scenario,
   sickObserver,
@@ -45,7 +46,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'the verification of a lone suspicion',
     tampering: () => ({ detector: { ...DEFAULT_DETECTOR_OPTIONS, loneSuspicionMs: Number.POSITIVE_INFINITY } }),
-    scenario: smallCut(5),
+    scenario: loneWitness,
   },
   {
     without: 'doubt of itself',

@@ -128,6 +128,23 @@ export function smallCut(workersPerCloud: number): Scenario {
     })
 }
 
+/**
+ * A server dies whose only neighbor is its cloud agent. The agent's probe proxies are mostly workers, whose suspicions
+ * do not reach other clouds. A minute later, the servers there must see it as gone.
+ */
+export const loneWitness: Scenario = (tampering) =>
+  [1, 2, 3, 4].flatMap((seed) => {
+    const world = settled(seed, 8, tampering)
+    const victim = world.add('fixed', { cloud: 'a', service: 'proxy', slot: 1, generation: 0 })
+    for (const id of world.nodes.keys()) if (id !== 'a-agent') world.network.links.cut(victim, id)
+    world.advance(MINUTE_MS)
+    world.kill(victim, 'crashed')
+    world.advance(MINUTE_MS)
+    return ['b-agent', 'b-proxy-0']
+      .filter((observer) => world.node(observer).member.statusOf(victim) !== 'gone')
+      .map((observer) => `seed ${seed}: to ${observer} ${victim} is not gone`)
+  })
+
 /** An observer with all its links cut declares nobody gone and reports that it is unhealthy. */
 export const sickObserver: Scenario = (tampering) => {
   const world = settled(41, 25, tampering)

@@ -16,6 +16,7 @@ import {
   endForwardedProbe,
   forwardProbe,
   isOwnSuspicionExpired,
+  loseConnection,
   onIndirectProbeResult,
   onProbeFailed,
   onProbeOverdue,
@@ -167,14 +168,16 @@ function onDeparted(state: DetectorState, event: DetectorEventOf<'departed'>, no
 
 function onDisconnected(state: DetectorState, event: DetectorEventOf<'disconnected'>, now: number): DetectorStep {
   if (!state.connected.has(event.peer)) return { state, effects: [] }
-  const connected = new Set(state.connected)
-  connected.delete(event.peer)
   const peer = state.peers.get(event.peer)
-  if (event.isGraceful || peer === undefined || peer.hasLeft)
+  if (event.isGraceful || peer === undefined || peer.hasLeft) {
+    const connected = new Set(state.connected)
+    connected.delete(event.peer)
     return updateStatus({ ...state, connected }, event.peer, now)
+  }
   // Until now the connection proved that the member was alive, even if its records were lost.
   const lasting = { ...peer, lastSeenAt: now, expiresAt: extendedExpiry(peer, now) }
-  return startProbe({ ...state, connected, peers: withEntry(state.peers, event.peer, lasting) }, event.peer, now)
+  const lost = loseConnection({ ...state, peers: withEntry(state.peers, event.peer, lasting) }, event.peer, now)
+  return startProbe(lost, event.peer, now)
 }
 
 function onSuspected(state: DetectorState, event: DetectorEventOf<'suspected'>, now: number): DetectorStep {

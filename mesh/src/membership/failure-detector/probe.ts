@@ -1,4 +1,5 @@
 import { hashFraction } from '../../hash-fraction.ts'
+import { DEFAULT_TTL_MS } from '../../records/record.ts'
 import { type Step, withEntry, withoutEntry } from '../../state-machine.ts'
 import type { PeerId } from '../../trust/membership.ts'
 import type { DetectorEffect, DetectorEventOf } from './detector-events.ts'
@@ -27,6 +28,24 @@ export function scheduleProbe(state: DetectorState, id: PeerId, now: number): De
   const peer = state.peers.get(id)
   if (peer === undefined || peer.probe !== undefined) return state
   return { ...state, peers: withEntry(state.peers, id, { ...peer, reprobeAt: nextReprobeAt(state, id, peer, now) }) }
+}
+
+/**
+ * Removes a connection that broke. If it was the last one to its cloud, the cloud's other members are probed later:
+ * only a member's neighbors notice its loss, and after a partition none of them may be on this side.
+ */
+export function loseConnection(state: DetectorState, id: PeerId, now: number): DetectorState {
+  const connected = new Set(state.connected)
+  if (!connected.delete(id)) return state
+  const cloud = state.peers.get(id)?.cloud
+  let next: DetectorState = { ...state, connected }
+  if ([...connected].some((other) => state.peers.get(other)?.cloud === cloud)) return next
+  for (const [other, peer] of state.peers) {
+    // Workers are many, and their short-lived records reveal a loss soon enough.
+    const isLongLived = peer.expiresAt > now + DEFAULT_TTL_MS
+    if (other !== id && peer.cloud === cloud && isLongLived) next = scheduleProbe(next, other, now)
+  }
+  return next
 }
 
 /**
@@ -239,9 +258,9 @@ function concludeWhenClosed(state: DetectorState, id: PeerId, now: number): Dete
   }
   const mine = { about: peer.version, lastSeenAt: now }
   const accused = { ...ended, suspicions: withEntry(peer.suspicions, state.self, mine) }
-  const connected = new Set(state.connected)
-  const dropped: readonly DetectorEffect[] = connected.delete(id) ? [{ type: 'hang-up', peer: id }] : []
-  const settled = updateStatus({ ...state, connected, peers: withEntry(state.peers, id, accused) }, id, now)
+  const dropped: readonly DetectorEffect[] = state.connected.has(id) ? [{ type: 'hang-up', peer: id }] : []
+  const lost = loseConnection({ ...state, peers: withEntry(state.peers, id, accused) }, id, now)
+  const settled = updateStatus(lost, id, now)
   const next = { state: settled.state, effects: [...dropped, ...settled.effects] }
   // An isolated node does not publish its suspicions.
   if (state.isolatedFrom.has(peer.cloud)) return next

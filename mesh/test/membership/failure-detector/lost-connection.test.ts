@@ -1,5 +1,6 @@
+import { DIRECTORY_REFRESH } from '@muster/mesh/internal/records/record.ts'
 import { describe, expect, test } from 'vitest'
-import { connectedTo, probeOf } from './observer.ts'
+import { connectedTo, probeOf, suspectedBy } from './observer.ts'
 
 describe('a lost connection', () => {
   test('immediately triggers one direct and two indirect probes', () => {
@@ -72,5 +73,51 @@ describe('a lost connection', () => {
     me.at(620, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: true })
     me.at(630, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: false })
     expect(me.status('x')).toBe('alive')
+  })
+})
+
+describe('the members of a cloud that are not neighbors', () => {
+  /** Of cloud b, only `x` and `y` are neighbors. Servers have long-lived records. */
+  function besideCloud() {
+    const me = connectedTo('proxy')
+    const record = { version: { bootId: 1, sequence: 0 }, ttlMs: DIRECTORY_REFRESH.ttlMs, isFollowed: true }
+    for (const peer of ['x', 'y', 'server']) me.at(0, { type: 'seen', peer, cloud: 'b', ...record })
+    me.at(0, { type: 'seen', peer: 'other-server', cloud: 'c', ...record })
+    me.receive(0, 'worker', 0, 'b')
+    for (const peer of ['x', 'y']) me.at(0, { type: 'connected', peer })
+    return me
+  }
+
+  function probedSoon(me: ReturnType<typeof besideCloud>) {
+    me.at(12_000, { type: 'tick' })
+    const probed = me.effects.flatMap((effect) => (effect.type === 'probe' ? [effect.peer] : []))
+    return [...new Set(probed)].filter((peer) => peer !== 'x' && peer !== 'y')
+  }
+
+  test('are probed when the last connection to it is lost, unless their records expire soon', () => {
+    const me = besideCloud()
+    for (const peer of ['x', 'y']) me.at(500, { type: 'disconnected', peer, isGraceful: false })
+    expect(probedSoon(me)).toEqual(['server'])
+  })
+
+  test('are probed when a probe finds the last connection to it dead', () => {
+    const me = besideCloud()
+    me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false })
+    const probe = probeOf(me.at(600, suspectedBy('proxy', 'y')))
+    me.at(700, { type: 'indirect-probe-result', peer: 'y', probe, isReachable: false })
+    expect(me.at(800, { type: 'probe-failed', peer: 'y', probe })).toContainEqual({ type: 'hang-up', peer: 'y' })
+    expect(probedSoon(me)).toEqual(['server'])
+  })
+
+  test('are not probed while a connection to it remains', () => {
+    const me = besideCloud()
+    me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false })
+    expect(probedSoon(me)).toEqual([])
+  })
+
+  test('are not probed when the connections were closed on purpose', () => {
+    const me = besideCloud()
+    for (const peer of ['x', 'y']) me.at(500, { type: 'disconnected', peer, isGraceful: true })
+    expect(probedSoon(me)).toEqual([])
   })
 })
