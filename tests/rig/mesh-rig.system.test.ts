@@ -213,9 +213,15 @@ describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () =>
     'keeps running when partitioned without a coordinator, and merges when the partition heals',
     async () => {
       const sides = [machinesOf(['proxy-a0', 'proxy-a1', 'head-2']), machinesOf(['proxy-b0', 'proxy-b1'])] as const
+      // A node that loses four members of a cloud at once considers itself isolated, and declares none of them gone.
+      // With its cloud agent, cloud a has four, so one of them sits out the start of the partition.
+      const absent = world.machine('proxy-a1')
+      await absent.stop()
+      await sees(world.machine('proxy-b0'), [absent], 'left', 'gone')
       await world.rig.coordinator.kill()
       world.lab.splitClouds()
-      await sees(world.machine('proxy-b0'), sides[0], 'gone')
+      await sees(world.machine('proxy-b0'), machinesOf(['proxy-a0', 'head-2']), 'gone')
+      absent.start()
       await sees(world.machine('proxy-a0'), sides[1], 'gone')
       await allSee(sides[0])
       await allSee(sides[1])
