@@ -268,7 +268,8 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
 
   test('after a worker is lost, only the claimed tasks run again, without the laptop or the login node', async () => {
     skipRequeueDelays()
-    const script = 'case $1 in 5|9) if mkdir ~/lost-$1 2>/dev/null; then touch out-0; sleep 600; fi ;; esac'
+    // Without cgroups, HTCondor kills processes one by one. A script that ignores a killed child could still succeed.
+    const script = 'case $1 in 5|9) if mkdir ~/lost-$1 2>/dev/null; then touch out-0; sleep 600 || exit; fi ;; esac'
     const { folder, job, starts, results } = startSweep('lost', script, '--detach', '--array', '1-20%2')
     const id = await job()
     await Promise.all([reached('lost-5'), reached('lost-9')])
@@ -278,12 +279,10 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
     await laptop.head.run(
       isSlurm ? `${node} State=DOWN Reason=lost; ${node} State=RESUME` : `condor_vacate_job -fast ${id}`,
     )
-    await expect.poll(() => starts().length, POLL).toBe(22)
+    const expected = upTo(20).flatMap((task) => ([5, 9].includes(task) ? [task, task] : task))
+    await expect.poll(starts, POLL).toEqual(expected)
     await outputOf(laptop.muster(folder, ['logs', id]))
-    expect([starts(), results()]).toEqual([
-      upTo(20).flatMap((task) => ([5, 9].includes(task) ? [task, task] : task)),
-      upTo(20),
-    ])
+    expect([starts(), results()]).toEqual([expected, upTo(20)])
   })
 
   if (!isSlurm) return
