@@ -241,10 +241,13 @@ describe('leaving a context keeps sshd hardened, and a way in', { tags: ['nspawn
         },
       ],
     })
+    expect(await administrators()).toBe('confined # here')
     const plan = await switchTo('other', { users: [{ name: 'eve', ssh_authorized_keys: [key] }] })
     expect.soft(plan).toMatch(/nobody but ada could administer/)
-    expect(await administrators()).toBe('confined # here')
-    expect(await stock.must('sshd -T -C user=eve | grep permittunnel')).toBe('permittunnel no')
+    // Her exemption from the second factor has left, as has her tunnel.
+    expect(await administrators()).toBe('')
+    const forEve = await stock.must("sshd -T -C user=eve | grep -E '^(forcecommand|permittunnel)'")
+    expect(forEve).toBe('forcecommand echo "confined # here"\npermittunnel no')
     const withCode = `printf '#!/bin/sh\necho 755224' >/root/code; chmod +x /root/code
       SSH_ASKPASS=/root/code SSH_ASKPASS_REQUIRE=force ssh -nq ada@127.0.0.1 sudo -n echo ada`
     expect(await stock.must(withCode)).toBe('ada')
