@@ -10,7 +10,9 @@ const [address = '', folder = ''] = process.argv.slice(2)
 
 createServer((request, response) => {
   const path = decodeURIComponent(new URL(request.url ?? '/', 'http://mirror').pathname)
-  const file = join(folder, join('/', path), path.endsWith('/') ? 'index.html' : '')
+  const named = join(folder, join('/', path), path.endsWith('/') ? 'index.html' : '')
+  // In npm's registry, a package's name is both a document and the folder of its tarballs.
+  const file = existsSync(`${named}/index.json`) ? `${named}/index.json` : named
   if (file.endsWith('.html')) response.setHeader('content-type', 'text/html')
   if (path.startsWith('/cvmfs/')) response.setHeader('cache-control', 'max-age=3600')
   const stats = statSync(file, { throwIfNoEntry: false })

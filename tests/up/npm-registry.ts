@@ -1,12 +1,17 @@
-import { mkdirSync, symlinkSync } from 'node:fs'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { HOST } from '@muster/packaging/architecture.ts'
 import { cachedNodePackage, nodePin } from '@muster/packaging/node-binary.ts'
+import { MIRROR_ADDRESS } from '../image/recipe.ts'
 
-/** Puts the pinned Node.js into a web server's folder, where a gateway finds it if npm's registry is `SERVER/npm/`. */
+/** Puts the pinned Node.js into a mirror's folder, where npm and gateways find it if the registry is `MIRROR/npm/`. */
 export async function serveNode(served: string): Promise<void> {
   const { tarball } = await cachedNodePackage(HOST)
-  const folder = join(served, 'npm', nodePin(HOST).name, '-')
-  mkdirSync(folder, { recursive: true })
-  symlinkSync(tarball, join(folder, basename(tarball)))
+  const { name, version, integrity } = nodePin(HOST)
+  const path = `npm/${name}/-/${basename(tarball)}`
+  mkdirSync(join(served, 'npm', name, '-'), { recursive: true })
+  symlinkSync(tarball, join(served, path))
+  const dist = { integrity, tarball: `http://${MIRROR_ADDRESS}/${path}` }
+  const document = { name, 'dist-tags': { latest: version }, versions: { [version]: { name, version, dist } } }
+  writeFileSync(join(served, 'npm', name, 'index.json'), JSON.stringify(document))
 }
