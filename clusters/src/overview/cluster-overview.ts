@@ -66,6 +66,7 @@ export function clusterOverview(input: OverviewInput): ClusterOverview {
     meshLinks: listMeshLinks(
       clouds.map((cloud) => cloud.name),
       input.members ?? [],
+      machines,
     ),
   }
 }

@@ -27,7 +27,7 @@ export async function readOverview(
     ...input,
     members:
       mesh?.phase().phase === 'member'
-        ? mesh.members().map(({ slot, role, status }) => ({ cloud: slot.cloud, role, status }))
+        ? mesh.members().map(({ peer, slot, role, status }) => ({ peer, cloud: slot.cloud, role, status }))
         : [],
     clusterId: cluster.id,
     status: clusterStatus(input),

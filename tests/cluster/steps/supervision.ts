@@ -70,6 +70,8 @@ export const STEPS: Steps<TeamRig> = {
       await region(page, 'Jobs').getByText(`${MAX_WORKERS} running`).waitFor(PATIENT)
       const price = workers.reduce<number>((sum, { cloud }) => sum + PRICES[cloud === 'cloud-a' ? 0 : 1], PRICES[0])
       await region(page, 'Cost now').getByText(price.toFixed(2)).first().waitFor()
+      const inB = workers.filter(({ cloud }) => cloud === 'cloud-b').length
+      await page.getByText(`cloud-b: cloud agent, ${inB} machine`).waitFor(PATIENT)
       await saveScreenshot(page, 'overview', 820)
       expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
       const [, ...login] = String(await region(page, 'Connect').getByText(/^ssh /).textContent()).split(/\s+/)

@@ -30,7 +30,7 @@ export const CloudOverview = Type.Object({
 })
 export type CloudOverview = Static<typeof CloudOverview>
 
-/** A cloud's members in the mesh, as the coordinator sees them. */
+/** A cloud's members in the mesh, as the coordinator and that cloud's agent see them. */
 export const MeshLink = Type.Object({
   cloud: Type.String(),
   /** Whether its cloud agent is alive. */
