@@ -166,6 +166,8 @@ export const STEPS: Steps<ClusterRig> = {
         laptop.run(`muster cluster user add lab ada --key ${thief.home}/.ssh/shared.pub --yes`),
       ).rejects.toThrow('was revoked')
       await desktop.run('muster cluster user remove lab emmy --yes')
+      // She was the last user with limits.
+      expect(await desktop.run('ssh lab sudo nft list tables')).not.toContain('muster_users')
       await laptop.run(`muster machine delete ${machine.id} --yes; muster context delete note --yes`)
     },
   },

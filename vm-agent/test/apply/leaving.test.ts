@@ -99,6 +99,11 @@ test.each([
   expect(await isProtection(createDiskTree(root), 'some.service')).toBe(expected)
 })
 
+test("Muster's own rules for a firewall are no protection, so they leave with a cluster's last user", async () => {
+  const root = makeTree({ [`${UNITS}/muster-limits.service`]: '[Unit]\nPartOf=nftables.service\n' })
+  expect(await isProtection(createDiskTree(root), 'muster-limits.service')).toBe(false)
+})
+
 test.each([
   ['port', 'port:22', 'ssh needs this port'],
   ['service', 'service:fail2ban', 'protects the machine'],

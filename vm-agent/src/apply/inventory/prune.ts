@@ -20,6 +20,8 @@ import { releaseEntry, releaseLines } from './release-path.ts'
 
 /** Timeout for undoing an effect. It exceeds systemd's default stop timeout of 90 s. */
 const EFFECT_TIMEOUT_MS = 120_000
+/** The exit code of systemctl if a unit's file has left already, so that there is nothing to restart or stop. */
+const UNIT_NOT_FOUND = 5
 
 /**
  * Removal order: services before their files, and keys and passwords before their accounts.
@@ -171,7 +173,8 @@ function releaseEffect(trace: Trace): readonly Release[] {
         let isEach = true
         for (const [program = '', ...rest] of undo) {
           const call = { argv: [program, ...rest], timeoutMs: EFFECT_TIMEOUT_MS, isWaiting: true } as const
-          isEach = (await target.runTool(call)).exitCode === 0 && isEach
+          const { exitCode } = await target.runTool(call)
+          isEach &&= exitCode === 0 || (program === 'systemctl' && exitCode === UNIT_NOT_FOUND)
         }
         return isEach
       })

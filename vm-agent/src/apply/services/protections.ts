@@ -39,8 +39,8 @@ const HARDENING: readonly (readonly [files: RegExp, line: RegExp])[] = [
 ]
 const PATH = /\/[^\s"';]+/g
 const OWN_UNITS = '/etc/systemd/system'
-/** Captures the service that a unit file or a drop-in defines. Muster's own are no protections. */
-const UNIT_FILE = /^\/etc\/systemd\/system\/(?!muster-)(\w[\w.:-]*\.service)(?:\.d\/[^/]+)?$/
+/** Captures the service that a unit file or a drop-in defines. */
+const UNIT_FILE = /^\/etc\/systemd\/system\/(\w[\w.:-]*\.service)(?:\.d\/[^/]+)?$/
 
 /** Returns the installed protection that reads a file: as its settings, as its unit, or because its unit names it. */
 export async function findProtectionOf(tree: TreeReader, path: string): Promise<string | undefined> {
@@ -75,9 +75,10 @@ export async function hardensSystem(path: string, traces: readonly Trace[], mach
 
 /**
  * Whether a unit protects the machine, so that leaving a context must not stop it. That includes a homemade firewall: a
- * one-shot unit whose commands or scripts load rules that drop packets.
+ * one-shot unit whose commands or scripts load rules that drop packets. Muster's own units leave with what they limit.
  */
 export async function isProtection(tree: TreeReader, unit: string): Promise<boolean> {
+  if (unit.startsWith('muster-')) return false
   if (KNOWN.test(unit)) return true
   const lookup = await findUnit(tree, unit)
   if (lookup.found !== 'unit') return false
