@@ -44,21 +44,28 @@ export async function removeGateway(
     step(`Deleting the gateway and ${formatCount(known.machines.length, 'machine')}`)
     await deleteInstances(deps, account, [...known.instances, ...known.machines], [])
   }
-  for (let pass = 0; ; pass += 1) {
-    const inventory = await list()
-    if (!hasRemovable(inventory)) return inventory.volumes
-    if (pass === MAX_PASSES) throw notRemovedError(account, formatRemovable(inventory).join(', '))
+  async function deleteAllInstances({ instances }: Inventory): Promise<void> {
     // The gateway goes first, because its agent would replace the machines.
-    if (inventory.instances.length > 0) step('Deleting the gateway')
-    await deleteInstances(deps, account, inventory.instances, [])
+    if (instances.length > 0) step('Deleting the gateway')
+    await deleteInstances(deps, account, instances, [])
     const { machines, volumes } = await list()
     if (machines.length > 0) step(`Deleting ${formatCount(machines.length, 'machine')}`)
     await deleteInstances(deps, account, machines, volumes)
     for (const volume of volumes) await detachAll(deps, account, volume.id, [...known.machines, ...machines])
+  }
+  for (let pass = 0; ; pass += 1) {
+    const inventory = await list()
+    if (!hasRemovable(inventory)) return inventory.volumes
+    if (pass === MAX_PASSES) throw notRemovedError(account, formatRemovable(inventory).join(', '))
+    await deleteAllInstances(inventory)
     for (const resource of removableResources(await list())) {
       step(`Deleting ${resource.kind} ${resource.name}`)
       await repeatUntil(deps, account, `${resource.kind} ${resource.name}`, async (signal) => {
-        await account.infrastructure.delete(resource, signal)
+        await account.infrastructure.delete(resource, signal).catch(async (error: unknown) => {
+          // A list may have left out the instance that still uses it. Incus does that while an instance is stopping.
+          if (error instanceof CloudError && error.code === 'conflict') await deleteAllInstances(await list())
+          throw error
+        })
         return true
       })
     }

@@ -1,4 +1,5 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
@@ -28,5 +29,32 @@ test('a cloud that deletes softly is left with neither the gateway nor a head th
   const removal = removeGateway(deps, account, ID, () => undefined, { instances: [gateway], machines: [head] })
   await deps.clock.advance(MINUTE_MS)
   expect([...servers.keys()]).toEqual([])
+  await removal
+})
+
+test('an instance that a list has left out is deleted once it blocks the infrastructure', async () => {
+  const servers = [{ id: 'gateway', tags: gatewayInstanceTags(ID, 1), state: 'stopped' } as Instance]
+  const profiles = [{ kind: 'profile', id: 'p', name: 'p', gateway: ID }]
+  let isListed = false
+  const api = {
+    list: async () => (isListed ? [...servers] : []),
+    get: async () => servers[0],
+    delete: async () => void servers.pop(),
+    release: async () => undefined,
+    volumes: { list: async () => [] },
+  }
+  const infrastructure = {
+    list: async () => [...profiles],
+    async delete() {
+      isListed = true
+      if (servers.length > 0) throw new CloudError('conflict', 'The profile p is still in use')
+      profiles.pop()
+    },
+  }
+  const account = { cloud: 'site', api, infrastructure } as unknown as AccountApis
+  const deps = { clock: createVirtualClock(), signal: new AbortController().signal }
+  const removal = removeGateway(deps, account, ID, () => undefined)
+  await deps.clock.advance(MINUTE_MS)
+  expect([servers, profiles]).toEqual([[], []])
   await removal
 })
