@@ -81,7 +81,8 @@ describe('leaving a context', { tags: ['root'] }, () => {
   ])('keeps of the blocks in %j only the restrictions', async (text, kept) => {
     const { read, messages } = await (await start([file(OWN, text)], OWNER)).preview()
     expect(settingsIn(await read(KEPT)).join('\n')).toBe(kept + (kept.includes('Match') ? '\nMatch all' : ''))
-    expect(messages).toContain(kept.split('\n').at(-1))
+    expect(messages).toContain(/^\w+/.exec(kept.split('\n').at(-1) ?? '')?.[0])
+    expect(messages).not.toContain('shell')
   })
 
   test.each([

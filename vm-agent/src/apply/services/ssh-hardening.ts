@@ -185,16 +185,19 @@ export async function writeHardening(
   if (conditional.length > 0) text = text.replace(/[^\n]$/, '$&\n') + enclose([...conditional, 'Match all'])
   if (text === present) return false
   const owner = givenOwner(machine, found?.entry ?? { uid: 0, gid: 0 })
-  const write = { do: 'write', path, content: bytesOf(text), mode: found?.entry.mode ?? 0o644, owner } as const
+  const write = { do: 'write', path, content: bytesOf(text), mode: found?.entry.mode ?? 0o600, owner } as const
   const isEmpty = text === '' && file === KEPT_DROP_IN
   await machine.change(isEmpty ? [{ do: 'remove', path }] : [...(await missingParents(machine, path)), write])
   return true
 }
 
-/** Names the kept settings that are in force; empty if there are none. */
+/** Names the kept settings that are in force; empty if there are none. A command may contain a secret, so it is left out. */
 export function formatHardening(lines: readonly KeptLine[]): string {
   const names = lines
     .filter(({ text }) => !text.startsWith(OVERRIDDEN))
-    .map(({ text, condition }) => (condition === undefined ? text : `${text} (Match ${condition})`))
+    .map(({ text, condition }) => {
+      const name = /^ForceCommand\b/i.exec(text)?.[0] ?? text
+      return condition === undefined ? name : `${name} (Match ${condition})`
+    })
   return printable(shorten(names.join(', '), MAX_SHOWN_CHARS))
 }
