@@ -227,6 +227,7 @@ describe('a newcomer', {
     expect(output).toContain('Applied desktop')
     expect(output).toContain('and has run a job')
     expect(output).toMatch(/^head .*slurmctld/m)
+    expect(output).toMatch(/in meadow .*Workers move out/)
   })
 
   test('the cluster comes back after "muster down"', async () => {

@@ -154,7 +154,11 @@ function formatSummary(deps: CliDeps, summary: Summary): string {
     ...summary.gateways.map((gateway) => ['gateway', formatGateway(gateway)] as const),
     ...clouds.map((cloud) => {
       const counts = countActivities(cloud.machines).map(([activity, count]) => `${count} ${activity}`)
-      return [`in ${printable(cloud.name)}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince)] as const
+      const name = printable(cloud.name)
+      const move = running?.leaving?.includes(cloud.name)
+        ? `. Workers move out, and no new ones start, until you run: muster cluster move ${overview.name} --to ${name}`
+        : ''
+      return [`in ${name}`, withAge(counts.join(', ') || 'no machines', cloud.staleSince) + move] as const
     }),
   ])
 }

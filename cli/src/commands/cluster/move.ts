@@ -94,12 +94,13 @@ function printMigration(
   staying: readonly string[],
   { revision, leaving = [], destination }: Deployment,
 ): ExitCode {
-  const how = 'replacements start first, and running jobs finish'
+  const how = 'running jobs finish, and new workers start elsewhere as jobs need them'
   const where =
     destination === undefined ? [] : [`New workers start in ${destination}, and elsewhere only when it is full.`]
   terminal.print(
     [`Moving the workers of ${name} out of ${from}: ${how}.`, ...where, ...formatStaying(staying, from)].join('\n'),
   )
+  terminal.note(`To follow it, run: muster status ${name} --watch`)
   terminal.printJson({ cluster: name, revision, leaving, destination, staying })
   return EXIT.done
 }

@@ -61,7 +61,7 @@ function rowOf(service: string, endpoint: ServiceEndpoint): readonly string[] {
     service,
     address,
     ports.map(({ name, port }) => `${name} ${port}`).join(', '),
-    isDemoted ? 'failing here' : health,
+    isDemoted ? 'failing here' : health.replace('unknown', 'not checked'),
     status,
     cloud,
     formatDuration(ageSeconds * 1000),
