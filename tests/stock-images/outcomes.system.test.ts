@@ -244,13 +244,38 @@ describe('leaving a context keeps sshd hardened, and a way in', { tags: ['nspawn
     expect(await administrators()).toBe('confined # here')
     const plan = await switchTo('other', { users: [{ name: 'eve', ssh_authorized_keys: [key] }] })
     expect.soft(plan).toMatch(/nobody but ada could administer/)
-    // Her exemption from the second factor has left, as has her tunnel.
-    expect(await administrators()).toBe('')
+    expect(await administrators()).toBe('confined # here')
     const forEve = await stock.must("sshd -T -C user=eve | grep -E '^(forcecommand|permittunnel)'")
     expect(forEve).toBe('forcecommand echo "confined # here"\npermittunnel no')
     const withCode = `printf '#!/bin/sh\necho 755224' >/root/code; chmod +x /root/code
       SSH_ASKPASS=/root/code SSH_ASKPASS_REQUIRE=force ssh -nq ada@127.0.0.1 sudo -n echo ada`
     expect(await stock.must(withCode)).toBe('ada')
+  })
+
+  test("without a script's second factor that nobody has, but with the members of a confined group", async () => {
+    await using fresh = await stock.addMachine('fresh')
+    await fresh.must(`ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; useradd -m sam; mkdir /home/sam/.ssh
+      tee /root/.ssh/authorized_keys /home/sam/.ssh/authorized_keys </root/.ssh/id_ed25519.pub; cp /etc/pam.d/sshd /root/pam`)
+    const content = `PerSourcePenalties no
+      AuthenticationMethods publickey,keyboard-interactive
+      KbdInteractiveAuthentication yes
+      Match Group jail
+      ForceCommand echo confined\n`
+    const context = (members: string[]) =>
+      `#cloud-config\n${JSON.stringify({
+        groups: [{ jail: members }],
+        write_files: [{ path: '/etc/ssh/sshd_config.d/strict.conf', content }],
+        runcmd: ['echo auth required pam_oath.so usersfile=/etc/users.oath >>/etc/pam.d/sshd'],
+      })}`
+    const logins = () => fresh.must(`for user in root sam; do ${ssh} $user@127.0.0.1 echo $user; done; true`)
+    await fresh.apply(context(['sam']))
+    expect(await logins()).toBe('')
+    expect(await fresh.must('muster-agent rollback 2>&1; cmp /etc/pam.d/sshd /root/pam')).toContain(
+      "PAM's second factor",
+    )
+    expect(await logins()).toBe('root\nconfined')
+    for (const members of [['sam'], []]) await fresh.apply(context(members), '--no-rerun')
+    expect(await fresh.must('id -nG sam')).toBe('sam')
   })
 })
 

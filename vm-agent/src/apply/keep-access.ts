@@ -4,10 +4,10 @@ import type { Change } from '@muster/contexts/resources/change.ts'
 import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { daysSinceEpoch, passwordHashOf } from './accounts/account-edits.ts'
-import { readAccountFiles } from './accounts/account-files.ts'
+import { findGroupId, readAccountFiles } from './accounts/account-files.ts'
 import { type Access, readAccess } from './accounts/administrators.ts'
 import { isLocked } from './accounts/password-hash.ts'
-import { PAM_FOLDER } from './accounts/second-factor.ts'
+import { PAM_FILES } from './accounts/second-factor.ts'
 import { createPreviewMachine, type RecordingMachine, type Step } from './create-machine.ts'
 import { executeResource } from './execute-resource.ts'
 import { newExecution, shownAddress } from './execution.ts'
@@ -26,15 +26,15 @@ import {
   type Hardening,
   KEPT_DROP_IN,
   type KeptLine,
+  listConfinedGroups,
   readHardening,
   readOtherSettings,
   relaxStepwise,
-  requiresPam,
   writeHardening,
 } from './services/ssh-hardening.ts'
 import { restartSshd } from './services/sshd.ts'
 import { readSshdSettings, SSHD_CONFIG, type SshdSetting } from './services/sshd-config.ts'
-import { KEPT } from './state/run-state.ts'
+import { KEPT, membersOf } from './state/run-state.ts'
 import { isSwitch } from './updates/is-switch.ts'
 
 /** The kinds that decide who can log in. */
@@ -42,6 +42,9 @@ const KINDS: readonly ResourceKind[] = ['group', 'user', 'password', 'ssh-key', 
 /** Captures the account in an address. */
 const OF_ACCOUNT = /^(?:user|account|login|password|ssh-key|sudo):([^:]+)/
 const ROOT_PASSWORD = 'password:root'
+/** The groups below it, such as `sudo` and `docker`, grant privileges. */
+const FIRST_ORDINARY_GID = 1000
+const PAM_FACTOR: KeptLine = { text: "PAM's second factor", condition: undefined }
 
 /** Reports the restrictions on logins that cannot stay. */
 function liftedChange(lifted: readonly KeptLine[]): Change {
@@ -132,17 +135,21 @@ async function chooseKept(
   rehearseWith: (hardening: Hardening, kept: readonly string[]) => Promise<Rehearsal>,
 ) {
   const whole = await rehearseWith(hardening, [])
-  const isRootLocked = isLocked(passwordHashOf(await readAccountFiles(tree), 'root') ?? '')
+  const files = await readAccountFiles(tree)
+  const isRootLocked = isLocked(passwordHashOf(files, 'root') ?? '')
   const keepsLock = isRootLocked && whole.unlocksRoot && mayKeep(ROOT_PASSWORD)
   const lock = keepsLock ? [[ROOT_PASSWORD, "root's password stays locked"] as const] : []
   const pam = whole.pruned
-    .filter((address) => requiresPam(whole.lines) && address.includes(`:${PAM_FOLDER}/`) && mayKeep(address))
+    .filter((address) => hardening.hasFactor && PAM_FILES.includes(pathOf(address)) && mayKeep(address))
     .map((address) => [address, "it may provide sshd's second factor"] as const)
+  const members = listConfinedGroups(whole.lines)
+    .filter((group) => (findGroupId(files, group) ?? 0) >= FIRST_ORDINARY_GID && mayKeep(membersOf(group)))
+    .map((group) => [membersOf(group), 'its members stay in it, because sshd restricts them'] as const)
   // If the context has shut everyone out, leaving it is the owner's way back in.
   const relaxed = relaxStepwise(hardening)
   const choices = [
-    [hardening, [...lock, ...pam]] as const,
-    ...relaxed.map((settings) => [settings, lock] as const),
+    [hardening, [...lock, ...members, ...pam]] as const,
+    ...relaxed.map((settings) => [settings, [...lock, ...members]] as const),
     ...relaxed.slice(-1).map((settings) => [settings, []] as const),
   ]
   for (const [settings, protections] of choices) {
@@ -154,7 +161,11 @@ async function chooseKept(
     const reason = `nobody but ${printable(result.remaining.join(' and '))} could administer the machine over ssh. The first apply that finds another administrator withdraws this`
     const kept = new Map<string, string>([...protections, ...needed.map((address) => [address, reason] as const)])
     const isLifted = (line: KeptLine) => !result.lines.some((one) => isDeepStrictEqual(one, line))
-    return { kept, result, lifted: settings === hardening ? [] : whole.lines.filter(isLifted) }
+    return {
+      kept,
+      result,
+      lifted: settings === hardening ? [] : [...pam.slice(0, 1).map(() => PAM_FACTOR), ...whole.lines.filter(isLifted)],
+    }
   }
   // The machine had no administrator, or the new context itself shuts them out.
   return { kept: new Map<string, string>(), result: whole, lifted: [] }
@@ -224,27 +235,38 @@ async function rehearse(
   for (const { run } of planReopening(plan, machine, planRun.execution).beforeScripts.filter(concernsLogins))
     await run(machine)
   const { file, lines } = await settleHardening(plan, machine, hardening, reverted)
-  const remaining = findRemaining(initial, await readAccess(machine.tree, today), lines)
-  const pruned = pruning.map(({ address }) => address)
+  const remaining = findRemaining(initial, await readAccess(machine.tree, today), {
+    lines,
+    paths: kept.map(pathOf),
+    hasFactor: hardening.hasFactor,
+  })
+  const pruned = [...closing, ...pruning].map(({ address }) => address)
   return { remaining, losses, pruned, unlocksRoot, hardening, reverted, file, lines }
 }
 
 /**
- * Returns the administrators who are known to get past the kept lines. The owner may connect from anywhere that has let some
+ * Returns the administrators who are known to get past the kept lines and files. The owner may connect from anywhere that has let some
  * administrator in so far.
  */
 function findRemaining(
   before: ReadonlyMap<string, Access>,
   after: ReadonlyMap<string, Access>,
-  lines: readonly KeptLine[],
+  { lines, paths, hasFactor }: { lines: readonly KeptLine[]; paths: readonly string[]; hasFactor: boolean },
 ): readonly string[] {
-  const isKept = ({ keyword, value }: SshdSetting) => lines.some(({ text }) => text === `${keyword} ${value}`)
+  const isKept = ({ path, keyword, value }: SshdSetting) =>
+    paths.includes(path) || lines.some(({ text }) => text === `${keyword} ${value}`)
   const mayBeOwners = (condition: string) =>
     lines.some((line) => line.condition === condition) &&
     administratorsIn(before).some((name) => !before.get(name)?.blockedUnder.includes(condition))
-  return [...after].flatMap(([name, { needed, doubts, blockedUnder }]) =>
-    needed.length > 0 && !doubts.some(isKept) && !blockedUnder.some(mayBeOwners) ? name : [],
-  )
+  return [...after].flatMap(([name, { needed, doubts, lacksFactor, blockedUnder }]) => {
+    const isDoubtful = doubts.some(isKept) || (hasFactor && lacksFactor) || blockedUnder.some(mayBeOwners)
+    return needed.length > 0 && !isDoubtful ? name : []
+  })
+}
+
+/** Returns the file of an address such as `path:/etc/motd` or `append:/etc/motd:1`. */
+function pathOf(address: string): string {
+  return address.split(':')[1] ?? ''
 }
 
 function administratorsIn(access: ReadonlyMap<string, Access>): readonly string[] {

@@ -11,6 +11,7 @@ const KEPT = '/etc/ssh/sshd_config.d/00-00-muster-kept.conf'
 const INCLUDE = 'Include /etc/ssh/sshd_config.d/*.conf\n'
 const PAM = '/etc/pam.d/sshd'
 const SFTP_ONLY = 'Match Group sftp\nChrootDirectory /srv/%u\nForceCommand internal-sftp\nAllowTcpForwarding no'
+const EXEMPT_ROOT = 'Match User root\nForceCommand none\nMatch User *\nForceCommand /bin/false'
 const LIVE = { isLive: true }
 const ROOT_KEYS = 'root/.ssh/authorized_keys'
 const OWNER = { [ROOT_KEYS]: 'ssh-ed25519 AAAAowner\n' }
@@ -77,7 +78,15 @@ describe('leaving a context', { tags: ['root'] }, () => {
       'Match Address *,!10.0.0.0/8\nPermitRootLogin no',
     ],
     ['Match User *,!root\nForceCommand echo "no # shell"', 'Match User *,!root\nForceCommand echo "no # shell"'],
-    ['MaxAuthTries 2\nMatch Address 10.0.0.0/8\nMaxAuthTries 4\nX11Forwarding yes', 'MaxAuthTries 2'],
+    [
+      'MaxAuthTries 2\nMatch Address 10.0.0.0/8\nMaxAuthTries 4\nX11Forwarding yes',
+      'MaxAuthTries 2\nMatch Address 10.0.0.0/8\nMaxAuthTries 4',
+    ],
+    [
+      'Match Address 10.0.0.0/8\nMaxAuthTries 9\nPermitTTY yes\nMatch User eve\nPubkeyAuthentication no',
+      'Match User eve\nPubkeyAuthentication no',
+    ],
+    [EXEMPT_ROOT, EXEMPT_ROOT],
   ])('keeps of the blocks in %j only the restrictions', async (text, kept) => {
     const { read, messages } = await (await start([file(OWN, text)], OWNER)).preview()
     expect(settingsIn(await read(KEPT)).join('\n')).toBe(kept + (kept.includes('Match') ? '\nMatch all' : ''))
@@ -122,6 +131,40 @@ describe('leaving a context', { tags: ['root'] }, () => {
     expect((await applyAs(deps, 'other', [], LIVE)).changed).toEqual([])
     expect(settingsIn(readTree(deps.root, KEPT))).toEqual(['PasswordAuthentication no', ...(stays ? methods : [])])
     expect([PAM, secret].map((path) => existsSync(deps.root + path))).toEqual([stays, stays])
+  })
+
+  test("keeps a block that overrides one of the machine's own", async () => {
+    const own = `${INCLUDE}PasswordAuthentication no\nMatch Address 10.0.0.0/8\nPasswordAuthentication yes`
+    const ban = 'Match User eve\nPasswordAuthentication no'
+    const { read } = await (await start([file(OWN, ban)], { ...OWNER, [MAIN.slice(1)]: own })).preview()
+    expect(await read(KEPT)).toContain(ban)
+  })
+
+  test.each([
+    ['/root/.google_authenticator', ['PasswordAuthentication no', 'KbdInteractiveAuthentication yes']],
+    ['/etc/unrelated', []],
+  ])('keeps a password with a code only if the owner has enrolled, with %s', async (secret, kept) => {
+    const pam = 'auth required pam_unix.so\n'
+    const lab = [
+      file(OWN, 'PasswordAuthentication no\nKbdInteractiveAuthentication yes'),
+      file(PAM, `${pam}auth required pam_google_authenticator.so\n`),
+    ]
+    const own = `${INCLUDE}PermitRootLogin yes\nKbdInteractiveAuthentication no\n`
+    const files = {
+      [MAIN.slice(1)]: own,
+      [PAM.slice(1)]: pam,
+      [secret.slice(1)]: 'secret',
+      'etc/shadow': 'root:$6$s$own:1::::::\n',
+    }
+    const { read } = await (await start(lab, files)).preview()
+    expect([settingsIn(await read(KEPT)), (await read(PAM)) === pam]).toEqual([kept, kept.length === 0])
+  })
+
+  test('lets the next context turn off a method that a kept second factor requires', async () => {
+    const files = { ...OWNER, 'etc/shadow': 'root:$6$s$own:1::::::\n' }
+    const { preview } = await start([file(OWN, 'AuthenticationMethods publickey,password')], files)
+    expect(settingsIn(await (await preview()).read(KEPT))).toContain('PasswordAuthentication yes')
+    expect(settingsIn(await (await preview([file(OWN, 'PasswordAuthentication no')])).read(KEPT))).toEqual([])
   })
 
   test("lets the next context's administrator past a kept list of groups", async () => {

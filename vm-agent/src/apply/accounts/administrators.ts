@@ -18,12 +18,18 @@ import { entriesOf } from './account-lines.ts'
 import { expiryOf } from './account-locks.ts'
 import { groupsOf } from './group-members.ts'
 import { hasPassword } from './password-hash.ts'
-import { passesPam } from './second-factor.ts'
+import { hasEnrolled, isOptional, type PamStack, readPamStack } from './second-factor.ts'
 
 const SUDOERS = '/etc/sudoers'
 const DEFAULT_KEY_FILES = '.ssh/authorized_keys .ssh/authorized_keys2'
 
-type Method = 'publickey' | 'password'
+/** sshd's methods, and the keywords that turn them off. */
+const SWITCHES = {
+  publickey: ['PubkeyAuthentication'],
+  password: ['PasswordAuthentication'],
+  'keyboard-interactive': ['KbdInteractiveAuthentication', 'ChallengeResponseAuthentication'],
+} as const
+type Method = keyof typeof SWITCHES
 
 /** What lets an account administer the machine over ssh. */
 export interface Access {
@@ -33,6 +39,8 @@ export interface Access {
   readonly needed: readonly string[]
   /** The settings that it may not get past: a forced command, a chroot, or a second factor that it is not known to have. */
   readonly doubts: readonly SshdSetting[]
+  /** Whether its only way in is through a factor of PAM that it is not known to have. */
+  readonly lacksFactor: boolean
   /** The conditions on a connection, such as `Address 10.0.0.0/8`, under which it has no way in, or a doubtful one. */
   readonly blockedUnder: readonly string[]
 }
@@ -51,6 +59,7 @@ export async function readAccess(
   const files = await readAccountFiles(tree)
   const settings = (await readSshdSettings(tree)) ?? []
   const conditions = [...new Set(settings.flatMap(({ condition }) => condition ?? []))]
+  const pam = await readPamStack(tree)
   const allRules = await readSudoRules(tree)
   const found = new Map<string, Access>()
   for (const name of names ?? entriesOf(files.passwd ?? '').map(([one = '']) => one)) {
@@ -65,17 +74,17 @@ export async function readAccess(
     const password = hasPassword(passwordHashOf(files, name)) ? ['password'] : []
     const met = conditions.filter((one) => meetsCondition(one, name, groups))
     const keys = await readKeys(tree, account, settingsUnder(settings, met))
-    const hasFactor = await passesPam(tree, account, password.length > 0)
+    const isEnrolled = await hasEnrolled(tree, pam, account)
     const accessUnder = (...others: string[]) => {
       const own = settingsUnder(settings, [...met, ...others])
       const sshd = (method: Method) => (permits(own, account, groups, method) ? [`sshd ${method}`] : [])
-      return accessOf({ isUnlocked, rules, keys, password, hasFactor, sshd }, own)
+      return accessOf({ isUnlocked, rules, keys, password, pam, isEnrolled, sshd }, own)
     }
     const blockedUnder = conditions
       .filter((one) => meetsCondition(one, name, groups) === undefined)
       .filter((one) => {
-        const { needed, doubts } = accessUnder(one)
-        return needed.length === 0 || doubts.length > 0
+        const { needed, doubts, lacksFactor } = accessUnder(one)
+        return needed.length === 0 || doubts.length > 0 || lacksFactor
       })
     found.set(name, { ...accessUnder(), blockedUnder })
   }
@@ -87,38 +96,40 @@ interface Credentials {
   readonly rules: readonly string[]
   readonly keys: readonly string[]
   readonly password: readonly string[]
-  /** Whether it passes the keyboard-interactive method. */
-  readonly hasFactor: boolean
+  readonly pam: PamStack
+  readonly isEnrolled: boolean
   readonly sshd: (method: Method) => readonly string[]
 }
 
-function accessOf(
-  { isUnlocked, rules, keys, password, hasFactor, sshd }: Credentials,
-  settings: readonly SshdSetting[],
-) {
+function accessOf(credentials: Credentials, settings: readonly SshdSetting[]) {
+  const { isUnlocked, rules, keys, password, pam, isEnrolled, sshd } = credentials
   const needsPassword = !rules.some((rule) => rule.includes('NOPASSWD'))
   const common = [isUnlocked ? ['account'] : [], rules, ...(needsPassword ? [password] : [])]
-  const ways = [
-    [...common, keys, sshd('publickey')],
-    [...common, password, sshd('password')],
-  ]
+  const forPam = pam.needsPassword ? [password] : []
+  const byFactor = [...common, ...forPam, pam.factors.map(({ module }) => module), sshd('keyboard-interactive')]
+  // The password method cannot ask for a code.
+  const byPassword = [...common, password, pam.factors.every(isOptional) ? sshd('password') : []]
+  const ways = [[...common, keys, sshd('publickey')], byPassword, byFactor]
   const best = ways.find((way) => way.every((parts) => parts.length > 0))
   const has: Record<string, boolean> = {
     publickey: keys.length > 0,
     password: password.length > 0,
-    'keyboard-interactive': hasFactor,
+    'keyboard-interactive': isEnrolled && forPam.every((parts) => parts.length > 0),
   }
   const methods = settingsFor(settings, 'AuthenticationMethods')
     .slice(0, 1)
     .filter(({ value }) => value.includes(','))
   const lists = argumentsOf(methods, 'AuthenticationMethods')
   const passes = lists.some((list) => list.split(',').every((method) => has[method.replace(/:.*/, '')]))
-  const factors = passes ? ['second factor'] : []
+  const factors = passes || (best === byFactor && isEnrolled) ? ['second factor'] : []
   const confinements = ['ForceCommand', 'ChrootDirectory'].flatMap((keyword) => settingsFor(settings, keyword)[0] ?? [])
+  const lacksFactor = best === byFactor && !isEnrolled
   return {
     parts: [...ways.flat(2), ...factors],
-    needed: best === undefined ? [] : [...best.flat(), ...factors],
+    // A factor that she may not have is not worth keeping. Her password is, for when that factor is lifted.
+    needed: lacksFactor ? [...common, password].flat() : [...(best?.flat() ?? []), ...(best ? factors : [])],
     doubts: [...(passes ? [] : methods), ...confinements.filter(({ value }) => value !== 'none')],
+    lacksFactor,
   }
 }
 
@@ -143,7 +154,7 @@ function permits(
     passes('Groups', groups) &&
     (rootLogin === 'yes' || (method === 'publickey' && rootLogin.endsWith('-password'))) &&
     (methods === 'any' || methods.includes(method)) &&
-    first(method === 'publickey' ? 'PubkeyAuthentication' : 'PasswordAuthentication') !== 'no'
+    SWITCHES[method].map(first).find(Boolean) !== 'no'
   )
 }
 

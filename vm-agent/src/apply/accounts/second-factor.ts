@@ -3,29 +3,65 @@ import { readOptionalText } from '../filesystem/read-text.ts'
 import { mentions, unlessUnreadable } from '../openings/opening.ts'
 import type { Account } from './account-files.ts'
 
-/** PAM's configuration, with a file for each service. */
-export const PAM_FOLDER = '/etc/pam.d'
+const PAM_FOLDER = '/etc/pam.d'
+/** The files in which PAM authenticates sshd's logins, on Debian and on Enterprise Linux. */
+export const PAM_FILES = ['sshd', 'common-auth', 'password-auth'].map((name) => childOf(PAM_FOLDER, name))
 /** Captures the file that a line includes. @see pam.conf(5) */
 const INCLUDE = /^(?:@include|auth\s+(?:include|substack))\s+([\w.-]+)/gm
 /** Captures the module and the arguments of a line that every login must pass. */
 const REQUIRED = /^auth\s+(?:required|requisite)\s+\S*?pam_(\w+)\.so(.*)/gm
-/** The modules of the stock configurations, none of which is a second factor. */
-const STOCK = ['unix', 'deny', 'permit', 'env', 'faillock', 'faildelay', 'nologin', 'sepermit']
+/** Linux-PAM's own modules of the type `auth`, none of which is a second factor. */
+const OWN_MODULES = [
+  ...['access', 'canonicalize_user', 'debug', 'deny', 'echo', 'env', 'exec', 'faildelay', 'faillock', 'filter', 'ftp'],
+  ...['group', 'issue', 'listfile', 'localuser', 'nologin', 'permit', 'rhosts', 'rootok', 'securetty', 'sepermit'],
+  ...['shells', 'succeed_if', 'tally2', 'timestamp', 'unix', 'userdb', 'usertype', 'warn', 'wheel'],
+]
+
+/** A module that every login must pass, and that is not part of Linux-PAM. */
+interface Factor {
+  /** Without `pam_`, such as `oath`. */
+  readonly module: string
+  readonly options: string
+}
+
+/** What PAM requires of sshd's logins, other than those by key. */
+export interface PamStack {
+  readonly needsPassword: boolean
+  readonly factors: readonly Factor[]
+}
+
+/** Returns the second factors in PAM's configuration. */
+export function listFactors(text: string): readonly Factor[] {
+  const required = Array.from(text.matchAll(REQUIRED), ([, module = '', options = '']) => ({ module, options }))
+  return required.filter(({ module }) => !OWN_MODULES.includes(module))
+}
+
+/** Reads sshd's file, and those that it includes. */
+export async function readPamStack(tree: TreeReader): Promise<PamStack> {
+  let text = await read(tree, childOf(PAM_FOLDER, 'sshd'))
+  for (const [, file = ''] of [...text.matchAll(INCLUDE)]) text += `\n${await read(tree, childOf(PAM_FOLDER, file))}`
+  return { needsPassword: /^auth\s.*pam_unix\.so/m.test(text), factors: listFactors(text) }
+}
+
+/** Whether a factor lets in those who have not enrolled. */
+export function isOptional({ options }: Factor): boolean {
+  return mentions(options, 'nullok')
+}
 
 /**
- * Whether an account is known to pass sshd's keyboard-interactive method. That takes a password if PAM asks for one, and
- * an enrollment in every other module: a file in her home that is named after it, such as `.google_authenticator`, or her
- * name in a file that its line names. A factor that only a server knows, such as Duo's, leaves no such evidence.
+ * Whether an account is known to have every factor: her home has a file that is named after its module, such as
+ * `.google_authenticator`, or her name is in a file that its line names. A factor that only a server knows, such as
+ * Duo's, leaves no such evidence.
  */
-export async function passesPam(tree: TreeReader, { name, home }: Account, hasPassword: boolean): Promise<boolean> {
-  const read = async (path: string) => (await unlessUnreadable(() => readOptionalText(tree, path))) ?? ''
-  let stack = await read(childOf(PAM_FOLDER, 'sshd'))
-  for (const [, file = ''] of [...stack.matchAll(INCLUDE)]) stack += `\n${await read(childOf(PAM_FOLDER, file))}`
-  if (!hasPassword && /^auth\s.*pam_unix\.so/m.test(stack)) return false
-  for (const [, module = '', options = ''] of stack.matchAll(REQUIRED)) {
-    if (STOCK.includes(module) || mentions(options, 'nullok')) continue
-    const lists = await Promise.all((options.match(/(?<==)\/\S+/g) ?? []).map(read))
-    if (!lists.some((text) => mentions(text, name)) && (await read(childOf(home, `.${module}`))) === '') return false
+export async function hasEnrolled(tree: TreeReader, { factors }: PamStack, { name, home }: Account): Promise<boolean> {
+  for (const { module, options } of factors.filter((one) => !isOptional(one))) {
+    const lists = await Promise.all((options.match(/(?<==)\/\S+/g) ?? []).map((path) => read(tree, path)))
+    if (!lists.some((text) => mentions(text, name)) && (await read(tree, childOf(home, `.${module}`))) === '')
+      return false
   }
   return true
+}
+
+async function read(tree: TreeReader, path: string): Promise<string> {
+  return (await unlessUnreadable(() => readOptionalText(tree, path))) ?? ''
 }

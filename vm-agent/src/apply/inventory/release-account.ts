@@ -13,6 +13,7 @@ import { changeGroups, formatMemberships, groupsOf } from '../accounts/group-mem
 import { regroupMutations } from '../accounts/home-directory.ts'
 import { hasPassword } from '../accounts/password-hash.ts'
 import type { TargetMachine, ToolCall } from '../machine.ts'
+import { KEPT, membersOf } from '../state/run-state.ts'
 import type { AccountTrace, PasswordTrace } from './inventory.ts'
 import type { Release } from './release.ts'
 
@@ -21,8 +22,14 @@ export async function releaseAccount(trace: AccountTrace, machine: TargetMachine
   const files = await readAccountFiles(machine.tree)
   const account = findAccount(files, trace.name)
   if (account === undefined) return {}
+  if (trace.before !== null) {
+    const kept = trace.joined.filter((group) => machine.runState.has(KEPT + membersOf(group)))
+    const others = restoreGroups({ ...trace, joined: trace.joined.filter((group) => !kept.includes(group)) }, files)
+    const release = restoreLogin(trace, account, commentOf(files, trace.name), others)
+    // The trace stays, so that the memberships belong to their context again when it returns.
+    return kept.length === 0 ? release : { ...release, after: { ...trace, joined: kept, left: [] } }
+  }
   const groups = restoreGroups(trace, files)
-  if (trace.before !== null) return restoreLogin(trace, account, commentOf(files, trace.name), groups)
   return {
     note: `is locked; its home ${account.home} is kept, and its sessions and programs keep running`,
     accountChanges: [`the account ${trace.name} is locked`],

@@ -2,6 +2,7 @@ import { formatSavedFile } from '@muster/contexts/resources/change.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import { readAccountFiles } from '../accounts/account-files.ts'
 import { entriesOf } from '../accounts/account-lines.ts'
+import { listFactors, PAM_FILES } from '../accounts/second-factor.ts'
 import { childOf, type FileContent, nameOf } from '../filesystem/entry.ts'
 import { readPresent } from '../handlers/file.ts'
 import { withoutKey } from '../handlers/ssh-key.ts'
@@ -18,7 +19,7 @@ import { type Opening, type OpeningOf, type OpeningState, openingKey, unlessUnre
 const MAX_BYTES = 256 * 1024
 const MAX_SETTINGS_CHARS = 300
 /** Files that decide who logs in, who becomes root and what runs unattended. Each home's keys are watched too. */
-const FILES = ['/etc/sudoers', '/etc/doas.conf', '/etc/ssh/sshd_config', '/etc/crontab']
+const FILES = ['/etc/sudoers', '/etc/doas.conf', '/etc/ssh/sshd_config', '/etc/crontab', ...PAM_FILES]
 const FOLDERS = [
   '/etc/sudoers.d',
   '/etc/ssh/sshd_config.d',
@@ -39,6 +40,8 @@ export async function watchAccessFiles(machine: TargetMachine): Promise<() => Pr
       const [before, after] = [old === undefined ? '' : textOf(old.content), textOf(content)]
       const [added, removed] = [missingLines(after, before), missingLines(before, after)]
       if (added.length + removed.length === 0) return []
+      // A second factor needs sshd's settings, so it must be able to leave with them. Packages edit these files too.
+      if (PAM_FILES.includes(path) && listFactors(added.join('\n')).length === 0) return []
       const common = { type: 'lines', path, attributes: { mode: entry.mode, uid: entry.uid, gid: entry.gid } } as const
       if (removed.length > 0 || !path.endsWith(KEYS)) return [{ ...common, subject: nameOf(path), before, after }]
       // Each key is an opening of its own, so that a later version of the script can drop one.

@@ -1,5 +1,6 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { readPamStack } from '../accounts/second-factor.ts'
 import type { TreeReader } from '../filesystem/entry.ts'
 import { readOptionalText } from '../filesystem/read-text.ts'
 import { readPresent } from '../handlers/file.ts'
@@ -38,11 +39,14 @@ const isLegacy = (value: string) => !value.startsWith('-') && /^[+^]|cbc|md5|(?:
 /** The weakest of the alternatives counts. */
 const methodsLevel = (value: string) =>
   Math.max(...value.split(/\s+/).map((list) => (list.includes(',') ? -1 : list === 'publickey' ? 0 : 1)))
-/** The methods that are often off, and the lines that turn them on. */
+/** The methods that are often off, and their keywords. */
 const METHODS = [
-  ['keyboard-interactive', 'KbdInteractiveAuthentication yes'],
-  ['password', 'PasswordAuthentication yes'],
+  ['keyboard-interactive', 'KbdInteractiveAuthentication'],
+  ['password', 'PasswordAuthentication'],
 ] as const
+/** The lines that send logins through PAM, and so belong to a second factor there. */
+const THROUGH_PAM =
+  /^(?:(?:KbdInteractive|ChallengeResponse)Authentication yes|PubkeyAuthentication no|AuthenticationMethods .*keyboard-interactive.*)$/i
 
 /** The keywords that restrict sshd: their default, and how much a value permits. @see sshd_config(5) */
 const RESTRICTIONS: readonly (readonly [keywords: RegExp, initial: string, permits: (value: string) => number])[] = [
@@ -51,6 +55,7 @@ const RESTRICTIONS: readonly (readonly [keywords: RegExp, initial: string, permi
     'yes',
     level,
   ],
+  [/^PubkeyAuthentication$/i, 'yes', level],
   [/^(?:(?:Hostbased|GSSAPI|Kerberos)Authentication|X11Forwarding|GatewayPorts)$/i, 'no', level],
   [/^Permit(?:EmptyPasswords|Tunnel|UserEnvironment)$/i, 'no', level],
   [/^PermitRootLogin$/i, 'prohibit-password', level],
@@ -75,6 +80,8 @@ export interface Hardening {
   readonly candidates: readonly SshdSetting[]
   /** Those that the current context overrides. They are candidates again when it leaves. */
   readonly overridden: readonly SshdSetting[]
+  /** Whether PAM has a second factor, which stays together with the settings that lead to it. */
+  readonly hasFactor: boolean
 }
 
 /** A line of the kept hardening. */
@@ -89,8 +96,9 @@ export async function readHardening(tree: TreeReader, isLeaving: boolean): Promi
   const texts = [await readOptionalText(tree, KEPT_DROP_IN), await readOptionalText(tree, SSHD_CONFIG)]
   const block = texts.join('\n').match(BLOCK)?.join('') ?? ''
   const overridden = parseSshdSettings('', block.replace(/^(?!Match )\w.*/gm, '').replaceAll(OVERRIDDEN, ''))
-  if (!isLeaving) return { candidates: parseSshdSettings('', block), overridden }
-  return { candidates: [...overridden, ...((await readSshdSettings(tree)) ?? [])], overridden: [] }
+  const hasFactor = (await readPamStack(tree)).factors.length > 0
+  if (!isLeaving) return { candidates: parseSshdSettings('', block), overridden, hasFactor }
+  return { candidates: [...overridden, ...((await readSshdSettings(tree)) ?? [])], overridden: [], hasFactor }
 }
 
 /** Returns the hardening with less and less of what decides who can log in, for when nobody else could. */
@@ -103,6 +111,7 @@ export function relaxStepwise({ candidates, overridden }: Hardening): readonly H
   return steps.map((_, last) => ({
     candidates: candidates.filter((one) => !steps.slice(0, last + 1).some((isLifted) => isLifted(one))),
     overridden,
+    hasFactor: false,
   }))
 }
 
@@ -117,7 +126,7 @@ export async function readOtherSettings(tree: TreeReader): Promise<readonly Sshd
  * @param present - the same afterward
  */
 export function chooseHardening(
-  { candidates, overridden }: Hardening,
+  hardening: Hardening,
   reverted: readonly SshdSetting[],
   present: readonly SshdSetting[],
   { resources }: Plan,
@@ -125,25 +134,58 @@ export function chooseHardening(
   const isNew = ({ path, keyword, value, condition }: SshdSetting) =>
     !settingsFor(reverted, keyword, condition).some((one) => one.path === path && one.value === value)
   const users = resources.flatMap((one) => (one.kind === 'ssh-key' || one.kind === 'password' ? one.user : []))
-  const all = [...candidates, ...overridden]
+  const all = [...hardening.candidates, ...hardening.overridden]
   return all.flatMap((setting) => {
     const { keyword, condition } = setting
-    const [, initial = '', permits] = RESTRICTIONS.find(([keywords]) => keywords.test(keyword)) ?? []
-    if (permits === undefined || settingsFor(all, keyword, condition)[0] !== setting) return []
-    const value = effectiveValue(all, keyword, condition) ?? initial
-    const isStricter = (other = initial) => permits(value.replaceAll('"', '')) < permits(other.replaceAll('"', ''))
-    if (!isStricter(effectiveValue(present, keyword, condition) ?? effectiveValue(present, keyword))) return []
-    // A block that permits more than the general setting is an opening.
-    if (condition !== undefined && !isStricter(effectiveValue(all, keyword))) return []
-    const others = [...settingsFor(present, keyword, condition), ...settingsFor(present, keyword)]
-    if (overridden.includes(setting) || others.some(isNew))
+    const value = effectiveValue(all, keyword, condition) ?? ''
+    const isFirst = settingsFor(all, keyword, condition)[0] === setting
+    if (!isFirst || !mustStay({ ...setting, value }, all, present, hardening.hasFactor)) return []
+    // sshd refuses to start if a required method is off.
+    const methods = METHODS.flatMap(([name, its]) =>
+      /^AuthenticationMethods$/i.test(keyword) && value.includes(name) ? its : [],
+    )
+    const others = [
+      ...settingsFor(present, keyword, condition),
+      ...settingsFor(present, keyword),
+      ...methods.flatMap((method) => settingsFor(present, method)).filter((one) => one.value === 'no'),
+    ]
+    if (hardening.overridden.includes(setting) || others.some(isNew))
       return { condition, text: `${OVERRIDDEN}${keyword} ${value}` }
     // The new context's accounts are meant to log in. Each has a group of its own name.
     const names = /^Allow(?:Users|Groups)$/i.test(keyword) ? new Set([...value.split(' '), ...users]) : [value]
-    // sshd refuses to start if a required method is off.
-    const methods = /^AuthenticationMethods$/i.test(keyword) ? METHODS.filter(([name]) => value.includes(name)) : []
-    return [[keyword, ...names].join(' '), ...methods.map(([, line]) => line)].map((text) => ({ condition, text }))
+    return [[keyword, ...names].join(' '), ...methods.map((method) => `${method} yes`)].map((text) => ({
+      condition,
+      text,
+    }))
   })
+}
+
+/**
+ * Whether a setting is a restriction that the machine would lose. In a `Match` block, so is an exemption from one, unless it
+ * permits more than the machine does by itself: the restriction may shut out the owner without it.
+ * @param all - the settings that were in force
+ * @param present - the machine's own, and the new context's
+ */
+function mustStay(
+  { keyword, value, condition }: SshdSetting,
+  all: readonly SshdSetting[],
+  present: readonly SshdSetting[],
+  hasFactor: boolean,
+): boolean {
+  const [, initial = '', permits] = RESTRICTIONS.find(([keywords]) => keywords.test(keyword)) ?? []
+  if (permits === undefined) return false
+  const own = effectiveValue(present, keyword, condition)
+  if (own === value) return false
+  if (hasFactor && THROUGH_PAM.test(`${keyword} ${value}`)) return true
+  // Otherwise the next context's keys would not work.
+  if (/^PubkeyAuthentication$/i.test(keyword) && condition === undefined) return false
+  const compare = (other: string) => permits(value.replaceAll('"', '')) - permits(other.replaceAll('"', ''))
+  const general = effectiveValue(present, keyword) ?? initial
+  if (compare(own ?? general) < 0) return true
+  const valuesIn = (settings: readonly SshdSetting[]) =>
+    settings.flatMap((one) => (one.keyword.toLowerCase() === keyword.toLowerCase() ? one.value : []))
+  const isOpening = [general, ...valuesIn(present)].some((other) => compare(other) > 0)
+  return condition !== undefined && !isOpening && valuesIn([...all, ...present]).some((other) => compare(other) !== 0)
 }
 
 function effectiveValue(settings: readonly SshdSetting[], keyword: string, condition?: string): string | undefined {
@@ -152,9 +194,14 @@ function effectiveValue(settings: readonly SshdSetting[], keyword: string, condi
   return settingsFor(settings, keyword, condition)[0]?.value
 }
 
-/** Whether these lines require a factor that PAM provides. */
-export function requiresPam(lines: readonly KeptLine[]): boolean {
-  return lines.some(({ text }) => /^AuthenticationMethods .*keyboard-interactive/i.test(text))
+/** Returns the groups whose members these lines shut out, confine, or ask for more than others. */
+export function listConfinedGroups(lines: readonly KeptLine[]): readonly string[] {
+  const lists = lines.flatMap(({ text, condition = '' }) => {
+    const isConfining =
+      /^(?:(?:ForceCommand|ChrootDirectory) (?!none$)|AuthenticationMethods .*,|RefuseConnection yes)/i.test(text)
+    return (isConfining ? /\bGroup[\s=]+(\S+)/i.exec(condition) : /^DenyGroups (.*)/i.exec(text))?.[1] ?? []
+  })
+  return [...new Set(lists.flatMap((list) => list.split(/[\s,"]+/)))]
 }
 
 /** Returns the file in which settings take precedence: the drop-in, unless the main file has others before it. */

@@ -33,3 +33,8 @@ export function encodeRunState(runState: RunState): string {
 
 /** Prefix of the keys for addresses that no context declares, and that must not be removed yet; see `keepAccess`. */
 export const KEPT = 'kept:'
+
+/** Returns the address of the memberships that contexts and their scripts have given in a group. */
+export function membersOf(group: string): string {
+  return `member:${group}`
+}
