@@ -5,6 +5,7 @@ import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { daysSinceEpoch, passwordHashOf } from './accounts/account-edits.ts'
 import { findGroupId, readAccountFiles } from './accounts/account-files.ts'
+import { entriesOf } from './accounts/account-lines.ts'
 import { type Access, readAccess } from './accounts/administrators.ts'
 import { isLocked } from './accounts/password-hash.ts'
 import { PAM_FILES } from './accounts/second-factor.ts'
@@ -33,7 +34,7 @@ import {
   writeHardening,
 } from './services/ssh-hardening.ts'
 import { restartSshd } from './services/sshd.ts'
-import { readSshdSettings, SSHD_CONFIG, type SshdSetting } from './services/sshd-config.ts'
+import { matchesPattern, readSshdSettings, SSHD_CONFIG, type SshdSetting } from './services/sshd-config.ts'
 import { KEPT, membersOf } from './state/run-state.ts'
 import { isSwitch } from './updates/is-switch.ts'
 
@@ -142,7 +143,10 @@ async function chooseKept(
   const pam = whole.pruned
     .filter((address) => hardening.hasFactor && PAM_FILES.includes(pathOf(address)) && mayKeep(address))
     .map((address) => [address, "it may provide sshd's second factor"] as const)
-  const members = listConfinedGroups(whole.lines)
+  const confined = listConfinedGroups(whole.lines)
+  const members = entriesOf(files.group ?? '')
+    .map(([group = '']) => group)
+    .filter((group) => confined.some((pattern) => matchesPattern(group, pattern)))
     .filter((group) => (findGroupId(files, group) ?? 0) >= FIRST_ORDINARY_GID && mayKeep(membersOf(group)))
     .map((group) => [membersOf(group), 'its members stay in it, because sshd restricts them'] as const)
   // If the context has shut everyone out, leaving it is the owner's way back in.

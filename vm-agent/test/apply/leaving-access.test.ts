@@ -160,6 +160,33 @@ describe('leaving a context', { tags: ['root'] }, () => {
     expect([settingsIn(await read(KEPT)), (await read(PAM)) === pam]).toEqual([kept, kept.length === 0])
   })
 
+  test.each([
+    ['DenyGroups jail', 'jail', true],
+    ['Match Group ja*\nForceCommand /bin/false', 'jail', true],
+    ['Match Group sudo\nForceCommand /bin/false', 'sudo', false],
+  ])('with %j keeps an existing account in the group %s: %s', async (text, group, stays) => {
+    const accounts = {
+      'etc/passwd': 'root:x:0:0::/root:/bin/bash\nsam:x:1000:1000::/home/sam:/bin/bash\n',
+      'etc/group': 'root:x:0:\nsudo:x:27:\nsam:x:1000:\njail:x:1001:\n',
+      'etc/shadow': 'root:*:1::::::\nsam:*:1::::::\n',
+    }
+    const sam: Resource = {
+      kind: 'user',
+      name: 'sam',
+      groups: [group],
+      groupsWhenCreated: [],
+      whenMissing: 'create',
+      origin: ORIGIN,
+    }
+    const { read } = await (await start([file(OWN, text), sam], { ...OWNER, ...accounts })).preview()
+    expect((await read('/etc/group'))?.includes(':sam')).toBe(stays)
+  })
+
+  test("recognizes a second factor in PAM's syntax with brackets", async () => {
+    const lab = [file(PAM, 'auth [success=ok default=die] pam_oath.so\n')]
+    expect(await (await (await start(lab, OWNER)).preview()).read(PAM)).toContain('pam_oath')
+  })
+
   test('lets the next context turn off a method that a kept second factor requires', async () => {
     const files = { ...OWNER, 'etc/shadow': 'root:$6$s$own:1::::::\n' }
     const { preview } = await start([file(OWN, 'AuthenticationMethods publickey,password')], files)

@@ -29,8 +29,8 @@ Examples:
   muster cluster move analysis --from torino --to cern   # Move back
   muster cluster move analysis --to cern                 # Allow cern again (workers that scale with a queue)
 
-Replacements are running before the old workers are removed, and running jobs finish first. Singleton services, such
-as the head, do not move.`
+Running jobs finish first, and workers that are still needed get their replacements before they are removed. Singleton
+services, such as the head, do not move.`
 
 /** `muster cluster move` */
 export function addClusterMove(parent: Command, host: CommandHost): void {

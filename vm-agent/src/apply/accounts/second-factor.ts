@@ -9,7 +9,7 @@ export const PAM_FILES = ['sshd', 'common-auth', 'password-auth'].map((name) => 
 /** Captures the file that a line includes. @see pam.conf(5) */
 const INCLUDE = /^(?:@include|auth\s+(?:include|substack))\s+([\w.-]+)/gm
 /** Captures the module and the arguments of a line that every login must pass. */
-const REQUIRED = /^auth\s+(?:required|requisite)\s+\S*?pam_(\w+)\.so(.*)/gm
+const REQUIRED = /^auth\s+(?:required|requisite|\[[^\]\n]*default=(?:bad|die)[^\]\n]*\])\s+\S*?pam_(\w+)\.so(.*)/gm
 /** Linux-PAM's own modules of the type `auth`, none of which is a second factor. */
 const OWN_MODULES = [
   ...['access', 'canonicalize_user', 'debug', 'deny', 'echo', 'env', 'exec', 'faildelay', 'faillock', 'filter', 'ftp'],

@@ -194,7 +194,7 @@ function effectiveValue(settings: readonly SshdSetting[], keyword: string, condi
   return settingsFor(settings, keyword, condition)[0]?.value
 }
 
-/** Returns the groups whose members these lines shut out, confine, or ask for more than others. */
+/** Returns the patterns of the groups whose members these lines shut out, confine, or ask for more than others. */
 export function listConfinedGroups(lines: readonly KeptLine[]): readonly string[] {
   const lists = lines.flatMap(({ text, condition = '' }) => {
     const isConfining =
