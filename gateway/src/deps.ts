@@ -5,6 +5,7 @@ import type { ClientRecord, OwnerClient } from '@muster/protocol/orders/client.t
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import type { ScopedLogin } from '@muster/runtime/workstation/shared-login.ts'
 
 /** A processor architecture, as Node names it. */
 export type Architecture = 'x64' | 'arm64'
@@ -25,20 +26,10 @@ export interface SshTarget {
   readonly identityFile?: string
 }
 
-/** A login to a gateway that carries commands, and connections to its loopback. */
-export interface Tunnel {
-  /** A private folder for sockets, which is deleted with the login. */
-  readonly folder: string
-  /** Rejects with the reason why the login has ended. */
-  readonly closed: Promise<never>
-  /** Listens on a socket's path, or on `HOST:PORT`. @returns false if that is in use */
-  forward(local: string, remotePort: number): Promise<boolean>
-}
-
-/** One shared login to each gateway. A login takes many round trips, and a jump host may allow only a few per minute. */
+/** One shared login to each gateway. */
 export interface GatewayLogins {
   /** Logs in, unless the last login is still open. @throws {GatewayError} gateway-unreachable, gateway-intercepted */
-  open(target: SshTarget): Promise<Tunnel>
+  open(target: SshTarget): Promise<ScopedLogin>
   /** Ends the login to a gateway that has rebooted or was replaced, because it would hang. */
   end(gateway: string): void
 }

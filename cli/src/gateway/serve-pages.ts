@@ -9,7 +9,7 @@ import { GATEWAY_COORDINATOR_PORT } from '@muster/clouds/cloud/gateway-setup.ts'
 import { admitClient } from '@muster/clusters/devices/sync-clusters.ts'
 import { gatewaysFolder } from '@muster/gateway/access/gateway-records.ts'
 import { openTunnel } from '@muster/gateway/access/gateway-ssh.ts'
-import type { SshTarget, Tunnel } from '@muster/gateway/deps.ts'
+import type { SshTarget } from '@muster/gateway/deps.ts'
 import { approveOnGateway } from '@muster/gateway/gateway-session.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -18,6 +18,7 @@ import { decodeLink } from '@muster/protocol/orders/link.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { openSecretUrl, pathForBrowser } from '@muster/runtime/workstation/platform.ts'
+import type { ScopedLogin } from '@muster/runtime/workstation/shared-login.ts'
 import { openOwnerClient } from '../auth/owner-client.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
@@ -111,7 +112,7 @@ async function linkBrowser(deps: CliDeps, client: OwnerClient, callback: Server,
 }
 
 /** Forwards a port of this computer's loopback to the pages. @throws {CliError} usage - it is in use; {GatewayError} */
-async function forwardPages(deps: CliDeps, gateway: SshTarget, port: number): Promise<Tunnel> {
+async function forwardPages(deps: CliDeps, gateway: SshTarget, port: number): Promise<ScopedLogin> {
   const tunnel = await openTunnel(deps, gateway)
   const hasIpv6 = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === '::1'))
   // One by one, because ssh accepts a port of `localhost` that another program has in one address family.

@@ -6,7 +6,8 @@ import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
-import type { Computer, GatewayLogins, SshTarget, Tunnel } from '../deps.ts'
+import type { ScopedLogin } from '@muster/runtime/workstation/shared-login.ts'
+import type { Computer, GatewayLogins, SshTarget } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { listGatewayRecords } from './gateway-records.ts'
 import { createGatewayLogins, openLogin } from './gateway-ssh.ts'
@@ -23,7 +24,7 @@ export function openCoordinatorRoutes(
 ): { readonly fetch: Fetch; readonly logins: GatewayLogins } & Disposable {
   const logins = createGatewayLogins(deps)
   const usual = createFetch({ proxies: deps.environment.variables })
-  const routes = new WeakMap<Tunnel, Fetch>()
+  const routes = new WeakMap<ScopedLogin, Fetch>()
 
   async function findGateway({ hostname, port }: URL): Promise<SshTarget | undefined> {
     // The commands that need a damaged record report it.
@@ -57,7 +58,7 @@ export function openCoordinatorRoutes(
 }
 
 /** Returns a function that connects to a port on a gateway's loopback. */
-function dialThrough(tunnel: Tunnel, port: number): () => Promise<Socket> {
+function dialThrough(tunnel: ScopedLogin, port: number): () => Promise<Socket> {
   const path = join(tunnel.folder, 'api')
   let forwarded: Promise<boolean> | undefined
   return async () => {

@@ -1,6 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { addAbortListener, once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { addAbortListener } from 'node:events'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -13,9 +12,10 @@ import { stretched, TIMEOUT_FACTOR_VARIABLE } from '@muster/protocol/time/timeou
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { openScopedLogin, type ScopedLogin } from '@muster/runtime/workstation/shared-login.ts'
 import { crowdedAddressHint, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
-import type { Computer, GatewayLogins, SshTarget, Tunnel } from '../deps.ts'
+import type { Computer, GatewayLogins, SshTarget } from '../deps.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { gatewaysFolder } from './gateway-records.ts'
 import { currentHostKeys, followHostKey } from './host-keys.ts'
@@ -29,7 +29,6 @@ export interface RemoteResult {
 
 /** The exit code of ssh when it fails itself, as opposed to the remote command. */
 const SSH_FAILED = 255
-const CONTROL_SOCKET = 'control'
 const LOGIN_KEY = 'ssh-key'
 /** sshd closes its port for a moment when it is reloaded, which cloud-init, the setup and package updates all do. */
 const CONNECT_ATTEMPTS = 4
@@ -125,9 +124,7 @@ export async function startOnGateway(deps: Computer, target: SshTarget, command:
   const { environment, clock, signal, logins } = deps
   const prefix = clock.timeoutFactor === undefined ? '' : `export ${TIMEOUT_FACTOR_VARIABLE}=${clock.timeoutFactor}; `
   const login = logins && (await openLogin(logins, target, signal))
-  // If that login has just ended, ssh makes one of its own.
-  const sharing = login ? [`-oControlPath=${join(login.folder, CONTROL_SOCKET)}`, '-oControlMaster=no'] : []
-  const args = [...sharing, ...(await gatewaySshArguments(deps, target)), prefix + command]
+  const args = [...(login?.options ?? []), ...(await gatewaySshArguments(deps, target)), prefix + command]
   const child = spawn('ssh', args, { env: environment.childEnv, signal })
   return { stdin: child.stdin, stdout: child.stdout, ended: resultOf(deps, target, child) }
 }
@@ -137,7 +134,7 @@ export async function startOnGateway(deps: Computer, target: SshTarget, command:
  *
  * @throws {GatewayError} gateway-unreachable, gateway-intercepted
  */
-export async function openTunnel(deps: Computer, target: SshTarget): Promise<Tunnel> {
+export async function openTunnel(deps: Computer, target: SshTarget): Promise<ScopedLogin> {
   try {
     return await logIn(deps, target)
   } catch (error) {
@@ -157,36 +154,13 @@ async function readBanner(deps: Computer, target: SshTarget): Promise<string> {
   return new TextDecoder().decode(output)
 }
 
-async function logIn(deps: Computer, target: SshTarget): Promise<Tunnel> {
-  const { environment, signal } = deps
-  const login = await gatewaySshArguments(deps, target)
-  // TMPDIR may be too long for a socket's path.
-  const folder = mkdtempSync('/tmp/muster-ssh-')
-  const remove = () => rmSync(folder, { recursive: true, force: true })
-  // The process may exit right after the signal.
-  addAbortListener(signal, remove)
-  const control = `-oControlPath=${join(folder, CONTROL_SOCKET)}`
-  const start = (...args: readonly string[]) => spawn('ssh', [control, ...args], { env: environment.childEnv, signal })
-  // The command ends with its input, even if this process is killed.
-  const child = start('-oControlMaster=yes', '-oControlPersist=no', ...login, 'echo; cat')
-  const closed = resultOf(deps, target, child)
-    .finally(remove)
-    .then(({ errors }) => Promise.reject(sshError(target, errors)))
-  await Promise.race([once(child.stdout, 'data'), closed])
-  return {
-    folder,
-    closed,
-    async forward(local, remotePort) {
-      // Requested afterward, because ClearAllForwardings would drop it along with those in the user's configuration.
-      const request = start('-F', '/dev/null', '-O', 'forward', '-L', `${local}:127.0.0.1:${remotePort}`, target.id)
-      return (await once(request, 'exit'))[0] === 0
-    },
-  }
+async function logIn(deps: Computer, target: SshTarget): Promise<ScopedLogin> {
+  return await openScopedLogin(deps, await gatewaySshArguments(deps, target), (errors) => sshError(target, errors))
 }
 
 /** Creates the logins of one CLI command. They outlast its signal, because it may still send requests after Ctrl-C. */
 export function createGatewayLogins(computer: Computer): GatewayLogins & Disposable {
-  const logins = new Map<string, { route: string; tunnel: Promise<Tunnel>; ended: AbortController }>()
+  const logins = new Map<string, { route: string; tunnel: Promise<ScopedLogin>; ended: AbortController }>()
 
   function end(gateway: string): void {
     logins.get(gateway)?.ended.abort()
@@ -219,7 +193,7 @@ export function createGatewayLogins(computer: Computer): GatewayLogins & Disposa
 }
 
 /** Waits for a shared login. The signal ends only the wait, because others may need that login. */
-export async function openLogin(logins: GatewayLogins, target: SshTarget, signal?: AbortSignal): Promise<Tunnel> {
+export async function openLogin(logins: GatewayLogins, target: SshTarget, signal?: AbortSignal): Promise<ScopedLogin> {
   signal?.throwIfAborted()
   const { promise, reject } = Promise.withResolvers<never>()
   using _listener = signal && addAbortListener(signal, () => reject(signal.reason))

@@ -7,11 +7,11 @@ import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { openSecretUrl, pathForBrowser } from '@muster/runtime/workstation/platform.ts'
+import { socketsFolder } from '@muster/runtime/workstation/shared-login.ts'
 import type { ComputerDeps } from '../deps.ts'
 import { statePath } from '../laptop/local-state.ts'
 import { reconnecting } from './connection.ts'
 import type { Connection } from './connection-types.ts'
-import { socketsFolder } from './kept-login.ts'
 import { LOCALHOST } from './local-connection.ts'
 
 /** A running Jupyter server. */

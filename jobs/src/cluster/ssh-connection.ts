@@ -7,15 +7,17 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { explainHop, hasGateway, PROBE_OPTIONS } from '@muster/runtime/workstation/explain-hop.ts'
 import { PORTABLE_RSYNC } from '@muster/runtime/workstation/platform.ts'
+import { type KeptLoginOptions, keepLogin, type SharedLogin } from '@muster/runtime/workstation/shared-login.ts'
+import { readSshSettings, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { findWakeNotice, NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
 import type { ComputerDeps } from '../deps.ts'
 import { readStore } from '../laptop/local-state.ts'
 import type { Connection } from './connection-types.ts'
 import { parseDestination } from './destination.ts'
-import { isAlive, keepLogin, SEPARATE_LOGIN, throughSocket } from './kept-login.ts'
 import { LOCALHOST } from './local-connection.ts'
 import { createSession } from './session.ts'
 import {
@@ -44,6 +46,8 @@ const SKIP_NOISE = {
 } as const
 /** A login that takes longer may be waiting for its cluster to wake. */
 const SLOW_LOGIN_MS = 2000
+/** Idle time after which a login ends. At another institution, each new one may need a second factor. */
+const IDLE_SECONDS = { own: 600, foreign: 3600 } as const
 /** Means that the program has not started, and that the next attempt logs in again. */
 const STALE_LOGIN = new CliError('cluster-unreachable', 'The kept ssh connection does not respond', {
   hint: 'Try again.',
@@ -82,8 +86,9 @@ export async function openSshConnection(
     ...['-oForwardAgent=no', '-oForwardX11=no', '-oPermitLocalCommand=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
-  const { socket, options: sharing } = isSeparate ? SEPARATE_LOGIN : await keepLogin(deps, common, login, isForeign)
-  const isKept = () => socket !== undefined && existsSync(socket)
+  const kept = isSeparate ? undefined : await keepLogin(deps, await describeLogin(deps, common, login, isForeign))
+  const sharing = kept?.options ?? ['-oControlPath=none']
+  const isKept = () => kept?.isOpen() === true
   const options = [...common, '-oClearAllForwardings=yes', ...sharing]
   /** Undefined until the first success. */
   let failures: number | undefined
@@ -154,10 +159,9 @@ export async function openSshConnection(
   /** Fails within seconds if the kept login is dead, as after a change of network or a new head. */
   async function startProgram(command: string, { signal = deps.signal, onLine, ...request }: ProgramRequest) {
     const [responded, dead] = [new AbortController(), new AbortController()]
-    const wasKept = socket !== undefined && isKept()
-    async function checkLogin(path: string): Promise<void> {
+    async function checkLogin(shared: SharedLogin): Promise<void> {
       await deps.clock.sleep(SLOW_LOGIN_MS, responded.signal)
-      if (!(await isAlive(deps, path, responded.signal))) dead.abort()
+      if (!(await shared.isAlive(responded.signal))) dead.abort()
     }
     function onOutput(line: string): void {
       responded.abort()
@@ -165,11 +169,11 @@ export async function openSshConnection(
       onLine?.(line)
     }
     const running = { ...request, signal: AbortSignal.any([signal, dead.signal]), onLine: onOutput }
-    if (!wasKept) return await execute('ssh', [...options, login, command], running, responded.signal)
-    checkLogin(socket).catch(() => undefined)
+    if (!kept?.isOpen()) return await execute('ssh', [...options, login, command], running, responded.signal)
+    checkLogin(kept).catch(() => undefined)
     try {
       // Reading the configuration may look up the head's address, which takes longer than all the rest.
-      const { code, errors } = await start(deps, 'ssh', [...throughSocket(socket), '-T', login, command], running)
+      const { code, errors } = await start(deps, 'ssh', [...kept.directOptions, '-T', login, command], running)
       if (code === 0) return
       const failure = {
         program: 'ssh',
@@ -184,8 +188,7 @@ export async function openSshConnection(
     } finally {
       responded.abort()
     }
-    // Other commands that use this login find out by themselves.
-    await rm(socket, { force: true })
+    await kept.discard()
     throw STALE_LOGIN
   }
 
@@ -240,6 +243,24 @@ export async function openSshConnection(
     },
     [Symbol.asyncDispose]: async () => session.close(),
   }
+}
+
+/** The route includes the user and the keys, so that no login outlives those. */
+async function describeLogin(
+  deps: ComputerDeps,
+  options: readonly string[],
+  host: string,
+  isForeign: boolean,
+): Promise<KeptLoginOptions> {
+  const { home } = deps.environment
+  if (isForeign) {
+    const settings = await readSshSettings(deps, host, options)
+    const hops = ['user', 'hostname', 'port', 'proxyjump', 'proxycommand'].map((keyword) => settings.get(keyword))
+    return { route: `${home} ${hops}`, idleSeconds: IDLE_SECONDS.foreign, settings }
+  }
+  const { hosts, knownHosts } = sshFilesOf(join(home, '.ssh', 'config'), host)
+  const files = [host, await readIfPresent(hosts), await readIfPresent(knownHosts)]
+  return { route: `${home} ${files}`, idleSeconds: IDLE_SECONDS.own }
 }
 
 function explainFailure(
