@@ -67,16 +67,13 @@ const SPAWNING_FILES = Object.values({
     'runtime/src/workstation/platform.ts',
   ],
   'streams, or lives until its standard input closes': [
-    'cloud-agent/src/gateway/serve-requests.ts',
     'gateway/src/access/gateway-ssh.ts',
     'local-vm/src/computer/listener.ts',
     'local-vm/src/vm/forwarder.ts',
+    'runtime/src/workstation/shared-login.ts',
     'vm-agent/src/apply/programs/isolated-root.ts',
   ],
-  'is passed open files': [
-    'runtime/src/lifecycle/state-lock.ts',
-    'vm-agent/src/apply/filesystem/extended-attributes.ts',
-  ],
+  'is passed open files': ['vm-agent/src/apply/filesystem/extended-attributes.ts'],
   'is called by synchronous code: the planning of a job, or a signal handler': [
     'jobs/src/laptop/libraries.ts',
     'jobs/src/laptop/repository.ts',

@@ -1,9 +1,7 @@
-import { gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { exclusively, requireSuccess } from './access/gateway-commands.ts'
+import { callGateway } from './access/gateway-commands.ts'
 import { listGatewaysOf } from './access/gateway-records.ts'
-import { runOnGateway } from './access/gateway-ssh.ts'
 import type { Computer, SshTarget } from './deps.ts'
 
 /** The gateway that runs a coordinator, if this computer has ssh access to it. */
@@ -27,7 +25,6 @@ export async function approveOnGateway(
     { kind: 'command', clientName: 'muster, approved over ssh' },
     { signal: deps.signal },
   )
-  const approve = ['user', 'approve', login, userCode]
-  requireSuccess(await runOnGateway(deps, gateway, exclusively(gatewayCoordinatorCommand(approve))))
+  await callGateway(deps, gateway, 'approve', { login, userCode })
   return new Secret(deviceCode)
 }

@@ -11,9 +11,9 @@ import { retry } from '@muster/protocol/time/retry.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { callGateway, createGatewayClient, exclusively, probeGateway } from './access/gateway-commands.ts'
+import { callGateway, createGatewayClient, probeGateway } from './access/gateway-commands.ts'
 import type { GatewayRecord } from './access/gateway-records.ts'
-import { ensureLoginKey, runOnGateway } from './access/gateway-ssh.ts'
+import { ensureLoginKey } from './access/gateway-ssh.ts'
 import { followHostKey } from './access/host-keys.ts'
 import type { GatewayDeps } from './deps.ts'
 import { GatewayError } from './gateway-error.ts'
@@ -106,5 +106,8 @@ export async function startGatewayAgents(deps: GatewayDeps, gateway: GatewayReco
 
 /** Waits for a request that an interrupted command has left running, during which the coordinator may be stopped. */
 export async function waitUntilIdle(deps: GatewayDeps, gateway: GatewayRecord): Promise<void> {
-  await runOnGateway(deps, gateway, exclusively(['true']))
+  await callGateway(deps, gateway, 'wait', {}).catch((error: unknown) => {
+    // A broken agent must not keep the coordinator from revoking a device.
+    if (!(error instanceof GatewayError && error.code === 'gateway-failed')) throw error
+  })
 }

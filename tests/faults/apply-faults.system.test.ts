@@ -123,7 +123,7 @@ describe('a full disk', { tags: ['root'] }, () => {
 describe('two concurrent applies', { tags: ['trees'] }, () => {
   test('the second reports who holds the lock or waits, and the first is unaffected', async () => {
     using tree = await copyTree()
-    const lock = join(tree.root, 'var/lib/muster/apply.lock')
+    const lock = join(tree.root, 'var/lib/muster/apply.lock.holder')
     const slow = write('slow.context', `#!/bin/sh\nsleep 2\nexit 0\n\n${GOOD}`)
     const first = startMuster('muster-agent', ['apply', slow, '--root', tree.root])
     try {

@@ -10,7 +10,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { takeStateLock } from '@muster/runtime/lifecycle/state-lock.ts'
+import { waitForFileLock } from '@muster/runtime/files/file-lock.ts'
 import { cachedEntry, cacheFolder } from '../machine-cache.ts'
 import { writeFiles } from '../trees/debootstrap.ts'
 import { digestOf } from './recipe.ts'
@@ -68,21 +68,11 @@ export interface DiskContents extends Pick<TestImageOptions, 'release' | 'instal
  */
 export async function bootableDisk({ installed = [], files = {}, ...image }: DiskContents): Promise<string> {
   const { layers } = await testImage('stock', { ...image, installed: [...PACKAGES, ...installed] })
-  const cache = cacheFolder(process.env, 'images')
+  const cache = join(cacheFolder(process.env, 'images'), 'disks')
   const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM, JSON.stringify(files)) }
-  const lock = await takeStateLock(cache, {
-    file: 'lock',
-    waitSeconds: 3600,
-    command: 'bootable-disk',
-    now: Date.now(),
-    path: process.env['PATH'] ?? '',
-    lockedError: (holder) => new Error(`the image cache is locked by ${holder}`),
-  })
-  try {
-    return join(await cachedEntry(cache, name, (draft) => buildDisk(layers, files, draft)), 'disk.qcow2')
-  } finally {
-    await lock.release()
-  }
+  mkdirSync(cache, { recursive: true })
+  using _lock = await waitForFileLock(join(cache, 'lock'))
+  return join(await cachedEntry(cache, name, (draft) => buildDisk(layers, files, draft)), 'disk.qcow2')
 }
 
 async function buildDisk(

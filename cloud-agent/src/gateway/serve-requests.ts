@@ -1,8 +1,5 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import {
   ConnectResult,
-  GATEWAY_LOCK,
   GATEWAY_METHODS,
   GatewayFailure,
   type GatewayMethod,
@@ -13,14 +10,18 @@ import {
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
+import { waitForFileLock } from '@muster/runtime/files/file-lock.ts'
 import type { Static, TSchema } from 'typebox'
 import { readGatewayStatus } from './gateway-status.ts'
-import { agentCommand, installError, lastLines, tryTool } from './host.ts'
+import { agentCommand, installError, lastLines, runTool, tryTool } from './host.ts'
 import { installGateway, restart } from './install-gateway.ts'
 import { lockOut, replaceKeys } from './replace-keys.ts'
 import { changeLoginKeys, storeSshKeys, withAuthorized } from './ssh-keys.ts'
 import { backUpState, restoreState } from './state-backup.ts'
 import { mountStateVolume } from './state-volume.ts'
+
+/** Locked during every request, so that a command waits for one that a killed `muster up` has left running. */
+const GATEWAY_LOCK = '/run/muster-gateway.lock'
 
 const HANDLERS: { readonly [M in GatewayMethod]: (request: GatewayRequest<M>) => Promise<GatewayResponse<M>> } = {
   async mount(request) {
@@ -38,6 +39,10 @@ const HANDLERS: { readonly [M in GatewayMethod]: (request: GatewayRequest<M>) =>
     const args = ['bootstrap', '--gateway', gateway, '--login', login, '--token-name', tokenName]
     return callProgram(gatewayCoordinatorCommand(args), Bootstrapped)
   },
+  async approve({ login, userCode }) {
+    await runTool(gatewayCoordinatorCommand(['user', 'approve', login, userCode]))
+    return {}
+  },
   async authorize(request) {
     await changeLoginKeys((lines) => withAuthorized(lines, request))
     return {}
@@ -54,6 +59,7 @@ const HANDLERS: { readonly [M in GatewayMethod]: (request: GatewayRequest<M>) =>
     return {}
   },
   backup: backUpState,
+  wait: async () => ({}),
 }
 
 /** Handles the CLI's requests in order, until its input ends. @throws {AgentError} install-failed */
@@ -77,16 +83,8 @@ async function handle<M extends GatewayMethod>(method: M, text: string): Promise
   const request = decodeJson<TSchema>(GATEWAY_METHODS[method].request, text) as GatewayRequest<M> | undefined
   if (request === undefined) throw invalidRequestError()
   // Not for the whole connection, which lasts for hours if the laptop goes to sleep.
-  using _lock = await lockGateway()
+  using _lock = await waitForFileLock(GATEWAY_LOCK)
   return await HANDLERS[method](request)
-}
-
-/** Node.js has no flock(2), so a child has the lock until its input closes, even if this process is killed. */
-async function lockGateway(): Promise<Disposable> {
-  const child = spawn('flock', [GATEWAY_LOCK, 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const failed = once(child, 'exit').then(() => Promise.reject(installError(`Cannot lock ${GATEWAY_LOCK}`)))
-  await Promise.race([once(child.stdout, 'data'), failed])
-  return { [Symbol.dispose]: () => void child.stdin.end() }
 }
 
 /** Runs a program that prints a line of JSON. Root must not write to a service's folder itself. */

@@ -11,7 +11,7 @@ exec 3<&"\${COPROC[0]}" 4>&"\${COPROC[1]}"
 read -r <&3
 mount -t tmpfs tmpfs /root
 echo "$3" >&4; head -n 1 <&3
-flock --timeout 30 /run/muster-gateway.lock cat /root/.ssh/authorized_keys
+grep ":$(stat -c %i /run/muster-gateway.lock) " /proc/locks | grep -w "$COPROC_PID" || cat /root/.ssh/authorized_keys
 printf '%s\\n' "$3" 'constructor {}' >&4; cat <&3`
 
 test('an idle connection leaves the gateway unlocked, and an unknown request ends it', { tags: ['namespaces'] }, () => {

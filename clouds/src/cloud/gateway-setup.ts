@@ -18,8 +18,6 @@ export const GATEWAY_HOST_KEY = `${GATEWAY_STATE_FOLDER}/ssh/host_key`
 export const SUCCESSIONS_USER = 'muster-host-keys'
 /** Holds the executables, each named by its SHA-256. */
 export const GATEWAY_PROGRAMS_FOLDER = '/opt/muster/sha256'
-/** Locked during every change, so that a command waits for one that a killed `muster up` has left running. */
-export const GATEWAY_LOCK = '/run/muster-gateway.lock'
 /** The coordinator's port for plain HTTP, on loopback only. */
 export const GATEWAY_COORDINATOR_PORT = 8080
 /** The configuration file of a gateway's coordinator. */
@@ -241,6 +239,8 @@ export const GATEWAY_METHODS = {
   install: { request: InstallRequest, response: InstallResult },
   /** Creates the owner's account at the gateway's coordinator, and issues a token. */
   bootstrap: { request: Type.Object({ gateway: Text, login: Text, tokenName: Text }), response: Bootstrapped },
+  /** Approves a device sign-in at the gateway's coordinator. */
+  approve: { request: Type.Object({ login: Text, userCode: Text }), response: Empty },
   authorize: { request: AuthorizeRequest, response: Empty },
   /** Deletes all of root's ssh keys but those with these fingerprints, and ends root's other connections. */
   lockOut: { request: Type.Object({ kept: Type.Array(SshFingerprint, { minItems: 1 }) }), response: Empty },
@@ -249,6 +249,8 @@ export const GATEWAY_METHODS = {
   connect: { request: Type.Object({ ...ConnectRequest.properties, ...WhichAgent }), response: ConnectResult },
   restartAgent: { request: Type.Object(WhichAgent), response: Empty },
   backup: { request: Empty, response: GatewayBackup },
+  /** Only waits for its turn, as every request does. */
+  wait: { request: Empty, response: Empty },
 } as const
 
 /** The name of one of `GATEWAY_METHODS`. */

@@ -1,6 +1,5 @@
 import { PassThrough } from 'node:stream'
 import {
-  GATEWAY_LOCK,
   GATEWAY_METHODS,
   GatewayFailure,
   type GatewayMethod,
@@ -19,11 +18,6 @@ import { type RemoteResult, retryIfRefused, runOnGateway, startOnGateway } from 
 /** The installed cloud agent. */
 const INSTALLED_AGENT = '/usr/bin/muster-cloud-agent'
 const MAX_REASON_CHARS = 1000
-
-/** A shell command that first waits for any that a killed `muster up` has left running. */
-export function exclusively(argv: readonly string[]): string {
-  return ['flock', '--close', GATEWAY_LOCK, ...argv].map(quoteShell).join(' ')
-}
 
 /** Returns the output of a command that must have succeeded. @throws {GatewayError} gateway-failed */
 export function requireSuccess({ exitCode, output, errors }: RemoteResult): string {

@@ -1,29 +1,17 @@
-import { spawn } from 'node:child_process'
-import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
+import { mkdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { tryFileLock, waitForFileLock } from '../files/file-lock.ts'
 import { identifyProcess, isRunning, type ProcessIdentity } from '../process/process-identity.ts'
+import { intervalSignal, systemClock } from '../time/clock.ts'
 
-/** The holder of a lock, as written into its file. */
+/** The holder of a lock. It is written as `PID START-TICKS COMMAND` into a file beside the lock. */
 export interface LockHolder extends ProcessIdentity {
   readonly command: string
-  /** Epoch milliseconds. */
-  readonly since: number
 }
 
 /** A held lock. */
 export interface StateLock {
   release(): Promise<void>
-}
-
-/** The lock cannot be acquired because the `flock` program is missing or failed. */
-export class NoFlockError extends Error {
-  readonly code = 'no-flock'
-  readonly hint = 'Install util-linux (flock) on this machine.'
-
-  constructor(cause: unknown) {
-    super('cannot acquire the lock: the flock program is missing or failed', { cause })
-    this.name = 'NoFlockError'
-  }
 }
 
 /** Options for `takeStateLock`. */
@@ -33,10 +21,6 @@ export interface StateLockOptions {
   readonly waitSeconds: number
   /** The holder's command, shown to the next process that tries to acquire the lock. */
   readonly command: string
-  /** Epoch milliseconds. */
-  readonly now: number
-  /** Search path for `flock`. */
-  readonly path: string
   /** Called once before waiting for another holder. */
   readonly onWait?: ((holder: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
@@ -45,74 +29,60 @@ export interface StateLockOptions {
 }
 
 /**
- * Locks a state directory with flock(2), by running `flock` on a file handle of this process. The kernel releases the
- * lock however the process exits, so it is never stale. The file's content only identifies the holder.
+ * Takes a file lock in a state directory, and records which process holds it.
  *
- * @throws the result of `lockedError`; {NoFlockError}; the signal's reason; system errors
+ * @throws the result of `lockedError`; the signal's reason; system errors
  */
 export async function takeStateLock(stateDirectory: string, options: StateLockOptions): Promise<StateLock> {
   const path = join(stateDirectory, options.file)
   await mkdir(stateDirectory, { recursive: true, mode: 0o700 })
-  const file = await open(path, 'a+', 0o600)
+  const { pid, startTicks } = (await identifyProcess(process.pid)) ?? { pid: process.pid, startTicks: '0' }
+  const lock = tryFileLock(path) ?? (await waitForHolder(path, options))
+  async function release(): Promise<void> {
+    await truncate(holderFile(path)).catch(() => undefined)
+    lock[Symbol.dispose]()
+  }
   try {
-    if (!(await flock(file, 0, options))) {
-      const holder = describeHolder(await readHolder(path))
-      if (options.waitSeconds > 0) options.onWait?.(holder)
-      if (options.waitSeconds <= 0 || !(await flock(file, options.waitSeconds, options)))
-        throw options.lockedError(holder)
-    }
-    await writeHolder(file, options)
+    await writeFile(holderFile(path), `${pid} ${startTicks} ${options.command}\n`, { mode: 0o600 })
   } catch (error) {
-    await file.close()
+    await release()
     throw error
   }
-  return {
-    async release() {
-      await file.truncate(0).catch(() => undefined)
-      await file.close()
-    },
+  return { release }
+}
+
+async function waitForHolder(path: string, options: StateLockOptions): Promise<Disposable> {
+  const holder = describeHolder(await readHolder(path))
+  if (options.waitSeconds <= 0) throw options.lockedError(holder)
+  options.onWait?.(holder)
+  const limit = intervalSignal(systemClock, options.waitSeconds * 1000, options.signal)
+  try {
+    return await waitForFileLock(path, { signal: limit.signal })
+  } catch (error) {
+    options.signal?.throwIfAborted()
+    throw limit.signal.aborted ? options.lockedError(holder) : error
+  } finally {
+    limit.cancel()
   }
 }
 
-/** Returns the process that has the lock, or undefined if it is free or the holder is dead. Read-only. */
-export async function readHolder(path: string): Promise<LockHolder | undefined> {
-  try {
-    const value = JSON.parse(await readFile(path, 'utf8')) as LockHolder
-    return (await isRunning(value)) ? value : undefined
-  } catch {
-    return undefined
-  }
+/** The file that names the holder of a lock, given the lock's name or path. */
+export function holderFile(lock: string): string {
+  return `${lock}.holder`
 }
+
+/** Returns the process that has the lock, or undefined if it is free or the holder is dead. Read-only. */
+export async function readHolder(lock: string): Promise<LockHolder | undefined> {
+  const text = await readFile(holderFile(lock), 'utf8').catch(() => '')
+  const [, pid, startTicks = '', command = ''] = /^(\d+) (\d+) (.*)\n/.exec(text) ?? []
+  const holder = { pid: Number(pid), startTicks, command }
+  return pid !== undefined && (await isRunning(holder)) ? holder : undefined
+}
+
+/** A shell command that waits until no running process holds the lock whose path is in `$LOCK`. */
+export const WAIT_FOR_LOCK = `while read -r pid _ <"${holderFile('$LOCK')}" && test -d "/proc/$pid"; do sleep 1; done`
 
 /** Describes a lock holder for messages. */
 export function describeHolder(holder: LockHolder | undefined): string {
   return holder === undefined ? 'another process' : `process ${holder.pid} (${holder.command})`
-}
-
-async function writeHolder(file: FileHandle, options: StateLockOptions): Promise<void> {
-  const own = (await identifyProcess(process.pid)) ?? { pid: process.pid, startTicks: '' }
-  const holder: LockHolder = { ...own, command: options.command, since: options.now }
-  await file.truncate(0)
-  await file.appendFile(`${JSON.stringify(holder)}\n`)
-}
-
-/** Whether the lock was taken within `seconds`. */
-function flock(file: FileHandle, seconds: number, options: StateLockOptions): Promise<boolean> {
-  const wait = seconds > 0 ? ['-w', String(seconds)] : ['-n']
-  return new Promise((resolve, reject) => {
-    const child = spawn('flock', [...wait, '3'], {
-      env: { PATH: options.path },
-      stdio: ['ignore', 'ignore', 'ignore', file.fd],
-      ...(options.signal === undefined ? {} : { signal: options.signal }),
-    })
-    child.once('error', (cause) =>
-      reject(options.signal?.aborted === true ? options.signal.reason : new NoFlockError(cause)),
-    )
-    child.once('exit', (code) => {
-      if (code === 0) resolve(true)
-      else if (code === 1) resolve(false)
-      // Killed by a signal. If that was an abort, the error handler has already rejected.
-      else reject(new NoFlockError(undefined))
-    })
-  })
 }

@@ -27,8 +27,6 @@ export async function recoverApply(
   const lock = await takeApplyLock(deps.stateDirectory, {
     waitSeconds: LOCK_WAIT_SECONDS,
     command: 'muster-agent run',
-    now: deps.clock.now(),
-    path,
     signal,
   })
   try {
@@ -56,8 +54,7 @@ export async function repairPackages(
   options: { readonly waitSeconds: number; readonly signal: AbortSignal },
 ): Promise<UnfinishedApply | undefined> {
   const host = packageHostOf(deps, options.signal)
-  const owner = { command: 'muster-agent run', now: deps.clock.now(), path: host.setting.path }
-  const lock = await takeApplyLock(deps.stateDirectory, { ...options, ...owner })
+  const lock = await takeApplyLock(deps.stateDirectory, { ...options, command: 'muster-agent run' })
   try {
     if (deps.root !== '/') return undefined
     await waitForCloudInit(host)

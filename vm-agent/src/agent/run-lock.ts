@@ -1,5 +1,4 @@
 import type { StateLock } from '@muster/runtime/lifecycle/state-lock.ts'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { takeLock } from '../apply/state/apply-lock.ts'
 import { prepareStateDirectory } from '../apply/state/state-directory.ts'
 import { AgentError } from '../machine/agent-error.ts'
@@ -10,17 +9,14 @@ export const RUN_LOCK = 'run.lock'
 /**
  * Takes the lock that an agent holds while it runs, because two agents would show two PINs for one machine. Does not
  * wait: the lock of a dead agent is released immediately.
- * @param now - epoch milliseconds
  * @throws {AgentError} already-running; {ApplyError} not-permitted, disk-full, write-failed
  */
-export async function takeRunLock(stateDirectory: string, now: number): Promise<StateLock> {
+export async function takeRunLock(stateDirectory: string): Promise<StateLock> {
   await prepareStateDirectory(stateDirectory)
   return takeLock(stateDirectory, {
     file: RUN_LOCK,
     waitSeconds: 0,
     command: 'muster-agent run',
-    now,
-    path: SYSTEM_PATH,
     lockedError: (holder) =>
       new AgentError('already-running', `another agent is already using ${stateDirectory}: ${holder}`, {
         hint: 'Stop that agent first, or use a different state directory with --state DIR.',

@@ -49,8 +49,6 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
   const lock = await takeApplyLock(deps.stateDirectory, {
     waitSeconds: request.waitSeconds ?? 0,
     command: 'muster-agent apply',
-    now: deps.clock.now(),
-    path: setting.path,
     onWait: request.onWait,
     signal: request.signal,
   })

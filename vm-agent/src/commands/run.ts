@@ -90,7 +90,7 @@ async function run(flags: RunFlags, proxy: ProxyVariables): Promise<void> {
   const settings = await settingsFor(flags)
   if (settings.console === 'stdout') refuseJournal(flags.journalStream, process.stdout.fd)
   // Lock before touching anything that another agent would share: the terminal, the log and the journal.
-  const lock = await takeRunLock(settings.stateDir, systemClock.now())
+  const lock = await takeRunLock(settings.stateDir)
   try {
     await runHere(flags, settings, proxy)
   } finally {

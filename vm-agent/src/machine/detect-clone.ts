@@ -1,8 +1,8 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
+import { holderFile } from '@muster/runtime/lifecycle/state-lock.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { APPLY_LOCK, takeApplyLock } from '../apply/state/apply-lock.ts'
 import {
@@ -41,7 +41,8 @@ export interface IdentityOptions {
 /** What a clone keeps of the state directory. All else may be the original's keys, secrets or contexts, and is deleted. */
 const KEPT_BY_A_CLONE: ReadonlySet<string> = new Set([
   // The running agent's own.
-  ...[IDENTITY_FILE, 'run.lock', APPLY_LOCK, 'agent.sock', 'agent.log', 'versions', 'update.json'],
+  ...[IDENTITY_FILE, 'agent.sock', 'agent.log', 'versions', 'update.json'],
+  ...['run.lock', APPLY_LOCK].flatMap((lock) => [lock, holderFile(lock)]),
   // The records of what was applied to the disk, which are equally true of the clone.
   ...['journal', 'memory.json', 'history.json', 'past-runs.json', 'usage.json', 'output'],
   ...['interrupted-packages.json', 'packages'],
@@ -97,8 +98,6 @@ async function resetClone(
   const lock = await takeApplyLock(stateDir, {
     waitSeconds: LOCK_WAIT_SECONDS,
     command: 'muster-agent run',
-    now: clock.now(),
-    path: SYSTEM_PATH,
     signal,
   })
   try {

@@ -32,7 +32,7 @@ describe('the journal', () => {
     expect(lstatSync(deps.stateDirectory).mode & 0o777).toBe(0o700)
     expect(lstatSync(join(deps.stateDirectory, 'journal')).mode & 0o777).toBe(0o700)
     expect(lstatSync(logOf(deps)).mode & 0o777).toBe(0o600)
-    for (const name of ['apply.lock', 'history.json', 'memory.json', 'applied-contexts.json']) {
+    for (const name of ['apply.lock', 'apply.lock.holder', 'history.json', 'memory.json', 'applied-contexts.json']) {
       expect(lstatSync(join(deps.stateDirectory, name)).mode & 0o777, name).toBe(0o600)
     }
   })
@@ -112,7 +112,7 @@ describe('rollback', () => {
 
 describe('two concurrent applies', () => {
   const lock = (state: string, waitSeconds: number, onWait?: (holder: string) => void) =>
-    takeApplyLock(state, { waitSeconds, command: 'test', now: 0, path: SYSTEM_PATH, onWait })
+    takeApplyLock(state, { waitSeconds, command: 'test', onWait })
 
   test('are serialized: the second reports who holds the lock', async () => {
     const deps = depsFor(makeTree())
@@ -137,9 +137,13 @@ describe('two concurrent applies', () => {
   test('a lock whose holder was killed is released immediately', async () => {
     const state = join(temporaryDirectory(), 'muster')
     mkdirSync(state, { mode: 0o700 })
-    const script = 'exec 9>>"$1"; flock 9; echo held; exec sleep 1000'
-    const holder = spawn('bash', ['-c', script, 'holder', join(state, 'apply.lock')], {
-      stdio: ['ignore', 'pipe', 'inherit'],
+    const script = `const { takeApplyLock } = await import(process.argv[1])
+      globalThis.lock = await takeApplyLock(process.argv[2], { waitSeconds: 0, command: 'holder' })
+      console.log('held')
+      process.stdin.resume()`
+    const source = join(import.meta.dirname, '../../src/apply/state/apply-lock.ts')
+    const holder = spawn(process.execPath, ['--input-type=module', '--eval', script, source, state], {
+      stdio: ['pipe', 'pipe', 'inherit'],
     })
     await new Promise((resolve) => holder.stdout.once('data', resolve))
     await expect(lock(state, 0)).rejects.toMatchObject({ code: 'locked' })

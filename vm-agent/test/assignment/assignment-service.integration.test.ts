@@ -1,6 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { afterEach, describe, expect, test } from 'vitest'
 import { readApplyHistory } from '../../src/apply/state/apply-history.ts'
 import { takeApplyLock } from '../../src/apply/state/apply-lock.ts'
@@ -36,7 +35,7 @@ const reportsOf = () => cloud.agents[0]?.last()
 
 /** Blocks every apply on the machine until released. */
 function blockApplies(machine: RigMachine) {
-  return takeApplyLock(stateOf(machine), { waitSeconds: 0, command: 'test', now: BASE.clock.now(), path: SYSTEM_PATH })
+  return takeApplyLock(stateOf(machine), { waitSeconds: 0, command: 'test' })
 }
 
 describe('a machine launched by a cloud agent', { tags: ['slow'] }, () => {

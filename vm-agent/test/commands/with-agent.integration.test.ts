@@ -27,7 +27,7 @@ afterEach(async () => {
 
 /** Runs a service while holding the state directory lock, as an agent does. */
 async function run(root: string, service: Service): Promise<void> {
-  const lock = await takeRunLock(join(root, 'var/lib/muster'), systemClock.now())
+  const lock = await takeRunLock(join(root, 'var/lib/muster'))
   ends.push(() => lock.release())
   const stopper = new AbortController()
   const isReady = Promise.withResolvers<void>()

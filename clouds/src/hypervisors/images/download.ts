@@ -7,7 +7,7 @@ import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { retry } from '@muster/protocol/time/retry.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
-import { tryFileLock } from '@muster/runtime/files/file-lock.ts'
+import { waitForFileLock } from '@muster/runtime/files/file-lock.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Host, VmError } from '../hypervisor.ts'
 import { downloadFailed, type FileResponse, httpGet } from './http-get.ts'
@@ -31,7 +31,6 @@ const MAX_BYTES = 20e9
 /** Disk space that a download leaves free. */
 const RESERVE_BYTES = 200e6
 const PROGRESS_INTERVAL_MS = 5000
-const LOCK_POLL_MS = 500
 /** Number of checksum digits that a cached file's name begins with. */
 const KEY_LENGTH = 32
 
@@ -85,13 +84,8 @@ function diskFull(message: string): VmError {
 /** All versions of a file share a lock, so that one can remove the parts of another. */
 async function waitForLock(host: Host, file: RemoteFile, { report, signal }: DownloadOptions): Promise<Disposable> {
   const path = join(host.imagesFolder, `.${basename(cachePath(host, file)).slice(KEY_LENGTH + 1)}.lock`)
-  let lock = tryFileLock(path)
-  if (lock === undefined) report(`Waiting for another download of ${file.name}`)
-  while (lock === undefined) {
-    await host.clock.sleep(LOCK_POLL_MS, signal)
-    lock = tryFileLock(path)
-  }
-  return lock
+  const onWait = () => report(`Waiting for another download of ${file.name}`)
+  return await waitForFileLock(path, { clock: host.clock, signal, onWait })
 }
 
 async function removeOutdatedParts({ imagesFolder }: Host, current: string): Promise<void> {

@@ -13,7 +13,7 @@ import { performAndRecord } from '../inventory/record-change.ts'
 import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT, reportOutput } from '../programs/program-output.ts'
-import { REPORT_SECONDS } from '../scripts/defer-shutdown.ts'
+import { AFTER_APPLY } from '../scripts/defer-shutdown.ts'
 import { hasRun, runKeyOf } from '../scripts/owner-script.ts'
 import { guardSshd } from '../services/sshd.ts'
 import { APPLY_LOCK } from '../state/apply-lock.ts'
@@ -152,7 +152,7 @@ function commandFor({ modules, isAfterApply }: Step, { name, directory, file, lo
     return ['setpriv', '--pdeathsig', 'KILL', 'sh', '-c', script, 'cloud-init', ...modules] as const
   }
   // A rollback removes the configuration.
-  const wait = `flock "$LOCK" true && sleep ${REPORT_SECONDS} && flock "$LOCK" test -e "$CLOUD_CFG" || exit 0`
+  const wait = `${AFTER_APPLY}; test -e "$CLOUD_CFG" || exit 0`
   const script = `${wait}; ${RUN_MODULES}; rm -r "$DIRECTORY"; exit $code`
   const variables = Object.entries({ CLOUD_CFG: file, DIRECTORY: directory, LOCK: lock })
   // power_state leaves a child behind that acts once cloud-init has exited.

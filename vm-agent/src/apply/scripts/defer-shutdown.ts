@@ -1,5 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { WAIT_FOR_LOCK } from '@muster/runtime/lifecycle/state-lock.ts'
 import { toApplyError } from '../apply-error.ts'
 import type { ApplyWarning } from '../apply-report.ts'
 import { runTool } from '../create-machine.ts'
@@ -15,7 +16,10 @@ import { APPLY_LOCK } from '../state/apply-lock.ts'
  */
 
 /** Time for the agent to report the outcome of an apply before the machine may go down. */
-export const REPORT_SECONDS = 15
+const REPORT_SECONDS = 15
+
+/** Shell commands that wait until the apply whose lock is `$LOCK` has been reported, and no other one is running. */
+export const AFTER_APPLY = `${WAIT_FOR_LOCK}; sleep ${REPORT_SECONDS}; ${WAIT_FOR_LOCK}`
 
 const FOLDER = '/run/systemd/system'
 /** Every command of systemctl(1) that shuts down. Each starts the target of its name, unless it is forced. */
@@ -97,6 +101,6 @@ Description=Wait for Muster's apply, then %i
 
 [Service]
 Environment=${JSON.stringify(`LOCK=${lock.replaceAll('%', '%%')}`)}
-ExecStart=/bin/sh -c 'flock "$$LOCK" true; sleep ${REPORT_SECONDS}; exec 9>>"$$LOCK"; flock 9; ${RESTORE}; systemctl %i'
+ExecStart=/bin/sh -c '${AFTER_APPLY.replaceAll('$', '$$$$')}; ${RESTORE}; systemctl %i'
 `
 }

@@ -1,11 +1,6 @@
 import { join } from 'node:path'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import {
-  NoFlockError,
-  type StateLock,
-  type StateLockOptions,
-  takeStateLock,
-} from '@muster/runtime/lifecycle/state-lock.ts'
+import { type StateLock, type StateLockOptions, takeStateLock } from '@muster/runtime/lifecycle/state-lock.ts'
 import { ApplyError, toApplyError } from '../apply-error.ts'
 
 /** Name of the lock file in the state directory. */
@@ -31,8 +26,6 @@ export async function takeLock(stateDirectory: string, options: StateLockOptions
     return await takeStateLock(stateDirectory, options)
   } catch (error) {
     if (error instanceof CodedError || error === options.signal?.reason) throw error
-    if (error instanceof NoFlockError)
-      throw new ApplyError('write-failed', error.message, { cause: error, hint: error.hint })
     throw toApplyError(error, join(stateDirectory, options.file), 'opened')
   }
 }

@@ -1,5 +1,4 @@
 import { waitsForValues } from '@muster/protocol/format/apply-result.ts'
-import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { ApplyError } from '../apply-error.ts'
 import type { ApplyDeps, ApplyReport } from '../apply-report.ts'
 import { readPresentContext } from '../inventory/prior-state.ts'
@@ -11,12 +10,11 @@ import { takeApplyLock } from './apply-lock.ts'
  * status must survive a restart. Nothing is recorded on a machine without a context.
  */
 export async function recordRefusal(deps: ApplyDeps, report: ApplyReport): Promise<void> {
-  const { stateDirectory, clock, path = SYSTEM_PATH } = deps
+  const { stateDirectory } = deps
   if (!waitsForValues(report.summary)) return
   try {
     if ((await readPresentContext(stateDirectory)) === undefined) return
-    const holder = { waitSeconds: 0, command: 'muster-agent apply', now: clock.now(), path }
-    const lock = await takeApplyLock(stateDirectory, holder)
+    const lock = await takeApplyLock(stateDirectory, { waitSeconds: 0, command: 'muster-agent apply' })
     try {
       await recordApply(stateDirectory, report)
     } finally {

@@ -145,7 +145,7 @@ export const systemdCheck: DoctorCheck = {
 
 /** System tools needed to configure a live system and a tree, respectively. */
 const LIVE_TOOLS = ['flock', 'setpriv', 'groupadd', 'useradd', 'usermod', 'chpasswd', 'bash'] as const
-const TREE_TOOLS = ['flock', 'setpriv', 'unshare', 'nsenter', 'mount', 'chroot'] as const
+const TREE_TOOLS = ['setpriv', 'unshare', 'nsenter', 'mount', 'chroot'] as const
 
 /** Checks that the tools that an apply calls are installed. */
 export const toolsCheck: DoctorCheck = {
@@ -156,7 +156,7 @@ export const toolsCheck: DoctorCheck = {
     for (const tool of tools) if (!(await isInstalled(tool, path))) missing.push(tool)
     if (missing.length === 0) return { status: 'ok', message: tools.join(', ') }
     const hint = 'Install util-linux, passwd (or shadow-utils), coreutils and bash.'
-    return { status: missing.includes('flock') ? 'fail' : 'warn', message: `missing: ${missing.join(', ')}`, hint }
+    return { status: 'warn', message: `missing: ${missing.join(', ')}`, hint }
   },
 }
 
