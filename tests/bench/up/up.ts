@@ -101,6 +101,8 @@ async function measureRound(rig: Rig, isFirst: boolean) {
   const rsyncRatio = isFirst ? await measureRsync(rig) : undefined
   const asleep = isFirst ? await timeWake(rig) : undefined
   const removal = await time(rig, 'Muster, removal', 'muster down --all --yes')
+  // Otherwise the next round would bring back these definitions, and measure a cluster that falls asleep.
+  await laptop.run('rm .config/muster/former-clusters.json')
   await laptop.run(
     'for name in lab second; do muster volume delete $name.home --yes --delete-data; rm $name.yaml; done',
   )
