@@ -34,6 +34,7 @@ export interface StateLockOptions {
  * @throws the result of `lockedError`; the signal's reason; system errors
  */
 export async function takeStateLock(stateDirectory: string, options: StateLockOptions): Promise<StateLock> {
+  options.signal?.throwIfAborted()
   const path = join(stateDirectory, options.file)
   await mkdir(stateDirectory, { recursive: true, mode: 0o700 })
   const { pid, startTicks } = (await identifyProcess(process.pid)) ?? { pid: process.pid, startTicks: '0' }
@@ -79,8 +80,11 @@ export async function readHolder(lock: string): Promise<LockHolder | undefined> 
   return pid !== undefined && (await isRunning(holder)) ? holder : undefined
 }
 
-/** A shell command that waits until no running process holds the lock whose path is in `$LOCK`. */
-export const WAIT_FOR_LOCK = `while read -r pid _ <"${holderFile('$LOCK')}" && test -d "/proc/$pid"; do sleep 1; done`
+/** The test of `isRunning`, for a shell. It has no backslash or single quote, which a systemd unit would interpret. */
+const IS_RUNNING = 'grep -Eqs "[)] [^Z]( [^ ]+){18} $ticks " "/proc/$pid/stat"'
+
+/** A shell command that waits until no running process holds the lock whose path is in `$LOCK`. It does not take it. */
+export const WAIT_FOR_LOCK = `while read -r pid ticks _ <"${holderFile('$LOCK')}" && ${IS_RUNNING}; do sleep 1; done`
 
 /** Describes a lock holder for messages. */
 export function describeHolder(holder: LockHolder | undefined): string {

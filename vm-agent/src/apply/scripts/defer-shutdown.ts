@@ -18,7 +18,7 @@ import { APPLY_LOCK } from '../state/apply-lock.ts'
 /** Time for the agent to report the outcome of an apply before the machine may go down. */
 const REPORT_SECONDS = 15
 
-/** Shell commands that wait until the apply whose lock is `$LOCK` has been reported, and no other one is running. */
+/** Shell commands that wait until the apply whose lock is `$LOCK` has been reported, and then for one that has begun since. */
 export const AFTER_APPLY = `${WAIT_FOR_LOCK}; sleep ${REPORT_SECONDS}; ${WAIT_FOR_LOCK}`
 
 const FOLDER = '/run/systemd/system'
