@@ -13,7 +13,7 @@ import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { waitForFileLock } from '@muster/runtime/files/file-lock.ts'
 import type { Static, TSchema } from 'typebox'
 import { readGatewayStatus } from './gateway-status.ts'
-import { agentCommand, installError, lastLines, runTool, tryTool } from './host.ts'
+import { agentCommand, installError, lastLines, tryTool } from './host.ts'
 import { installGateway, restart } from './install-gateway.ts'
 import { lockOut, replaceKeys } from './replace-keys.ts'
 import { changeLoginKeys, storeSshKeys, withAuthorized } from './ssh-keys.ts'
@@ -40,7 +40,8 @@ const HANDLERS: { readonly [M in GatewayMethod]: (request: GatewayRequest<M>) =>
     return callProgram(gatewayCoordinatorCommand(args), Bootstrapped)
   },
   async approve({ login, userCode }) {
-    await runTool(gatewayCoordinatorCommand(['user', 'approve', login, userCode]))
+    const { exitCode, text } = await tryTool(gatewayCoordinatorCommand(['user', 'approve', login, userCode]))
+    if (exitCode !== 0) throw installError(lastLines(text) || 'The coordinator was killed')
     return {}
   },
   async authorize(request) {

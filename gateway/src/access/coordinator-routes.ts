@@ -63,7 +63,8 @@ function dialThrough(tunnel: ScopedLogin, port: number): () => Promise<Socket> {
   let forwarded: Promise<boolean> | undefined
   return async () => {
     forwarded ??= tunnel.forward(path, port)
-    await forwarded
+    // It is aborted if the login has ended, which the connection reports.
+    await forwarded.catch(() => undefined)
     const socket = connect(path)
     await once(socket, 'connect').catch((cause: unknown) => {
       // The login has just ended. A lost connection is retried, with a new login.

@@ -87,7 +87,7 @@ export async function openSshConnection(
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
   const kept = isSeparate ? undefined : await keepLogin(deps, await describeLogin(deps, common, login, isForeign))
-  const sharing = kept?.options ?? ['-oControlPath=none']
+  const sharing = isSeparate ? ['-oControlPath=none'] : (kept?.options ?? [])
   const isKept = () => kept?.isOpen() === true
   const options = [...common, '-oClearAllForwardings=yes', ...sharing]
   /** Undefined until the first success. */

@@ -26,6 +26,7 @@ const MAX_ERROR_CHARS = 64 * 1024
 export interface SshComputer {
   readonly environment: { readonly childEnv: Readonly<Record<string, string>> }
   readonly clock: Clock
+  readonly signal: AbortSignal
 }
 
 /** An ssh login that several ssh commands use. */
@@ -64,12 +65,13 @@ export function socketsFolder(): string {
  * @throws that error; the signal's reason; {CliError} if ssh is not installed
  */
 export async function openScopedLogin(
-  computer: SshComputer & { readonly signal: AbortSignal },
+  computer: SshComputer,
   login: readonly string[],
   explain: (errors: string) => Error,
 ): Promise<ScopedLogin> {
   const { environment, signal } = computer
-  const folder = mkdtempSync(join(socketsFolder(), 'muster-ssh-'))
+  // Unlike a kept login, this one cannot do without its socket, and TMPDIR may be missing or unable to have one.
+  const folder = mkdtempSync('/tmp/muster-ssh-')
   const remove = () => rmSync(folder, { recursive: true, force: true })
   // The process may exit right after the signal.
   addAbortListener(signal, remove)
@@ -134,9 +136,10 @@ export async function keepLogin(
   return loginAt(computer, socket, ['-oControlMaster=auto', `-oControlPath=${socket}`, persist])
 }
 
-function loginAt({ environment, clock }: SshComputer, socket: string, options: readonly string[]): SharedLogin {
+function loginAt(computer: SshComputer, socket: string, options: readonly string[]): SharedLogin {
+  const { environment, clock } = computer
   const directOptions = ['-F', devNull, '-S', socket, '-oProxyCommand=false']
-  const request = (args: readonly string[], timeoutMs: number, signal?: AbortSignal) =>
+  const request = (args: readonly string[], timeoutMs: number, signal: AbortSignal) =>
     runProgram({
       argv: ['ssh', ...directOptions, ...args, 'shared'],
       env: environment.childEnv,
@@ -160,7 +163,9 @@ function loginAt({ environment, clock }: SshComputer, socket: string, options: r
       const { exitCode } = await request(
         ['-O', 'forward', '-L', `${local}:127.0.0.1:${remotePort}`],
         FORWARD_TIMEOUT_MS,
+        computer.signal,
       )
+      computer.signal.throwIfAborted()
       return exitCode === 0
     },
     discard: () => rm(socket, { force: true }),
