@@ -40,7 +40,7 @@ const MAX_CACHED = 20
 
 /**
  * Returns a program's executable for the current sources, building it if it is not cached (a few CPU seconds). Within
- * one process the result is memoized, even if the sources change.
+ * one process the result is memoized for as long as it is cached, even if the sources change.
  *
  * @throws {BuildError}
  */
@@ -53,6 +53,11 @@ export async function cachedBuild({
   const build = known.get(key) ?? reuseBuild(ROOT, key, () => findOrBuild(shippedProgram(name), architecture, version))
   known.set(key, build)
   const built = await build
+  if (!existsSync(built.file)) {
+    // Another process has evicted it, because this one has not used it for an hour.
+    if (known.get(key) === build) known.delete(key)
+    return await cachedBuild({ name, architecture, version })
+  }
   touchEntry(dirname(built.file))
   return built
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { checkProgram } from '@muster/packaging/check-program.ts'
 import { OLDEST_GLIBC, shippedProgram } from '@muster/packaging/shipped-program.ts'
@@ -26,6 +26,14 @@ describe('the executable built from the current sources', { tags: ['readelf'], t
     const [built, usual] = [await cachedBuild({ version: NEWER_VERSION }), await cachedBuild()]
     expect(spawnSync(built.file, ['--version'], { encoding: 'utf8' }).stdout).toBe(`${NEWER_VERSION}\n`)
     expect(built.digest).not.toBe(usual.digest)
+  })
+
+  test('is built again after another process has evicted it', async () => {
+    const options = { version: '0.0.0-evicted' }
+    const { file } = await cachedBuild(options)
+    onTestFinished(() => rmSync(dirname(file), { recursive: true, force: true }))
+    rmSync(dirname(file), { recursive: true })
+    expect(spawnSync((await cachedBuild(options)).file, ['--version']).status).toBe(0)
   })
 
   test.each(PROGRAMS)('%s performs its basic function', async (name) => {
