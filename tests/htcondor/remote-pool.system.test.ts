@@ -133,7 +133,9 @@ describe('workers for a pool that exists already', { tags: ['lxd-clouds', 'htcon
       async () => (await pool.output(['cat', '/tmp/long'])) === 'done\n' || undefined,
       LONG,
     )
-    expect(await pool.run('condor_history 5 -af NumJobStarts')).toBe('1\n')
+    // The output arrives before the job leaves the queue.
+    const readStarts = async () => (await pool.run('condor_history 5 -af NumJobStarts')) || undefined
+    expect(await until("the job's history", readStarts, LONG)).toBe('1\n')
   })
 
   test("down leaves the pool's jobs alone", async () => {
