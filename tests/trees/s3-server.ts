@@ -18,9 +18,16 @@ mount --no-canonicalize --bind . "$1"
 shift
 exec "$@"`
 
+/**
+ * The versions in between can keep a core busy with empty messages to themselves.
+ *
+ * @see https://github.com/seaweedfs/seaweedfs/issues/9045
+ */
+const SEAWEEDFS = 'seaweedfs<4.12|>=4.21'
+
 /** Installs SeaweedFS into a folder. */
 export function installS3Server(folder: string): void {
-  installFromConda({ folder: '/conda', packages: ['seaweedfs'], links: {} }, folder, () => undefined)
+  installFromConda({ folder: '/conda', packages: [SEAWEEDFS], links: {} }, folder, () => undefined)
 }
 
 /** Gives an installed server one S3 user. @returns the command that starts it on an address */
