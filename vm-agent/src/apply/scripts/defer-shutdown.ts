@@ -94,13 +94,17 @@ StopWhenUnneeded=yes
 `
 }
 
-/** It restores the targets too, so that a machine whose agent was killed can still shut down. */
+/**
+ * It restores the targets too, so that a machine whose agent was killed can still shut down. If another apply overrides
+ * them in that moment, the request ends up at this service, which is still running, and so it has to start over.
+ */
 function renderService(lock: string): string {
+  const script = `while true; do ${AFTER_APPLY}; ${RESTORE}; systemctl %i; test -e ${SERVICE} || break; done`
   return `[Unit]
 Description=Wait for Muster's apply, then %i
 
 [Service]
 Environment=${JSON.stringify(`LOCK=${lock.replaceAll('%', '%%')}`)}
-ExecStart=/bin/sh -c '${AFTER_APPLY.replaceAll('$', '$$$$')}; ${RESTORE}; systemctl %i'
+ExecStart=/bin/sh -c '${script.replaceAll('$', '$$$$')}'
 `
 }
