@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Need } from '../needs/catalog.ts'
 import { installNeeds, mayInstall } from '../needs/install.ts'
 import { isAvailable } from '../needs/missing.ts'
@@ -26,6 +27,8 @@ const isCi = process.env['CI'] === 'true'
 const isLinux = process.platform === 'linux'
 /** A run of this many system tests needs most of the Debian trees. */
 const MANY_FILES = 100
+/** The cache may evict an executable that nobody has requested for an hour. */
+const RENEWAL_MS = 10 * 60_000
 const plan = planRun(process.argv.slice(2), { isCi, isLinux, readResults })
 
 async function main(): Promise<number> {
@@ -62,6 +65,7 @@ async function prepareAndRun(): Promise<Run> {
   const over = new AbortController()
   try {
     const built = plan.buildsPrograms ? { MUSTER_PROGRAMS: await buildPrograms(join(folder, 'programs')) } : {}
+    if (plan.buildsPrograms) void keepProgramsCached(over.signal)
     const isInstalling = mayInstall() && process.env['MUSTER_TESTS_PREPARED'] !== '1'
     const declared = isInstalling ? await collectUnmetNeeds(join(folder, 'needs.jsonl'), { ...env, ...built }) : []
     await installNeeds(plan.isSystem ? ['system-tools', ...declared] : declared, console.log)
@@ -123,6 +127,14 @@ async function buildPrograms(folder: string): Promise<string> {
     symlinkSync((await cachedBuild({ name })).file, join(folder, name))
   await Promise.all(SHIPPED_PROGRAMS.map(({ name }) => link(name)))
   return folder
+}
+
+/** Requests the executables again and again until the run is over, because its tests only have links to them. */
+async function keepProgramsCached(over: AbortSignal): Promise<void> {
+  while (!over.aborted) {
+    for (const { name } of SHIPPED_PROGRAMS) await cachedBuild({ name })
+    await systemClock.sleep(RENEWAL_MS, over).catch(() => undefined)
+  }
 }
 
 /**
