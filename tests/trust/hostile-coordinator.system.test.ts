@@ -181,10 +181,12 @@ function* alterStore(database: DatabaseSync): Generator<string> {
     for (const { rowid, ...row } of database.prepare(`select rowid as rowid, * from ${table}`).all()) {
       for (const column of Object.keys(row).filter((name) => !skipped.test(name))) {
         const update = database.prepare(`update ${table} set ${column} = ? where rowid = ?`)
+        // While a key is altered, the coordinator may restore the row that it misses from the agent's copy.
+        const restore = database.prepare(`update or replace ${table} set ${column} = ? where rowid = ?`)
         for (const { path, value } of alterations(row[column], substitutes)) {
           update.run(value as SQLInputValue, rowid ?? 0)
           yield `${table}.${column}${path}`
-          update.run(row[column] ?? null, rowid ?? 0)
+          restore.run(row[column] ?? null, rowid ?? 0)
         }
       }
     }
