@@ -11,8 +11,8 @@ const QUIET = [
   '--disable-sync',
 ]
 
-/** Default timeout for page actions. It is generous because test machines are often busy. */
-const PAGE_TIMEOUT_MS = 30_000
+/** Default timeout for page actions. In the system suite, a browser and its coordinator may get a third of one core. */
+const PAGE_TIMEOUT_MS = 60_000
 
 /** Launches Debian's headless-only Chromium build, which uses a fifth less CPU time. */
 export async function launchChromium(executablePath = CHROMIUM): Promise<Browser> {
