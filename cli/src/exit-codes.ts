@@ -10,6 +10,7 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
@@ -119,7 +120,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof VmError || error instanceof OwnMachineError) return EXIT.failed
   if (error instanceof GatewayError) return EXIT.unavailable
   if (error instanceof CloudError) return exitCodeOfCloud(error)
-  if (error instanceof ConfigError) return EXIT.badConfig
+  if (error instanceof ConfigError || error instanceof StoredDataError) return EXIT.badConfig
   if (error instanceof ApiError) return exitCodeOfApi(error)
   return isAbort(error) ? EXIT.failed : EXIT.internal
 }

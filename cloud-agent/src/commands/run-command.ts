@@ -4,6 +4,7 @@ import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { errorJson, errorLines } from '@muster/protocol/format/error-text.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { AgentError, type AgentErrorCode } from '../enrollment/agent-error.ts'
@@ -28,6 +29,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof AgentError) return EXIT_BY_CODE[error.code]
   if (error instanceof CloudOrderError) return error.code === 'ambiguous-machine' ? EXIT.usage : EXIT.failed
   if (error instanceof JournalError && error.code === 'in-use') return EXIT.tryAgain
+  if (error instanceof StoredDataError) return EXIT.badConfig
   if (error instanceof ConfigError || error instanceof JournalError || error instanceof StorageError) {
     return EXIT.badConfig
   }

@@ -2,6 +2,7 @@ import { ImageError, type ImageErrorCode } from '@muster/image-hooks/image-error
 import { CodedError, ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { errorJson, errorLines } from '@muster/protocol/format/error-text.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import { type CommandIo, warn } from '@muster/runtime/commands/command-io.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -63,7 +64,7 @@ const UNAVAILABLE: ReadonlySet<UpdateErrorCode> = new Set(['unreachable', 'no-ch
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof ApplyError) return EXIT_BY_CODE[error.code]
   if (error instanceof ContextError || error instanceof CommandError) return EXIT.badInput
-  if (error instanceof ConfigError) return EXIT.badConfig
+  if (error instanceof ConfigError || error instanceof StoredDataError) return EXIT.badConfig
   if (error instanceof AgentError) return EXIT_BY_AGENT_CODE[error.code]
   if (error instanceof ImageError) return IMAGE_EXIT[error.code]
   if (error instanceof UpdateError) return UNAVAILABLE.has(error.code) ? EXIT.unavailable : EXIT.failed

@@ -1,4 +1,5 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { ApplyError, EXIT_BY_CODE } from '../apply/apply-error.ts'
@@ -30,7 +31,7 @@ export function reportFailure(error: unknown): void {
 }
 
 function exitCodeOf(error: Error): ExitCode {
-  if (error instanceof ConfigError) return EXIT.badConfig
+  if (error instanceof ConfigError || error instanceof StoredDataError) return EXIT.badConfig
   if (error instanceof AgentError) return EXIT_BY_AGENT_CODE[error.code]
   if (error instanceof ApplyError) return EXIT_BY_CODE[error.code]
   return EXIT.failed
