@@ -103,9 +103,14 @@ function listFiles(folder: string): readonly string[] {
   return files.map((path) => relative(folder, path)).sort(compareStrings)
 }
 
+/** A version as dpkg and RPM write it: a hyphen would start the package's revision, and `~` sorts before the release. */
+export function packageVersion(version: string): string {
+  return version.replaceAll('-', '~')
+}
+
 function controlOf({ program, version }: BuiltProgram, architecture: string): string {
   return `Package: ${program.name}
-Version: ${version}
+Version: ${packageVersion(version)}
 Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Section: admin

@@ -7,7 +7,7 @@ import { ARCHITECTURES, architectureOf } from './architecture.ts'
 import { BuildError } from './build-error.ts'
 import type { BuiltProgram } from './build-program.ts'
 import { RPM_SCRIPTS } from './package-scripts.ts'
-import { layPackageTree, type PackageInput, toolEnvironment } from './packages.ts'
+import { layPackageTree, type PackageInput, packageVersion, toolEnvironment } from './packages.ts'
 import { runTool } from './run-tool.ts'
 import { OLDEST_GLIBC } from './shipped-program.ts'
 
@@ -57,13 +57,13 @@ function specOf({ program, version }: BuiltProgram, tree: PackageTree): string {
 %global __os_install_post %{nil}
 %global _build_id_links none
 Name: ${program.name}
-Version: ${version}
+Version: ${packageVersion(version)}
 Release: 1
 Summary: ${program.summary}
 License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= ${OLDEST_GLIBC}, libstdc++
-Provides: ${program.name} = ${version}
+Provides: ${program.name} = ${packageVersion(version)}
 %description
 ${program.summary}
 %install
