@@ -3,7 +3,7 @@ name: muster
 
 services:
   coordinator:
-    image: localhost/muster-coordinator:0.5.0
+    image: localhost/muster-coordinator:0.6.0-dev
     pull_policy: never
     restart: unless-stopped
     environment:
