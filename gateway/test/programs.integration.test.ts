@@ -20,7 +20,14 @@ import { copyPrograms, findGatewayPrograms, prefetchScript } from '../src/remote
 
 type Fault = 'blocked' | 'cut off' | 'altered'
 
-const LAYOUT = { fuseOffset: 50_000, nodeBytes: 200_000 }
+const FUSE = 50_000
+const LAYOUT = {
+  changes: [
+    { start: 0, end: HEADER_BYTES },
+    { start: FUSE, end: FUSE + 1 },
+  ],
+  nodeBytes: 200_000,
+}
 const addresses = { public: '192.0.2.1', private: '192.0.2.1' }
 const record = () => ({
   id: 'gw0123456789',
@@ -33,7 +40,7 @@ const record = () => ({
 
 /** An npm package with random bytes in place of Node.js. */
 function createNode(folder: string, name: string) {
-  const binary = randomBytes(LAYOUT.nodeBytes + 1000).fill('0', LAYOUT.fuseOffset, LAYOUT.fuseOffset + 1)
+  const binary = randomBytes(LAYOUT.nodeBytes + 1000).fill('0', FUSE, FUSE + 1)
   mkdirSync(join(folder, 'package/bin'), { recursive: true })
   writeFileSync(join(folder, 'package/bin/node'), binary)
   writeFileSync(join(folder, 'package/package.json'), JSON.stringify({ name, version: '24.0.0' }))
@@ -82,8 +89,13 @@ async function createSite(faults: { curl?: Fault; npm?: Fault } = {}) {
       const { binary, pin } = nodes[architecture]
       const [header, code] = [Buffer.alloc(HEADER_BYTES, name), Buffer.from(version)]
       const whole = Buffer.concat([header, binary.subarray(HEADER_BYTES, LAYOUT.nodeBytes), code])
-      whole.write('1', LAYOUT.fuseOffset)
-      return { ...LAYOUT, node: pin, sha256: hash('sha256', whole), content: gzipSync(Buffer.concat([header, code])) }
+      whole.write('1', FUSE)
+      return {
+        ...LAYOUT,
+        node: pin,
+        sha256: hash('sha256', whole),
+        content: gzipSync(Buffer.concat([header, Buffer.from('1'), code])),
+      }
     }
     const deps = {
       environment,

@@ -55,7 +55,7 @@ function optionsOf({ root, program }: Omit<BundleInput, 'outfile'>, version: str
     absWorkingDir: root,
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     minify: true,
     // Class names appear in errors, and libp2p compares them.
     keepNames: true,

@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import type { BuiltProgram } from './build-program.ts'
 import { checkCoordinator } from './check-coordinator.ts'
 import { OLDEST_GLIBC, type ShippedProgram } from './shipped-program.ts'
-import { compareVersions, neededGlibc } from './symbol-versions.ts'
+import { compareVersions, neededGlibc, neededLibraries } from './symbol-versions.ts'
 
 /** Built-in contexts, which every program must accept without errors. */
 const LIBRARY = join(import.meta.dirname, '../../contexts/library')
+/** The parts of glibc and of the C++ runtime. Every stock image has them. */
+const STOCK_LIBRARY = /^(ld-linux-.*|lib(c|dl|m|pthread|gcc_s|stdc\+\+))\.so\.\d+$/
 
 /**
- * Smoke-tests a built program: its version output, code cache, main function, glibc requirement and size.
+ * Smoke-tests a built program: its version output, code cache, main function, libraries and size.
  *
  * @returns the problems found
  */
@@ -22,8 +24,13 @@ export async function checkProgram({ program, file, version }: BuiltProgram): Pr
   if (stderr !== '') problems.push(`unexpected output on stderr: ${stderr.trim()}`)
   const { size } = statSync(file)
   if (size > program.maxBytes) problems.push(`size is ${size} bytes, over the limit of ${program.maxBytes}`)
-  problems.push(...checkGlibc(file), ...(await checkWork(program.name, file)))
+  problems.push(...checkLibraries(file), ...checkGlibc(file), ...(await checkWork(program.name, file)))
   return problems.map((problem) => `${program.name}: ${problem}`)
+}
+
+function checkLibraries(file: string): readonly string[] {
+  const others = neededLibraries(file).filter((name) => !STOCK_LIBRARY.test(name))
+  return others.map((name) => `${file} needs ${name}, which a stock image may lack`)
 }
 
 function checkGlibc(file: string): readonly string[] {

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
@@ -6,7 +6,7 @@ import { DELTA_SUFFIX, encodeDelta, readDelta } from '@muster/runtime/files/exec
 import { type Architecture, canRun, runExecutable } from './architecture.ts'
 import { FIXED_HASH_SEED, unseedCodeCache } from './code-cache.ts'
 import { injectBlob } from './inject.ts'
-import { hostNodeBinary, nodeBinary, nodePin } from './node-binary.ts'
+import { hostNodeBinary, nodePin, writeStandaloneNode } from './node-binary.ts'
 import { runTool } from './run-tool.ts'
 import type { BundledPart } from './split-bundle.ts'
 
@@ -31,11 +31,12 @@ export interface ExecutableInput {
 /** Injects a bundle, its code cache and its assets into a copy of Node. The output is reproducible. */
 export async function makeExecutable(input: ExecutableInput): Promise<void> {
   const { bundle, architecture, flags, outfile } = input
-  const node = await nodeBinary(architecture)
+  const folder = dirname(bundle)
+  const node = join(folder, `node-${architecture}`)
+  const { binary, changed } = await writeStandaloneNode(architecture, node)
   // Only the embedded binary can create its code cache. The rest of a blob depends only on the major version.
   const useCodeCache = canRun(architecture)
   const assets = input.assets.flatMap((path) => filesOf(input.root, path))
-  const folder = dirname(bundle)
   const name = basename(bundle)
   const config = {
     // This path ends up in the blob, so keep it relative for reproducibility.
@@ -55,8 +56,9 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
   else runTool(hostNodeBinary(), args, { cwd: folder })
   const written = readFileSync(join(folder, `${name}.blob`))
   const blob = useCodeCache ? unseedCodeCache(written, node, flags) : written
+  rmSync(node)
   mkdirSync(dirname(outfile), { recursive: true })
-  await writeFile(outfile, injectBlob(readFileSync(node), nodePin(architecture), blob))
+  await writeFile(outfile, injectBlob(binary, nodePin(architecture), changed, blob))
   chmodSync(outfile, 0o755)
   if (input.unpacksAssets) attachFiles(outfile, assets)
 }

@@ -1,4 +1,10 @@
-import { type NodeBase, type NodePin, programHeadersOf } from '@muster/runtime/files/executable-delta.ts'
+import {
+  type ByteRange,
+  HEADER_BYTES,
+  type NodeBase,
+  type NodePin,
+  programHeadersOf,
+} from '@muster/runtime/files/executable-delta.ts'
 import { BuildError } from './build-error.ts'
 
 /** Precedes the digit in a Node binary that records whether it contains an application. */
@@ -28,10 +34,16 @@ const padded = (bytes: Uint8Array) => Buffer.concat([bytes], roundUp(bytes.lengt
  * strip and postject, this works on any system and moves none of Node's code, so the result has a small delta.
  *
  * @param binary - is modified
+ * @param changed - where it already differs from the pinned one, beyond the first page
  * @returns the parts of the executable
  * @throws {BuildError} if the binary has an unexpected layout
  */
-export function injectBlob(binary: Buffer, node: NodePin, blob: Uint8Array): readonly Buffer[] {
+export function injectBlob(
+  binary: Buffer,
+  node: NodePin,
+  changed: readonly ByteRange[],
+  blob: Uint8Array,
+): readonly Buffer[] {
   const entries = programHeadersOf(binary)
   const find = (type: number) => entries.findLast((entry) => entry.readUInt32LE() === type) ?? unexpectedLayout()
   const [last, interpreter, notes] = [find(SEGMENT.load), find(SEGMENT.interpreter), find(SEGMENT.note)]
@@ -52,7 +64,9 @@ export function injectBlob(binary: Buffer, node: NodePin, blob: Uint8Array): rea
   add(find(SEGMENT.headers), ['fileBytes', 'memoryBytes'], ENTRY_BYTES)
   binary.writeUInt16LE(entries.length + 1, HEADER.segmentCount)
 
-  const base = padded(Buffer.from(`${JSON.stringify({ node, nodeBytes, fuseOffset } satisfies NodeBase)}\n`))
+  const ranges = [{ start: 0, end: HEADER_BYTES }, { start: fuseOffset, end: fuseOffset + 1 }, ...changed]
+  const changes = ranges.toSorted((left, right) => left.start - right.start)
+  const base = padded(Buffer.from(`${JSON.stringify({ changes, node, nodeBytes } satisfies NodeBase)}\n`))
   const note = noteOf(blob)
   entryOf(SEGMENT.load, nodeBytes, address, base.length + note.length).copy(binary, tableEnd)
   entryOf(SEGMENT.note, nodeBytes + base.length, address + base.length, note.length).copy(notes)

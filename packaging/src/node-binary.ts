@@ -1,18 +1,23 @@
-import { existsSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync, renameSync } from 'node:fs'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
-import type { NodePin } from '@muster/runtime/files/executable-delta.ts'
+import type { ByteRange, NodePin } from '@muster/runtime/files/executable-delta.ts'
 import { downloadNode } from '@muster/runtime/workstation/node-package.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import type { Architecture } from './architecture.ts'
 import { BuildError } from './build-error.ts'
+import { unlinkLibatomic } from './libatomic.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const CACHE = join(ROOT, '.cache/node-packages')
-/**
- * Where npm installs the Node.js that the executables embed. It is 24, although a checkout runs on 26: the official
- * binaries need libatomic since 25 (V8 calls `__atomic_compare_exchange`), and an agent must start on an image without it.
- */
-const MODULES = 'packaging/node_modules'
+const MODULES = 'node_modules'
 
 /** The lockfile's Node.js for Linux executables of an architecture. */
 export function nodePin(architecture: Architecture): NodePin {
@@ -26,6 +31,17 @@ export function nodePin(architecture: Architecture): NodePin {
 export async function nodeBinary(architecture: Architecture): Promise<string> {
   const installed = join(ROOT, MODULES, nodePin(architecture).name, 'bin/node')
   return existsSync(installed) ? installed : (await cachedNodePackage(architecture)).binary
+}
+
+/** Writes that binary as the executables embed it, which starts without libatomic. @throws {BuildError} */
+export async function writeStandaloneNode(
+  architecture: Architecture,
+  path: string,
+): Promise<{ readonly binary: Buffer; readonly changed: readonly ByteRange[] }> {
+  const binary = readFileSync(await nodeBinary(architecture))
+  const changed = unlinkLibatomic(binary, architecture)
+  writeFileSync(path, binary, { mode: 0o755 })
+  return { binary, changed }
 }
 
 /** Returns the path of the same major version for this machine, which may be a Mac. @throws {BuildError} */

@@ -11,6 +11,7 @@ import type { BundledPart } from './split-bundle.ts'
 const BUILD_SOURCES = [
   'executable.ts',
   'inject.ts',
+  'libatomic.ts',
   'code-cache.ts',
   '../../runtime/src/files/executable-delta.ts',
   'build-program.ts',

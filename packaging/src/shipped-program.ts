@@ -49,7 +49,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     unpacksAssets: false,
     startsWith: ['vm-agent/src/commands/run.ts'],
     flags: FLAGS_OF_AGENT,
-    maxBytes: 115 * MB,
+    maxBytes: 128 * MB,
     summary: 'Agent that configures a virtual machine from its context',
   },
   {
@@ -66,7 +66,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     // Only one driver is used at a time, and the EC2 driver is as large as everything else combined.
     startsWith: ['cloud-agent/src/agent/run-agent.ts'],
     flags: ['--max-semi-space-size=1', '--memory-saver-mode'],
-    maxBytes: 120 * MB,
+    maxBytes: 132 * MB,
     summary: 'Agent that manages cluster machines in one cloud account',
   },
   {
@@ -79,7 +79,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     // Inlining the commands would start them faster, but cost `vm listen` 9 MB all day.
     startsWith: [],
     flags: [],
-    maxBytes: 115 * MB,
+    maxBytes: 128 * MB,
     summary: 'CLI for managing contexts, machines and clusters',
   },
   {
@@ -98,7 +98,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     startsWith: ['coordinator/src/serve.ts'],
     // Otherwise the young generation grows by 20 MiB during startup and never shrinks while idle.
     flags: ['--max-semi-space-size=4'],
-    maxBytes: 130 * MB,
+    maxBytes: 142 * MB,
     summary: 'Coordinator and web UI',
   },
 ]

@@ -21,7 +21,7 @@ export interface SplitBundle {
 /** Subfolder for the chunks, and the prefix of their asset keys. */
 const ASSETS = 'code'
 const MAIN = join(import.meta.dirname, 'inside/run-parts.ts')
-const CJS = { format: 'cjs', platform: 'node', target: 'node24', minify: true, legalComments: 'none' } as const
+const CJS = { format: 'cjs', platform: 'node', target: 'node26', minify: true, legalComments: 'none' } as const
 
 /**
  * Bundles a program into a main file with everything a normal start needs, plus chunks for dynamic imports. A single

@@ -8,6 +8,12 @@ export function neededGlibc(file: string): string | undefined {
   return [...new Set([...versions].map((match) => match[1] ?? ''))].sort(compareVersions).at(-1)
 }
 
+/** Returns the file names of the shared libraries that a binary needs. */
+export function neededLibraries(file: string): readonly string[] {
+  const entries = runTool('readelf', ['--dynamic', '--wide', file]).matchAll(/\(NEEDED\).*\[(.+)\]/g)
+  return entries.map((match) => match[1] ?? '').toArray()
+}
+
 /** Compares versions numerically, so 2.9 sorts before 2.28. */
 export function compareVersions(a: string, b: string): number {
   const others = b.split('.').map(Number)

@@ -17,7 +17,7 @@ test('the single-file agent prints its version and commit, and plans a context',
   if (program === undefined) throw new Error('the agent is not a shipped program')
   const outfile = join(folder, 'muster-agent.cjs')
   const { version, inputs } = await bundleProgram({ root, program, outfile, commit: 'abc123' })
-  expect(version).toMatch(/^\d+\.\d+\.\d+\+abc123$/)
+  expect(version).toMatch(/^\d+\.\d+\.\d+(-dev)?\+abc123$/)
   expect(inputs).toContain('mesh/src/transport/libp2p/create-host.ts')
   expect(inputs.filter((input) => input.includes('node_modules/@chainsafe/as-'))).toEqual([])
   const run = (...args: string[]) => spawnSync(process.execPath, [outfile, ...args], { encoding: 'utf8' })

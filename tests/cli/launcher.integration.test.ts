@@ -79,7 +79,7 @@ describe('bin/muster', () => {
     symlinkSync(join(PROJECT_ROOT, 'bin', 'muster'), link)
     expect(await startProgram(link, ['--version'], { ...FROM_SOURCES, cwd: folder }).ended).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/),
+      stdout: expect.stringMatching(/^\d+\.\d+\.\d+(-dev)?\n$/),
     })
   })
 })

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { hostNodeBinary } from '@muster/packaging/node-binary.ts'
 import type { InstanceRuntime } from '@muster/vm-agent/host/instance-runtime.ts'
 import { buildSync } from 'esbuild'
+import { findStandaloneNode } from '../built-program.ts'
 import { PROJECT_ROOT } from '../program.ts'
 
 /** The name of the one instance of these tests. */
@@ -32,7 +32,7 @@ export type DriveRuntime = <Method extends keyof InstanceRuntime>(
 ) => Promise<Awaited<ReturnType<InstanceRuntime[Method]>>>
 
 /** Returns the files that `driveRuntime` needs: their paths on this host, by their paths in the machine. */
-export function runtimeFiles(): Readonly<Record<string, string>> {
+export async function runtimeFiles(): Promise<Readonly<Record<string, string>>> {
   const [entry, outfile] = [
     join(import.meta.dirname, 'runtime-entry.ts'),
     join(PROJECT_ROOT, '.cache/bundles/runtime.mjs'),
@@ -40,7 +40,7 @@ export function runtimeFiles(): Readonly<Record<string, string>> {
   // Some packages are CommonJS and `require` Node built-ins.
   const js = "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"
   buildSync({ entryPoints: [entry], outfile, bundle: true, format: 'esm', platform: 'node', banner: { js } })
-  return { '/opt/node': hostNodeBinary(), '/opt/runtime.mjs': outfile }
+  return { '/opt/node': await findStandaloneNode(), '/opt/runtime.mjs': outfile }
 }
 
 /** Drives the runtime without an agent. @param must - runs a script as root, and returns its output */

@@ -64,7 +64,7 @@ describe('a container on a workstation behind NAT', { tags: ['workstations'] }, 
     server.start('socat', ['TCP-LISTEN:80,fork', 'SYSTEM:echo hello'])
     workstation = await startWorkstation(stack, lab.addHost('home', 'desktop'), {
       containerPackages: [],
-      binds: runtimeFiles(),
+      binds: await runtimeFiles(),
     })
     neighbor = lab.addHost('home', 'neighbor')
     runtime = driveRuntime(workstation.must, { diskGiB: 2, gpus: [1] })
@@ -162,7 +162,7 @@ test('a bare workstation gets its packages and Debian 13 through its proxy', { t
   const useProxy = startDebianProxy(stack, lab.addHost('office', 'proxy'))
   const workstation = await startWorkstation(stack, lab.addHost('office', 'desktop'), {
     installed: [],
-    binds: runtimeFiles(),
+    binds: await runtimeFiles(),
   })
   await workstation.must(useProxy)
   const runtime = driveRuntime(workstation.must, { diskGiB: 2 })

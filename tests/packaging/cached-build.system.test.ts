@@ -19,7 +19,7 @@ describe('the executable built from the current sources', { tags: ['readelf'], t
     expect(other).toEqual(one)
     const { status, stdout, stderr } = spawnSync(one.file, ['--version'], { encoding: 'utf8' })
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
-    expect(stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
+    expect(stdout).toMatch(/^\d+\.\d+\.\d+(-dev)?\n$/)
   })
 
   test('reports a different version when built with one', async () => {

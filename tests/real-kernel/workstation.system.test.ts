@@ -79,7 +79,7 @@ systemd-run ${AS_ADA} bash -c 'trap "echo signal >>/var/tmp/signals; exit" TERM;
     const folder = mkdtempSync(join(tmpdir(), 'muster-kernel-'))
     stack.defer(() => rmSync(folder, { recursive: true, force: true }))
     const image = await testImage('stock', { installed: ['nfs-kernel-server', 'wireguard-tools'], hasDisk: true })
-    workstation = await startWorkstationGuest(stack, 'stock', { copies: runtimeFiles() })
+    workstation = await startWorkstationGuest(stack, 'stock', { copies: await runtimeFiles() })
     const publicPort = await freePort()
     head = await createGuest({
       image,

@@ -1,9 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { hostNodeBinary } from '@muster/packaging/node-binary.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
-import { findBuiltProgram } from '../built-program.ts'
+import { findBuiltProgram, findStandaloneNode } from '../built-program.ts'
 import { type Mirror, startMirror } from '../image/mirror.ts'
 import type { Release } from '../image/recipe.ts'
 import type { MachineLocation, MachineParts } from '../machines/machine.ts'
@@ -81,7 +80,7 @@ export async function startStockMachine(options: StockOptions = {}): Promise<Sto
       const binds = {
         [AGENT]: await findBuiltProgram('muster-agent'),
         [CHECKOUT]: PROJECT_ROOT,
-        '/opt/node': hostNodeBinary(),
+        '/opt/node': await findStandaloneNode(),
         ...parts.binds,
       }
       const seed = { instanceId: `${name}-1`, userData: ownData }

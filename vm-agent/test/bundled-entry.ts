@@ -18,7 +18,7 @@ export function bundleEntry(entry: string): string {
   mkdirSync(FOLDER, { recursive: true })
   buildSync({
     ...{ entryPoints: [entry], outfile: fresh, bundle: true, format: 'esm', logLevel: 'error' },
-    ...{ platform: 'node', target: 'node24', banner: { js: REQUIRE } },
+    ...{ platform: 'node', target: 'node26', banner: { js: REQUIRE } },
     // It requires optional packages that are not installed.
     external: ['@cyclonedx/cyclonedx-library'],
   })

@@ -78,7 +78,7 @@ export function showPlan(
   if (revoked.length > 0) terminal.warn(printable(`this removes ${revoked.join(', ')}.`))
 }
 
-const UPLOAD_NOTE = 'Its setup uploads up to 15 MB, and 40 MB more if the gateway cannot download Node.js.'
+const UPLOAD_NOTE = 'Its setup uploads up to 15 MB, and 45 MB more if the gateway cannot download Node.js.'
 
 /** Formats the gateways that need work, one table for each cloud. */
 export function formatGateways(terminal: Terminal, { clouds }: Proposal, showsAll = false): string {

@@ -4,8 +4,8 @@ import { readFile } from 'node:fs/promises'
 import { gunzipSync, gzipSync } from 'node:zlib'
 
 /*
- * Each of Muster's executables is a pinned Node.js binary with another first page, one changed byte (the fuse) and an
- * appended segment; see packaging/src/inject.ts. Its delta is what remains without Node.js: a few percent of it.
+ * Each of Muster's executables is a pinned Node.js binary with a few changed ranges and an appended segment; see
+ * packaging/src/inject.ts. Its delta is what remains without Node.js: a few percent of it.
  */
 
 /** An npm package that has `bin/node`, as in the lockfile. */
@@ -16,36 +16,44 @@ export interface NodePin {
   readonly integrity: string
 }
 
+/** Offsets in a file. The end is exclusive. */
+export interface ByteRange {
+  readonly start: number
+  readonly end: number
+}
+
 /** What an executable takes from Node.js. Its appended segment starts with this, as a line of JSON. */
 export interface NodeBase {
+  /** Where it differs from Node.js, in ascending order. */
+  readonly changes: readonly ByteRange[]
   readonly node: NodePin
   /** Offset of the appended segment. */
   readonly nodeBytes: number
-  /** Offset of the digit that is 1 if the binary has an embedded program. */
-  readonly fuseOffset: number
 }
 
 /** An executable without its Node.js. */
 export interface Delta extends NodeBase {
   /** Of the whole executable. */
   readonly sha256: string
-  /** The first page and everything after Node.js, gzipped. */
+  /** The changed ranges and everything after Node.js, gzipped. */
   readonly content: Buffer
 }
 
 /** Size of the first page, which has the ELF headers. */
 export const HEADER_BYTES = 4096
+const BASE_START = '{"changes":'
 /** Ends the name of a file that holds an encoded delta. */
 export const DELTA_SUFFIX = '.delta'
 
-/** Reads a delta file, or computes an executable's delta. Undefined for an executable that Muster has not built. */
+/** Reads a delta file, or computes an executable's delta. Undefined for an executable that is built differently. */
 export async function readDelta(path: string): Promise<Delta | undefined> {
   const file = await readFile(path)
   if (path.endsWith(DELTA_SUFFIX)) return decodeDelta(file)
   const segment = file.subarray(lastSegmentOffset(file))
-  if (segment.toString('latin1', 0, 8) !== '{"node":') return undefined
+  if (segment.toString('latin1', 0, BASE_START.length) !== BASE_START) return undefined
   const base: NodeBase = JSON.parse(segment.toString('utf8', 0, segment.indexOf('\n')))
-  const content = gzipSync(Buffer.concat([file.subarray(0, HEADER_BYTES), segment]))
+  const changed = base.changes.map(({ start, end }) => file.subarray(start, end))
+  const content = gzipSync(Buffer.concat([...changed, segment]))
   return { ...base, sha256: hash('sha256', file), content }
 }
 
@@ -88,8 +96,24 @@ export async function executableDigest(path: string): Promise<string> {
 }
 
 /** The size of the whole executable, in bytes. */
-export function executableSize({ nodeBytes, content }: Delta): number {
-  return nodeBytes + gunzipSync(content).length - HEADER_BYTES
+export function executableSize({ changes, nodeBytes, content }: Delta): number {
+  return changes.reduce((size, { start, end }) => size - (end - start), nodeBytes + gunzipSync(content).length)
+}
+
+/** A part of an executable: a range of Node.js, or of the delta's unzipped content. Only the last has no end. */
+type Piece =
+  ({ readonly from: 'node' } & ByteRange) | { readonly from: 'own'; readonly start: number; readonly end?: number }
+
+function* piecesOf({ changes, nodeBytes }: NodeBase): Generator<Piece> {
+  let [inNode, inOwn] = [0, 0]
+  for (const { start, end } of changes) {
+    if (start > inNode) yield { from: 'node', start: inNode, end: start }
+    yield { from: 'own', start: inOwn, end: inOwn + end - start }
+    inNode = end
+    inOwn += end - start
+  }
+  yield { from: 'node', start: inNode, end: nodeBytes }
+  yield { from: 'own', start: inOwn }
 }
 
 /**
@@ -97,21 +121,19 @@ export function executableSize({ nodeBytes, content }: Delta): number {
  *
  * @param base - the pinned Node.js binary, or any executable that was made from it
  */
-export async function* applyDelta({ content, fuseOffset, nodeBytes }: Delta, base: string): AsyncGenerator<Buffer> {
-  const own = gunzipSync(content)
-  yield own.subarray(0, HEADER_BYTES)
-  yield* readExecutable(base, { start: HEADER_BYTES, end: fuseOffset - 1 })
-  yield Buffer.from('1')
-  yield* readExecutable(base, { start: fuseOffset + 1, end: nodeBytes - 1 })
-  yield own.subarray(HEADER_BYTES)
+export async function* applyDelta(delta: Delta, base: string): AsyncGenerator<Buffer> {
+  const own = gunzipSync(delta.content)
+  for (const { from, start, end } of piecesOf(delta)) {
+    if (from === 'own') yield own.subarray(start, end)
+    else yield* readExecutable(base, { start, end: end - 1 })
+  }
 }
 
 /** {@link applyDelta} as a shell command. `own` is a file with the unzipped content; both paths are shell words. */
-export function applyDeltaCommand({ fuseOffset, nodeBytes }: NodeBase, base: string, own: string): string {
-  const range = (start: number, end: number) => `tail -c +${start + 1} ${base} | head -c ${end - start}`
-  return `{ head -c ${HEADER_BYTES} ${own}
-${range(HEADER_BYTES, fuseOffset)}
-printf 1
-${range(fuseOffset + 1, nodeBytes)}
-tail -c +${HEADER_BYTES + 1} ${own}; }`
+export function applyDeltaCommand(delta: NodeBase, base: string, own: string): string {
+  const commands = piecesOf(delta).map(({ from, start, end }) => {
+    const rest = `tail -c +${start + 1} ${from === 'own' ? own : base}`
+    return end === undefined ? rest : `${rest} | head -c ${end - start}`
+  })
+  return `{ ${commands.toArray().join('\n')}; }`
 }

@@ -151,6 +151,7 @@ function writingBytewise(socket: Socket): Duplex {
       done()
     },
   })
+  // @ts-expect-error Node documents a pair of its own streams, but @types/node lists only web streams.
   const duplex = Duplex.from({ readable: socket, writable })
   socket.once('close', () => duplex.destroy())
   return duplex
