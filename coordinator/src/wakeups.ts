@@ -32,7 +32,7 @@ export function createWakeups(): Wakeups {
       isNotified = true
       wake()
     }
-    for (const topic of requested) topics.set(topic, (topics.get(topic) ?? new Set()).add(listener))
+    for (const topic of requested) topics.getOrInsert(topic, new Set()).add(listener)
     size += 1
     let isOpen = true
     return {

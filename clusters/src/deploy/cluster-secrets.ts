@@ -5,7 +5,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 
 const SECRET_BYTES = 32
 /** Matches a cluster secret placeholder in a context. */
@@ -19,9 +19,7 @@ const PLACEHOLDER = /\{\{cluster\.secret\.([a-z0-9-]{1,63})\}\}/g
  * @param seed - the seed in the cluster's `ContextBundle`
  */
 export function clusterSecret(seed: Secret, name: string): Secret {
-  return new Secret(
-    bytesToHex(hkdf(sha256, decodeBase64url(seed.reveal()), undefined, utf8ToBytes(name), SECRET_BYTES)),
-  )
+  return new Secret(hkdf(sha256, decodeBase64url(seed.reveal()), undefined, utf8ToBytes(name), SECRET_BYTES).toHex())
 }
 
 /** The seed that a cluster's host keys are derived from. */

@@ -30,9 +30,7 @@ function renderPart({ contentType, fileName, text }: UserDataPart): string {
 
 /** Base64 is the only encoding that reliably preserves carriage returns and non-ASCII characters. */
 function wrappedBase64(text: string): string {
-  const bytes = new TextEncoder().encode(text)
-  const chars = Array.from(bytes, (byte) => String.fromCharCode(byte))
-  const encoded = btoa(chars.join(''))
+  const encoded = new TextEncoder().encode(text).toBase64()
   return (encoded.match(new RegExp(`.{1,${BASE64_WIDTH}}`, 'g')) ?? []).join('\n')
 }
 

@@ -2,7 +2,7 @@ import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/byte
 import { signerOf } from '@muster/protocol/orders/party.ts'
 import type { Signer } from '@muster/protocol/orders/statement.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
+import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { decodeBase64 } from '../userdata/encoding/base64.ts'
 
 const TYPE = 'ssh-ed25519'
@@ -27,7 +27,7 @@ export function hostKeyAlias(cluster: string, service: string): string {
 
 /** Derives a key pair from 32 secret bytes in hexadecimal. @see OpenSSH's PROTOCOL.key */
 export function hostKeyOf(secret: Secret): HostKey {
-  const seed = hexToBytes(secret.reveal())
+  const seed = Uint8Array.fromHex(secret.reveal())
   const point = decodeBase64url(signerOf(seed).publicKey)
   const blob = concatBytes(field(TYPE), field(point))
   // The two check numbers only detect a wrong passphrase, so they need not be random.
@@ -37,12 +37,11 @@ export function hostKeyOf(secret: Secret): HostKey {
     (_, at) => at + 1,
   )
   const header = concatBytes(utf8ToBytes('openssh-key-v1\0'), field('none'), field('none'), field(''), uint32(1))
-  const body = base64(concatBytes(header, field(blob), field(concatBytes(entry, padding)))).replaceAll(
-    /.{1,70}/g,
-    '$&\n',
-  )
+  const body = concatBytes(header, field(blob), field(concatBytes(entry, padding)))
+    .toBase64()
+    .replaceAll(/.{1,70}/g, '$&\n')
   const boundary = (edge: string) => `-----${edge} OPENSSH PRIVATE KEY-----\n`
-  return { publicKey: `${TYPE} ${base64(blob)}`, privateKey: new Secret(boundary('BEGIN') + body + boundary('END')) }
+  return { publicKey: `${TYPE} ${blob.toBase64()}`, privateKey: new Secret(boundary('BEGIN') + body + boundary('END')) }
 }
 
 /** Reads an unencrypted Ed25519 key in OpenSSH's format. @throws {RangeError} it is another kind of file */
@@ -61,7 +60,7 @@ export function decodeHostKey(publicKey: string): string {
 
 /** The inverse of `decodeHostKey`. */
 export function encodeHostKey(key: string): string {
-  return `${TYPE} ${base64(concatBytes(field(TYPE), field(decodeBase64url(key))))}`
+  return `${TYPE} ${concatBytes(field(TYPE), field(decodeBase64url(key))).toBase64()}`
 }
 
 function field(content: string | Uint8Array): Uint8Array {
@@ -71,8 +70,4 @@ function field(content: string | Uint8Array): Uint8Array {
 
 function uint32(value: number): Uint8Array {
   return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value)
-}
-
-function base64(bytes: Uint8Array): string {
-  return btoa(String.fromCharCode(...bytes))
 }

@@ -1,6 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { planPorts, requiredGpus, textFile } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
@@ -362,7 +362,7 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
 function planCredential({ secret, token }: CondorSettings): readonly Resource[] {
   const [path, text] =
     token === undefined
-      ? [PASSWORD_FILE, bytesToHex(sha256(utf8ToBytes(`condor ${secret.reveal()}`)))]
+      ? [PASSWORD_FILE, sha256(utf8ToBytes(`condor ${secret.reveal()}`)).toHex()]
       : [TOKEN_FILE, `${token.reveal()}\n`]
   return [{ kind: 'file', path, content: new Secret(text), mode: 0o600, owner: {}, origin: ORIGIN }]
 }

@@ -27,7 +27,7 @@ export function problems(...codes: readonly ApiErrorCode[]): Record<number, Prob
   const isChecked = codes.includes('not-signed-in') || codes.includes('wrong-credentials')
   for (const code of new Set([...codes, ...(isChecked ? (['account-suspended'] as const) : []), ...UNIVERSAL])) {
     const { status, title } = ERROR_TABLE[code]
-    byStatus.set(status, [...(byStatus.get(status) ?? []), `\`${code}\` ${title}`])
+    byStatus.getOrInsert(status, []).push(`\`${code}\` ${title}`)
   }
   return Object.fromEntries(
     [...byStatus].map(([status, lines]) => [

@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { equalBytes } from '../encoding/cbor.ts'
 import type { SignedRecord } from './record.ts'
 import { compareVersions, recordKey, type Version } from './version.ts'
@@ -156,5 +156,5 @@ function bucketOf(keyHash: Uint8Array, bucketCount: number): number {
 }
 
 function keyOf(bytes: Uint8Array | undefined): string {
-  return bytes === undefined ? '' : bytesToHex(bytes)
+  return bytes === undefined ? '' : bytes.toHex()
 }

@@ -1,7 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { base64url } from 'jose'
 import type { PeerId, Role, Slot } from './membership.ts'
 import type { RefusalCause } from './refusals.ts'
@@ -64,7 +64,7 @@ export function generateToken(random: Pick<Random, 'bytes'>): Secret {
 
 /** Returns the hash under which a token is stored. */
 export function hashToken(token: string): string {
-  return bytesToHex(sha256(utf8ToBytes(token)))
+  return sha256(utf8ToBytes(token)).toHex()
 }
 
 /** Applies one journal entry to the table. Only the first use of a token counts. */

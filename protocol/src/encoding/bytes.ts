@@ -1,13 +1,6 @@
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { PairingError } from '../errors/coded-error.ts'
 
-const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
-/** The unused bits of the last character, indexed by length modulo 4. A remainder of 1 is invalid. */
-const UNUSED_BITS = [0, undefined, 0b1111, 0b11] as const
-const BASE64URL = /^[A-Za-z0-9_-]*$/
-/** Bytes per call of `String.fromCharCode`, below every engine's argument limit. */
-const CHUNK = 0x8000
-
 /** Prefixes bytes with their length as LEB128 (`prepend_len` of draft-irtf-cfrg-cpace). */
 export function prependLength(bytes: Uint8Array): Uint8Array {
   const prefix: number[] = []
@@ -27,11 +20,7 @@ export function lvCat(...parts: readonly (Uint8Array | string)[]): Uint8Array {
 
 /** Base64url without padding (RFC 4648 section 5). */
 export function encodeBase64url(bytes: Uint8Array): string {
-  let binary = ''
-  for (let at = 0; at < bytes.length; at += CHUNK) {
-    binary += String.fromCharCode(...bytes.subarray(at, at + CHUNK))
-  }
-  return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+  return bytes.toBase64({ alphabet: 'base64url', omitPadding: true })
 }
 
 /**
@@ -41,13 +30,13 @@ export function encodeBase64url(bytes: Uint8Array): string {
  * @throws {PairingError} protocol - an invalid character, an impossible length, or nonzero trailing bits
  */
 export function decodeBase64url(text: string): Uint8Array {
-  const unused = UNUSED_BITS[text.length % 4]
-  const last = ALPHABET.indexOf(text.at(-1) ?? 'A')
-  if (!BASE64URL.test(text) || unused === undefined || (last & unused) !== 0) {
-    throw new PairingError('protocol', 'A pairing message is not base64url text')
+  try {
+    const bytes = Uint8Array.fromBase64(text, { alphabet: 'base64url' })
+    if (encodeBase64url(bytes) === text) return bytes
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
   }
-  const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'))
-  return Uint8Array.from(binary, (char) => char.charCodeAt(0))
+  throw new PairingError('protocol', 'A pairing message is not base64url text')
 }
 
 /** Concatenates chunks whose lengths add up to `size`. */

@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import type { PartyKeys } from '../wire/accounts/keyring.ts'
 
 /**
@@ -8,7 +8,8 @@ import type { PartyKeys } from '../wire/accounts/keyring.ts'
  */
 export function keysFingerprint(clients: readonly PartyKeys[]): string {
   const keys = clients.map(({ signing, sealing }) => `${signing} ${sealing}`).toSorted()
-  return bytesToHex(sha256(utf8ToBytes(keys.join('\n'))))
+  return sha256(utf8ToBytes(keys.join('\n')))
+    .toHex()
     .slice(0, 24)
     .replace(/(.{4})(?!$)/g, '$1-')
 }

@@ -49,7 +49,7 @@ export function countJobs(text: string, read: (line: string) => EndedJob): Ended
     const [machine, ...others] = new Set(own.filter(({ outcome }) => outcome === 'failed').map((job) => job.machine))
     if (machine === undefined || others.length > 0) continue
     if (own.some((job) => job.outcome === 'ran' && job.machine !== machine))
-      affectedUsers.set(machine, (affectedUsers.get(machine) ?? new Set()).add(user))
+      affectedUsers.getOrInsert(machine, new Set()).add(user)
   }
   return new Map(
     Array.from(

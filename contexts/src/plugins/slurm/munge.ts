@@ -1,6 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import type { InstanceFacts } from '../../resources/facts.ts'
 import type { Resource } from '../../resources/resource.ts'
 import { dropInOf, ORIGIN, ownedBy, textFile } from './layout.ts'
@@ -14,7 +14,7 @@ const MORE_THREADS = ['[Service]', 'ExecStart=', 'ExecStart=/usr/sbin/munged --n
 
 /** MUNGE needs a key of at least 32 bytes, so the secret is hashed to a fixed length. */
 export function planMunge({ mungeKey, role }: SlurmSettings, { cluster }: InstanceFacts): readonly Resource[] {
-  const content = new Secret(bytesToHex(sha256(utf8ToBytes(`munge ${mungeKey.reveal()}`))))
+  const content = new Secret(sha256(utf8ToBytes(`munge ${mungeKey.reveal()}`)).toHex())
   const dropIns = role === 'head' && cluster?.sizedFor !== undefined ? [textFile(dropInOf('munge'), MORE_THREADS)] : []
   return [
     ...dropIns,

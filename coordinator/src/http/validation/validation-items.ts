@@ -29,7 +29,7 @@ export function validationItems(found: readonly FastifySchemaValidationError[], 
   const prefix = part === 'body' ? '' : `/${part}`
   const details = new Map<string, Set<string>>()
   const add = (pointer: string, detail: string) => {
-    details.set(pointer, (details.get(pointer) ?? new Set()).add(detail))
+    details.getOrInsert(pointer, new Set()).add(detail)
   }
   for (const { keyword, instancePath, params, message } of found) {
     if (keyword === 'required') {
@@ -47,7 +47,7 @@ function choicesOf(found: readonly FastifySchemaValidationError[]): ReadonlyMap<
   const choices = new Map<string, string[]>()
   for (const { keyword, instancePath, params } of found) {
     if (keyword !== 'const') continue
-    choices.set(instancePath, [...(choices.get(instancePath) ?? []), String(params['allowedValue'])])
+    choices.getOrInsert(instancePath, []).push(String(params['allowedValue']))
   }
   return choices
 }

@@ -94,7 +94,7 @@ function GzipDownload({ text }: { readonly text: string }) {
   if (packed.data === undefined) return null
   const problem = tryFit(packed.data.length)
   if (problem !== undefined) return <ProblemAlert error={problem} title="The context is too large for user-data" />
-  const download = `data:application/gzip;base64,${btoa(Array.from(packed.data, (byte) => String.fromCharCode(byte)).join(''))}`
+  const download = `data:application/gzip;base64,${packed.data.toBase64()}`
   return (
     <Stack gap="xs">
       <Text size="sm">

@@ -103,7 +103,7 @@ export function distinctOpenings(openings: readonly Opening[]): Opening[] {
 
 /** Whether a text contains a name, other than as a part of a longer one. */
 export function mentions(text: string, name: string): boolean {
-  return new RegExp(`(?<![A-Za-z0-9])${name.replace(/\W/g, '\\$&')}(?![A-Za-z0-9])`).test(text)
+  return new RegExp(`(?<![A-Za-z0-9])${RegExp.escape(name)}(?![A-Za-z0-9])`).test(text)
 }
 
 /** Returns undefined if a path cannot be read safely. A user's odd file must not stop the scripts of a context. */

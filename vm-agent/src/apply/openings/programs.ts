@@ -69,14 +69,13 @@ export async function readListeningPorts(machine: TargetMachine): Promise<readon
 
 /** Returns the names of the running programs, by the unit that contains them. */
 async function readProgramsByUnit(): Promise<ReadonlyMap<string, readonly string[]>> {
-  const programs = new Map<string, readonly string[]>()
+  const programs = new Map<string, string[]>()
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
     const [, unit] =
       /^\d+:(?:name=systemd)?:.*\/([^/]+\.(?:scope|service))$/m.exec(await readOrEmpty(`/proc/${pid}/cgroup`)) ?? []
     if (unit === undefined) continue
     const [, name, state] = /\((.*)\) (\S)/s.exec(await readOrEmpty(`/proc/${pid}/stat`)) ?? []
-    if (name !== undefined && state !== 'Z' && !HELPERS.includes(name))
-      programs.set(unit, [...(programs.get(unit) ?? []), name])
+    if (name !== undefined && state !== 'Z' && !HELPERS.includes(name)) programs.getOrInsert(unit, []).push(name)
   }
   return programs
 }

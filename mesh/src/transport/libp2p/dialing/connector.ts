@@ -34,8 +34,7 @@ export function createConnector({ cluster, gate, sessions, dialer }: ConnectorDe
   const waiting = new Map<PeerId, Set<() => void>>()
   const next = (peer: PeerId, signal: AbortSignal) =>
     new Promise<void>((resolve) => {
-      const here = waiting.get(peer) ?? new Set()
-      waiting.set(peer, here)
+      const here = waiting.getOrInsert(peer, new Set())
       const done = () => {
         here.delete(done)
         if (here.size === 0 && waiting.get(peer) === here) waiting.delete(peer)
