@@ -1,4 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net'
+import { isInRange } from '@muster/protocol/network/addresses.ts'
+import ipaddr from 'ipaddr.js'
 
 /**
  * Normalizes an IP address by removing the port, brackets, quotes and zone that proxies add. IPv4-mapped and NAT64
@@ -21,14 +23,14 @@ export function plainAddress(text: string): string {
  */
 export function networkOf(address: string): string {
   const plain = plainAddress(address)
-  if (isIPv4(plain)) return `${plain.split('.').slice(0, 3).join('.')}.0/24`
-  return isIPv6(plain) ? `${expandGroups(plain).slice(0, 3).join(':')}::/48` : plain
+  if (isIPv4(plain)) return `${ipaddr.IPv4.networkAddressFromCIDR(`${plain}/24`)}/24`
+  return isIPv6(plain) ? `${leadingGroups(plain, 3)}::/48` : plain
 }
 
 /** Returns the key of one host: the IPv4 address, or the IPv6 /64, because one IPv6 host has many addresses. */
 export function hostOf(address: string): string {
   const plain = plainAddress(address)
-  return isIPv6(plain) ? `${expandGroups(plain).slice(0, 4).join(':')}::/64` : plain
+  return isIPv6(plain) ? `${leadingGroups(plain, 4)}::/64` : plain
 }
 
 function withoutZone(address: string): string {
@@ -37,31 +39,11 @@ function withoutZone(address: string): string {
 
 /** The IPv4 address in `::ffff:0:0/96` or `64:ff9b::/96`. */
 function embeddedIPv4(address: string): string | undefined {
-  const groups = expandGroups(address)
-  const prefix = groups.slice(0, 6).join(':')
-  if (prefix !== '0:0:0:0:0:ffff' && prefix !== '64:ff9b:0:0:0:0') return undefined
-  const [high = 0, low = 0] = groups.slice(6).map((group) => Number.parseInt(group, 16))
-  return [high >> 8, high & 255, low >> 8, low & 255].join('.')
+  const isEmbedded = ['::ffff:0:0/96', '64:ff9b::/96'].some((range) => isInRange(address, range))
+  return isEmbedded ? ipaddr.IPv6.parse(address).toByteArray().slice(-4).join('.') : undefined
 }
 
-/** The eight groups of an IPv6 address, in lower case and without leading zeros. */
-function expandGroups(address: string): readonly string[] {
-  const [head = '', tail] = hexTail(address.toLowerCase()).split('::')
-  const left = head === '' ? [] : head.split(':')
-  if (tail === undefined) return left.map(shorten)
-  const right = tail === '' ? [] : tail.split(':')
-  const missing = Math.max(0, 8 - left.length - right.length)
-  return [...left, ...Array.from({ length: missing }, () => '0'), ...right].map(shorten)
-}
-
-/** Converts a trailing dotted quad to two hex groups. */
-function hexTail(address: string): string {
-  return address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_all, ...bytes: string[]) => {
-    const [a = 0, b = 0, c = 0, d = 0] = bytes.slice(0, 4).map(Number)
-    return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`
-  })
-}
-
-function shorten(group: string): string {
-  return group.replace(/^0+(?=.)/, '')
+/** Zero groups are written out, because stored locations have that form. */
+function leadingGroups(address: string, count: number): string {
+  return ipaddr.IPv6.parse(address).toNormalizedString().split(':', count).join(':')
 }

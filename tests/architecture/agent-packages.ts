@@ -1,5 +1,6 @@
 /** All third-party packages that run inside a virtual machine. Adding one must be a deliberate decision. */
 export const VM_AGENT_PACKAGES: readonly string[] = [
+  '@exodus/bytes',
   '@leichtgewicht/ip-codec',
   '@noble/ciphers',
   '@noble/curves',
@@ -12,7 +13,10 @@ export const VM_AGENT_PACKAGES: readonly string[] = [
   'cborg',
   'commander',
   'dns-packet',
+  'fast-string-truncated-width',
+  'fast-string-width',
   'ini',
+  'ipaddr.js',
   'jose',
   'on-exit-leak-free',
   'pino',
@@ -22,6 +26,7 @@ export const VM_AGENT_PACKAGES: readonly string[] = [
   'quick-format-unescaped',
   'real-require',
   'safe-stable-stringify',
+  'semver',
   'sonic-boom',
   'split2',
   // Hardware details for the owner. Loaded on demand.

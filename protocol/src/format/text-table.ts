@@ -1,3 +1,5 @@
+// The better-known string-width would add 40 ms to the start of every command.
+import widthOf from 'fast-string-width'
 import { printable } from '../encoding/printable.ts'
 
 /** Options for `textTable`. */
@@ -14,9 +16,6 @@ const GAP = '  '
 const MIN_WIDTH = 4
 /** Other columns shrink to this width before the first column is truncated. */
 const SHORT_WIDTH = 8
-/** The scripts and forms that take two columns of a terminal. @see Unicode Standard Annex #11 */
-const WIDE =
-  /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u303e\u30fc\uff01-\uff60]/u
 
 /** Formats the lines of an aligned table. Cells are untrusted, and are sanitized. An empty `head` is left out. */
 export function textTable(
@@ -41,10 +40,6 @@ export function textTable(
       .join(GAP)
       .trimEnd(),
   )
-}
-
-function widthOf(text: string): number {
-  return [...text].reduce((sum, sign) => sum + (/[\p{Mn}\p{Cf}]/u.test(sign) ? 0 : WIDE.test(sign) ? 2 : 1), 0)
 }
 
 function truncate(text: string, width: number): string {

@@ -1,3 +1,4 @@
+import ipaddr from 'ipaddr.js'
 import type { ClusterSlot } from '../wire/clusters/clusters.ts'
 import type { OverlayNetwork } from '../wire/clusters/network.ts'
 
@@ -16,10 +17,12 @@ export interface Range {
 
 /** Converts a dotted IPv4 address to an unsigned number. Undefined for anything else. */
 export function parseAddress(text: string): number | undefined {
-  const octets = text.split('.')
-  if (octets.length !== 4 || !octets.every((one) => /^(?:0|[1-9][0-9]{0,2})$/.test(one) && Number(one) < 256))
-    return undefined
-  return octets.reduce((sum, one) => sum * 256 + Number(one), 0)
+  // The library also accepts the octal, hexadecimal and shortened forms, which programs read differently.
+  return ipaddr.IPv4.isValidFourPartDecimal(text) ? numberOf(ipaddr.IPv4.parse(text)) : undefined
+}
+
+function numberOf({ octets }: ipaddr.IPv4): number {
+  return octets.reduce((sum, one) => sum * 256 + one, 0)
 }
 
 /** The inverse of `parseAddress`. */
@@ -29,11 +32,10 @@ export function formatAddress(address: number): string {
 
 /** Parses `ADDRESS/LENGTH`, ignoring the host bits of the address. Undefined if it is not an IPv4 range. */
 export function parseRange(text: string): Range | undefined {
-  const [, dotted = '', length] = /^([0-9.]+)\/([0-9]{1,2})$/.exec(text) ?? []
-  const address = parseAddress(dotted)
-  if (address === undefined || Number(length) > 32) return undefined
-  const size = 2 ** (32 - Number(length))
-  return { first: address - (address % size), size }
+  if (!ipaddr.IPv4.isValidCIDRFourPartDecimal(text)) return undefined
+  const [address, length] = ipaddr.IPv4.parseCIDR(text)
+  const size = 2 ** (32 - length)
+  return { first: numberOf(address) - (numberOf(address) % size), size }
 }
 
 /** The number of addresses in ranges in CIDR notation. Undefined if none of them is an IPv4 range. */
@@ -46,10 +48,14 @@ export function rangesOverlap(left: Range, right: Range): boolean {
   return left.first < right.first + right.size && right.first < left.first + left.size
 }
 
-/** Whether a range in CIDR notation contains a dotted address. False if either is malformed. */
+/** Whether a range in CIDR notation contains an address of the same IP version. False if either is malformed. */
 export function isInRange(address: string, range: string): boolean {
-  const [first, parsed] = [parseAddress(address), parseRange(range)]
-  return first !== undefined && parsed !== undefined && rangesOverlap({ first, size: 1 }, parsed)
+  const { IPv4, IPv6 } = ipaddr
+  if (address.includes(':') !== range.includes(':')) return false
+  if (address.includes(':'))
+    return IPv6.isValid(address) && IPv6.isValidCIDR(range) && IPv6.parse(address).match(IPv6.parseCIDR(range))
+  const isValid = IPv4.isValidFourPartDecimal(address) && IPv4.isValidCIDRFourPartDecimal(range)
+  return isValid && IPv4.parse(address).match(IPv4.parseCIDR(range))
 }
 
 /** A slot's address in the overlay; the same for all its generations. Undefined if no block covers the slot. */

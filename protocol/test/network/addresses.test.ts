@@ -22,6 +22,18 @@ test('a range ignores host bits, and has no more than 32 of them', () => {
   ).toEqual([false, true, true, false])
 })
 
+test('an address is only in ranges of its own IP version', () => {
+  expect(isInRange('fe80::1%eth0', 'fe80::/10')).toBe(true)
+  for (const [address, range] of [
+    ['fec0::1', 'fe80::/10'],
+    ['::ffff:10.0.0.1', '10.0.0.0/8'],
+    ['10.0.0.1', '::/0'],
+    ['012.0.0.1', '10.0.0.0/8'],
+    ['::1', '::/129'],
+  ] as const)
+    expect(isInRange(address, range), address).toBe(false)
+})
+
 test('a singleton has the same address in every cloud', () => {
   for (const cloud of ['north', 'south'])
     expect(overlayAddress(NETWORK, { service: 'head', cloud, slot: 0 })).toBe('198.18.0.1')

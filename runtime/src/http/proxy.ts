@@ -1,5 +1,6 @@
-import { BlockList, isIP } from 'node:net'
+import { isIP } from 'node:net'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { isInRange } from '@muster/protocol/network/addresses.ts'
 
 /** Environment variables, of which `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY` are read in either case. */
 export type ProxyEnvironment = Readonly<Record<string, string | undefined>>
@@ -43,11 +44,7 @@ function isExempt(target: URL, exception: string): boolean {
     const domain = name.replace(/^\*?\./, '')
     return domain !== '' && (host === domain || host.endsWith(`.${domain}`))
   }
-  const [family, maxBits] = isIP(host) === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const)
-  if (isIP(network) !== isIP(host) || !/^\d*$/.test(bits ?? '') || Number(bits) > maxBits) return false
-  const block = new BlockList()
-  block.addSubnet(network, bits ? Number(bits) : maxBits, family)
-  return block.check(host, family)
+  return isInRange(host, `${network}/${bits || (isIP(host) === 4 ? 32 : 128)}`)
 }
 
 /** Converts a URL's host name to a socket's. */

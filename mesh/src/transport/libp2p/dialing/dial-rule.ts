@@ -1,20 +1,21 @@
 import { lookup } from 'node:dns/promises'
-import { BlockList, isIP } from 'node:net'
+import { isIP } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { isInRange } from '@muster/protocol/network/addresses.ts'
 import type { Interfaces } from './addresses.ts'
 
 /** Never dialed: link-local, multicast, reserved and unspecified addresses, and the metadata services of clouds. */
-const NEVER = listOf(
+const NEVER = [
   ...['0.0.0.0/8', '169.254.0.0/16', '192.0.0.0/24', '224.0.0.0/4', '240.0.0.0/4'],
   ...['100.100.100.200/32', '168.63.129.16/32', '::/128', 'fe80::/10', 'ff00::/8', 'fd00:ec2::/32'],
-)
+]
 /** Private ranges: dialed only if this node has an address in the same range. */
 const INNER = [
   ...[['127.0.0.0/8', '::1/128'], ['10.0.0.0/8'], ['172.16.0.0/12'], ['192.168.0.0/16'], ['100.64.0.0/10']],
   ['fc00::/7'],
-].map((ranges) => listOf(...ranges))
+]
 /** IPv6 ranges that embed an IPv4 address: mapped, translated (NAT64), 6to4 and Teredo. Members do not use them. */
-const TRANSLATED = listOf('::ffff:0:0/96', '::/96', '64:ff9b::/96', '64:ff9b:1::/48', '2002::/16', '2001::/32')
+const TRANSLATED = ['::ffff:0:0/96', '::/96', '64:ff9b::/96', '64:ff9b:1::/48', '2002::/16', '2001::/32']
 
 /** Whether an IP address may be dialed. */
 export type DialRule = (ip: string) => boolean
@@ -73,15 +74,6 @@ function ownAddresses(listen: readonly string[], interfaces: Interfaces): readon
   return outer.length > 0 ? outer : ['127.0.0.1']
 }
 
-function listOf(...ranges: readonly string[]): BlockList {
-  const list = new BlockList()
-  for (const range of ranges) {
-    const [network = '', prefix] = range.split('/')
-    list.addSubnet(network, Number(prefix), network.includes(':') ? 'ipv6' : 'ipv4')
-  }
-  return list
-}
-
-function contains(list: BlockList | undefined, ip: string): boolean {
-  return isIP(ip) !== 0 && list?.check(ip, isIP(ip) === 6 ? 'ipv6' : 'ipv4') === true
+function contains(ranges: readonly string[] | undefined, ip: string): boolean {
+  return ranges?.some((range) => isInRange(ip, range)) === true
 }
