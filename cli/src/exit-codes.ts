@@ -7,6 +7,7 @@ import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/dep
 import { BootstrapError } from '@muster/contexts/bootstrap/bootstrap-error.ts'
 import { GatewayError } from '@muster/gateway/gateway-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { TextError } from '@muster/protocol/encoding/text.ts'
 import { ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
@@ -112,6 +113,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof CliError || error instanceof OperationError) return EXIT_BY_CODE[error.code]
   if (error instanceof ContextError || error instanceof BootstrapError || error instanceof ReleaseError)
     return EXIT.badInput
+  if (error instanceof TextError) return EXIT.badInput
   if (error instanceof PairingError) return error.code === 'pin-format' ? EXIT.usage : EXIT.tryAgain
   if (error instanceof OrderError) return EXIT_BY_ORDER[error.code]
   if (error instanceof CloudOrderError) return EXIT_BY_CLOUD_ORDER[error.code]

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
+import { decodeConfigBytes } from '@muster/runtime/config/config.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
 import { stretchSystemClock } from '@muster/runtime/time/clock.ts'
@@ -28,7 +29,8 @@ const program = createCommands(
     },
     signal: drain,
     print: (line) => process.stdout.write(`${line}\n`),
-    readInput: () => (process.stdin.isTTY ? Promise.resolve('') : text(process.stdin)),
+    readInput: async () =>
+      process.stdin.isTTY ? '' : decodeConfigBytes(await buffer(process.stdin), 'Standard input'),
   },
   (code) => {
     exitCode = code

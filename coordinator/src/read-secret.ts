@@ -1,3 +1,4 @@
+import { decodeConfigBytes } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { PrivateFileError, readPrivateFile } from '@muster/runtime/files/private-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
@@ -8,13 +9,14 @@ const MAX_BYTES = 4096
  * Reads a secret, and restricts the file to its owner. It is reread for each use, so rotating it needs
  * no restart.
  *
- * @throws {ConfigError} unreadable, missing
+ * @throws {ConfigError} unreadable, invalid, missing
  */
 export async function readSecret(path: string, what = 'client secret'): Promise<string> {
   try {
-    const secret = (await readPrivateFile(path, MAX_BYTES))?.toString('utf8').trim()
+    const secret = decodeConfigBytes((await readPrivateFile(path, MAX_BYTES)) ?? new Uint8Array(), path).trim()
     if (secret) return secret
   } catch (cause) {
+    if (cause instanceof ConfigError) throw cause
     const reason = cause instanceof PrivateFileError ? cause.message : (systemCode(cause) ?? 'error')
     throw new ConfigError('unreadable', `${path} cannot be read: ${reason}`, {
       cause,

@@ -163,7 +163,7 @@ async function runApprove(
 
 /** Returns the password from standard input, or generates one to print. */
 async function choosePassword(world: CommandEnvironment, login: string) {
-  const given = (await world.readInput()).replace(/\r?\n$/, '')
+  const given = (await world.readInput()).replace(/\n+$/, '')
   const password = given === '' ? makePassword() : given
   if (!Value.Check(Credentials, { login, password })) {
     throw new ApiError(

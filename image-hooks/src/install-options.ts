@@ -1,6 +1,7 @@
 import { readFile, realpath, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { isSea } from 'node:sea'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import type { Settings } from './agent-config.ts'
 import { ImageError } from './image-error.ts'
 import { digestOf } from './image-tree.ts'
@@ -73,13 +74,11 @@ export async function readReleaseKeys(path: string | undefined): Promise<Uint8Ar
       hint: 'Pass a file with the public key printed by "npm run release -- keygen".',
     })
   })
-  const lines = bytes
-    .toString('utf8')
-    .split('\n')
-    .map((line) => line.trim())
+  const text = decodeText(bytes, `--release-key: ${path}`)
+  const lines = text.split('\n').map((line) => line.trim())
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'))
   if (bytes.length <= MAX_KEYS_BYTES && keys.length > 0 && keys.every((key) => KEY.test(key)))
-    return new Uint8Array(bytes)
+    return new TextEncoder().encode(text)
   throw new ImageError('bad-option', `--release-key: ${path} is not a list of public keys`, {
     hint: 'Expected one Ed25519 public key per line (43 base64url characters). Lines starting with # are comments.',
   })

@@ -1,3 +1,4 @@
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { ImageError } from './image-error.ts'
 import type { ImageTree } from './image-tree.ts'
 import type { Item } from './item.ts'
@@ -134,7 +135,7 @@ export async function readText(tree: ImageTree, path: string) {
   const present = await tree.entry(path)
   if (present === undefined) return undefined
   if (present.kind !== 'file') throw foreign(path, 'not a regular file')
-  return { text: Buffer.from(await tree.read(path, MAX_TEXT_BYTES)).toString('utf8'), mode: present.mode }
+  return { text: decodeText(await tree.read(path, MAX_TEXT_BYTES), path), mode: present.mode }
 }
 
 function done(entry: ManifestEntry | undefined, step: Step | undefined): ItemPlan {

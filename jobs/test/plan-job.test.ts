@@ -1,4 +1,4 @@
-import { symlinkSync } from 'node:fs'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readDirectives, slurm } from '../src/cluster/slurm.ts'
@@ -24,6 +24,17 @@ test('tasks get unique and harmless names, and the paths that the job sees', asy
   ])
   const names = (await plan({ values: 'a,A,a.log,..,../é,東京' })).sweep?.tasks.map(({ name }) => name)
   expect(names).toEqual(['a', 'A-2', 'a_log', '_._', '_.._é', '東京'])
+})
+
+test('a list of values is read as Windows and Macs save it, and no letter is guessed', async () => {
+  const { plan, root } = setUp(['local/list'])
+  const read = async (text: string, encoding: BufferEncoding) => {
+    writeFileSync(join(root, 'local/list'), text, encoding)
+    return (await plan({ valuesFrom: 'list' })).sweep?.tasks.map(({ value }) => value)
+  }
+  expect(await read('Zürich\rGenève\r', 'utf8')).toEqual(['Zürich', 'Genève'])
+  expect(await read('\ufeffZürich\r\nGenève\r\n', 'utf16le')).toEqual(['Zürich', 'Genève'])
+  await expect(read('Bern\r\nZürich\r\n', 'latin1')).rejects.toThrow('list is not UTF-8: line 2')
 })
 
 test('an array has ranges, steps and a limit', async () => {

@@ -1,3 +1,5 @@
+import { sealText } from '@muster/contexts/context/seal.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Person, signUp } from '../running/account.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
@@ -86,6 +88,29 @@ describe('muster context save', () => {
     expect(await saveContext(TWO)).toMatchObject({ code: 64, stderr: expect.stringContaining('is sealed') })
     expect(await saveContext(TWO, '--plain')).toMatchObject({ code: 0 })
   })
+
+  test('seals with the text of a UTF-16 passphrase file, and guesses no encoding', { tags: ['slow'] }, async () => {
+    const latin1 = cli.file('latin1', Buffer.from('Grüße aus Zürich\n', 'latin1'))
+    const refused = await saveContext(ONE, '--seal', '--passphrase-file', latin1)
+    expect(refused).toMatchObject({ code: 65, stderr: expect.stringContaining('is not UTF-8: line 1') })
+    const utf16 = cli.file('utf16', Buffer.from('\ufeffGrüße aus Zürich\r\n', 'utf16le'))
+    await saveContext(ONE, '--seal', '--passphrase-file', utf16)
+    const shown = await muster(['context', 'show', 'atlas', '--text', '--passphrase-file', '-'], 'Grüße aus Zürich')
+    expect(shown).toMatchObject({ code: 0, stdout: ONE })
+  })
+
+  test.for([
+    [Buffer.from('Grüße aus Zürich\n', 'latin1'), 'Gr\ufffd\ufffde aus Z\ufffdrich'],
+    [Buffer.from('\ufeffhorses\r\n', 'utf16le'), '\ufffd\ufffdh\0o\0r\0s\0e\0s\0\r\0'],
+  ] as const)(
+    'opens what 0.5.0 sealed with a misread passphrase file: %#',
+    { tags: ['slow'] },
+    async ([bytes, misread]) => {
+      await saveContext(await sealText(ONE, new Secret(misread)))
+      const shown = await muster(['context', 'show', 'atlas', '--text', '--passphrase-file', cli.file('old', bytes)])
+      expect(shown).toMatchObject({ code: 0, stdout: ONE })
+    },
+  )
 
   test('refuses a passphrase that is too short, and exits 65', async () => {
     const file = cli.file('a.context', ONE)

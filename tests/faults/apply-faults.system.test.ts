@@ -43,6 +43,7 @@ describe('an invalid context', () => {
     ['is a bomb in gzip', gzipSync(Buffer.alloc(200 * MIB)), /large|limit|above|text/i],
     ['is cut gzip', gzipSync(GOOD).subarray(0, 40), /gzip|text|damaged|cut/i],
     ['is binary', Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0, 0, 1, 2, 0xff, 0xfe]), /text|UTF-8/i],
+    ['is in another charset', Buffer.from('[cernvm]\nedition=Gr\xfcn\n', 'latin1'), /not UTF-8: line 2/],
     ['has users that cannot be read', '[cernvm]\nusers=onlyname\n', /users|:2:/],
   ])('that %s is refused with exit code 65, and nothing is changed', async (_name, content, reason) => {
     using tree = makeSmallTree()
@@ -56,14 +57,6 @@ describe('an invalid context', () => {
     expect(code, stderr + stdout).toBe(65)
     expect(stderr).toMatch(reason)
     expect(compareManifests(before, readManifest(tree.root))).toEqual([])
-  })
-
-  test('in another charset is applied, and the affected line is reported', async () => {
-    using tree = makeSmallTree()
-    const file = write('a.context', Buffer.from('[cernvm]\nedition=Gr\xfcn\n', 'latin1'))
-    const { code, stderr } = await runMuster('muster-agent', ['apply', file, '--root', tree.root])
-    expect([code, stderr]).toEqual([0, expect.stringContaining(':2:1: warning[not-utf8]')])
-    expect(readFileSync(join(tree.root, 'etc/cernvm/site.conf'), 'utf8')).toContain('CERNVM_EDITION="Grün"')
   })
 
   test('a missing file is reported', async () => {

@@ -1,9 +1,10 @@
+import { openText } from '@muster/contexts/context/seal.ts'
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readBytes, textOfFile } from '../files/text-file.ts'
 
 /** Maximum size of a passphrase file. */
 const MAX_FILE_BYTES = 4096
@@ -27,7 +28,11 @@ export async function readSecretLine(deps: CliDeps, file: string, what: string):
 export async function readSecretLines(deps: CliDeps, file: string): Promise<(what: string) => Secret> {
   const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
   await rememberSecretFile(deps, file)
-  const lines = bytes.length > MAX_FILE_BYTES ? [] : new TextDecoder().decode(bytes).split(/\r?\n/)
+  return secretLines(bytes, file)
+}
+
+function secretLines(bytes: Uint8Array, file: string): (what: string) => Secret {
+  const lines = textOfFile(bytes, file, MAX_FILE_BYTES).split('\n')
   let at = 0
   return (what) => {
     const line = lines[at] ?? ''
@@ -39,9 +44,26 @@ export async function readSecretLines(deps: CliDeps, file: string): Promise<(wha
   }
 }
 
-/** Reads a sealed context's passphrase from a file or a prompt. */
-export async function readPassphrase(deps: CliDeps, file: string | undefined): Promise<Secret> {
-  if (file !== undefined) return await readSecretLine(deps, file, 'passphrase')
+/** Opens a sealed context with the passphrase from a file or a prompt. @throws {ContextError}; {TextError} */
+export async function openWithPassphrase(deps: CliDeps, sealed: string, file: string | undefined): Promise<string> {
+  const open = (passphrase: Secret) => {
+    deps.terminal.note('Decrypting the sealed context …')
+    return openText(sealed, passphrase)
+  }
+  if (file === undefined) return await open(await promptForPassphrase(deps))
+  const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
+  await rememberSecretFile(deps, file)
+  // Up to 0.5.0 every passphrase file was read as UTF-8, so a context may be sealed with what that made of this one.
+  const [former = ''] = new TextDecoder().decode(bytes).split(/\r?\n/)
+  try {
+    return await open(secretLines(bytes, file)('passphrase'))
+  } catch (error) {
+    if (!/[\0\r\ufffd]/.test(former)) throw error
+    return await openText(sealed, new Secret(former)).catch(() => Promise.reject(error))
+  }
+}
+
+async function promptForPassphrase(deps: CliDeps): Promise<Secret> {
   if (!deps.terminal.isInteractive) {
     throw new ContextError('sealed', 'The context is sealed and requires its passphrase', {
       hint: 'Pass it with --passphrase-file FILE.',

@@ -5,6 +5,7 @@ import { withUser } from '@muster/clusters/planning/plan-users.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { MAX_USERS } from '@muster/protocol/wire/clusters/users.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { CsvError, parse } from 'csv-parse/sync'
 
 /** Maximum size of a class list. */
 export const MAX_LIST_BYTES = 2 ** 20
@@ -34,14 +35,11 @@ interface Row {
 }
 
 /** Parses a spreadsheet's export, or lines of `NAME KEY`. @throws {CliError} bad-file, with all mistakes */
-export function parseClassList(bytes: Uint8Array, file: string): readonly Person[] {
+export function parseClassList(text: string, file: string): readonly Person[] {
   const refuse = (problem: string, mistakes: readonly string[] = []) =>
     new CliError('bad-file', `${file} ${problem}`, { hint: HINT, details: { mistakes } })
-  if (bytes.length > MAX_LIST_BYTES) throw refuse('is larger than 1 MiB')
-  const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
-  if (text.includes('\0')) throw refuse('is not text: export it as CSV')
-  const lines = text.replaceAll(/\r\n?/g, '\n').replaceAll('\u00a0', ' ').replaceAll(IGNORED_LINES, '')
-  const rows = splitRows(lines)
+  const lines = text.replaceAll('\u00a0', ' ').replaceAll(IGNORED_LINES, '')
+  const rows = splitRows(lines, (line) => refuse(`has a quote that is never closed, in the row at line ${line}`))
   const { start, column } = findNames(rows)
   const listed = rows.slice(start).map(({ line, cells }) => ({
     line,
@@ -96,21 +94,26 @@ function problemsOf({ name, keys }: Person): readonly string[] {
   }
 }
 
-/** The first line decides the separator. A quoted cell may have separators and line breaks. @see RFC 4180 */
-function splitRows(text: string): readonly Row[] {
+/** The first line decides the separator. Without one, a line is a name, spaces and a key. */
+function splitRows(text: string, unclosedQuote: (line: number) => Error): readonly Row[] {
   const [start = ''] = (/\S.*/.exec(text)?.[0] ?? '').replaceAll(/"[^"]*"/g, '').split(KEY_START)
   const separator = ['\t', ';', ','].find((one) => start.includes(one))
-  const ends = `${separator ?? ''}\n`
-  const cell = new RegExp(`(?: ?"((?:[^"]|"")*)"|([^${ends}]*))([${ends}])`, 'gy')
   const rows: Row[] = []
-  let [line, row] = [1, { line: 1, cells: [] as string[] }]
-  for (const [whole, quoted, plain = '', end] of `${text}\n`.matchAll(cell)) {
-    const value = (quoted?.replaceAll('""', '"') ?? plain).trim()
-    row.cells.push(...(separator === undefined ? value.split(/\s+(.*)/, 2) : [value]))
-    line += whole.split('\n').length - 1
-    if (end !== '\n') continue
-    if (row.cells.some(Boolean)) rows.push(row)
-    row = { line, cells: [] }
+  let line = 1
+  const addRow = (record: string[], { lines }: { readonly lines: number }) => {
+    const values = record.map((cell) => cell.trim())
+    const cells = separator === undefined ? values.flatMap((value) => value.split(/\s+(.*)/, 2)) : values
+    if (cells.some(Boolean)) rows.push({ line, cells })
+    line = lines + 1
+    return null
+  }
+  try {
+    // Text has no NUL, so that delimiter leaves each line whole.
+    const delimiter = separator ?? '\0'
+    parse(text, { delimiter, ltrim: true, relax_quotes: true, relax_column_count: true, on_record: addRow })
+  } catch (error) {
+    // Its own message may quote a cell.
+    throw error instanceof CsvError ? unclosedQuote(line) : error
   }
   return rows
 }

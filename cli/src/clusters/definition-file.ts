@@ -2,11 +2,13 @@ import { dirname } from 'node:path'
 import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import { TextError } from '@muster/protocol/encoding/text.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { diagnosticJson, displayName } from '../contexts/check-context.ts'
 import type { CliDeps } from '../deps.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readTextFile } from '../files/text-file.ts'
 
 /** A cluster definition file with its diagnostics. */
 export interface CheckedCluster {
@@ -24,8 +26,7 @@ const MAX_FILE_BYTES = 1024 * 1024
 
 /** Validates a definition file and its context files offline, and prints its diagnostics. @throws {CliError} bad-file */
 export async function checkCluster(deps: CliDeps, file: string): Promise<CheckedCluster> {
-  const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
-  const text = new TextDecoder().decode(bytes)
+  const text = await readTextFile(deps.terminal, file, MAX_FILE_BYTES)
   // Imported lazily to keep the YAML parser out of startup.
   const { decodeClusterFile } = await import('@muster/clusters/definition/parse-definition.ts')
   const { readContextFiles } = await import('./context-files.ts')
@@ -65,5 +66,13 @@ function invalidCluster({ file, diagnostics }: CheckedCluster): CliError {
   const count = diagnostics.filter(({ severity }) => severity === 'error').length
   return new CliError('invalid-context', `${file} has ${count === 1 ? 'an error' : `${count} errors`}`, {
     hint: 'Fix the problems listed above.',
+  })
+}
+
+/** Reads a definition for a command that must also work without a valid one. It is empty if it is missing or not text. */
+export async function readDefinitionIfText(file: string): Promise<string> {
+  return await readTextIfPresent(file).catch((error: unknown) => {
+    if (error instanceof TextError) return ''
+    throw error
   })
 }

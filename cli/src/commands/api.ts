@@ -19,7 +19,7 @@ import { connect, findServer, openServer } from '../auth/server.ts'
 import { warnIfUnencrypted } from '../auth/sign-in.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
-import { readBytes, STANDARD_INPUT } from '../files/text-file.ts'
+import { readTextFile, STANDARD_INPUT } from '../files/text-file.ts'
 import { collect } from '../option-parsers.ts'
 
 interface ApiOptions extends Confirmation {
@@ -147,7 +147,7 @@ async function readInput({ terminal }: CliDeps, file: string, { passwordStdin }:
       hint: 'Put the body into a file.',
     })
   }
-  return parseJson(new TextDecoder().decode(await readBytes(terminal, file, MAX_INPUT_BYTES)), 'The input')
+  return parseJson(await readTextFile(terminal, file, MAX_INPUT_BYTES), 'The input')
 }
 
 /** The error does not quote the text, which may be secret. */

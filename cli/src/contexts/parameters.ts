@@ -12,7 +12,7 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Command } from 'commander'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readTextFile } from '../files/text-file.ts'
 import { collect } from '../option-parsers.ts'
 import { DEFAULT_FACTS } from './default-facts.ts'
 
@@ -41,9 +41,9 @@ export async function readParameterOptions(
   context: string,
   { set = [], parameters }: ParameterOptions,
 ): Promise<ParameterRecord> {
-  const bytes = parameters === undefined ? undefined : await readBytes(deps.terminal, parameters, MAX_FILE_BYTES)
+  const file = parameters === undefined ? undefined : await readTextFile(deps.terminal, parameters, MAX_FILE_BYTES)
   if (parameters !== undefined) await rememberSecretFile(deps, parameters)
-  return readTypedValues(context, { set, file: bytes === undefined ? undefined : new TextDecoder().decode(bytes) })
+  return readTypedValues(context, { set, file })
 }
 
 /**

@@ -1,10 +1,10 @@
 import { type ContextName, findContext as findStored, readContextName } from '@muster/contexts/context/find-context.ts'
-import { isSealed, openText } from '@muster/contexts/context/seal.ts'
+import { isSealed } from '@muster/contexts/context/seal.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Context, ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
-import { readPassphrase } from '../auth/read-secret.ts'
+import { openWithPassphrase } from '../auth/read-secret.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireRight } from '../sharing/permissions.ts'
 
@@ -61,7 +61,5 @@ export async function plainText(
   passphraseFile: string | undefined,
 ): Promise<string> {
   if (version.format === 'plain' && !isSealed(version.body)) return version.body
-  const passphrase = await readPassphrase(deps, passphraseFile)
-  deps.terminal.note('Decrypting the sealed context …')
-  return await openText(version.body, passphrase)
+  return await openWithPassphrase(deps, version.body, passphraseFile)
 }

@@ -16,7 +16,7 @@ import {
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { connect, decodeServer, findServer, openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { readBytes, STANDARD_INPUT } from '../files/text-file.ts'
+import { readTextFile, STANDARD_INPUT } from '../files/text-file.ts'
 import {
   checkContext,
   diagnosticJson,
@@ -61,7 +61,7 @@ export async function chooseRelease(deps: CliDeps, options: UserDataFlags): Prom
   const coordinatorUrl =
     options.coordinator === undefined ? (await api.meta({ signal })).url : decodeServer(options.coordinator)
   if (options.releaseKey !== undefined) {
-    const text = new TextDecoder().decode(await readBytes(deps.terminal, options.releaseKey, MAX_KEYS_BYTES))
+    const text = await readTextFile(deps.terminal, options.releaseKey, MAX_KEYS_BYTES)
     const keys = decodeReleaseKeys(text, options.releaseKey)
     return { ...(await verifiedRelease(deps, api, options.channel, keys)), coordinatorUrl }
   }

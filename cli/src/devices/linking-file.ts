@@ -42,7 +42,7 @@ import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readTextFile } from '../files/text-file.ts'
 import { entryOf, loadUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
@@ -106,7 +106,7 @@ async function forOtherComputer(deps: CliDeps, record: GatewayRecord): Promise<G
 export async function importAccess(outer: CliDeps, file: string): Promise<ExitCode> {
   const { terminal } = outer
   requirePosix(outer.environment, 'muster device import')
-  const access = decodeJson(AccessFile, await readBytes(terminal, file, MAX_FILE_BYTES))
+  const access = decodeJson(AccessFile, await readTextFile(terminal, file, MAX_FILE_BYTES))
   if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster device export"`)
   const deps = asStep({ ...outer, server: access.server })
   await requireFreeNames(deps, access)

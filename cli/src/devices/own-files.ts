@@ -5,7 +5,7 @@ import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.
 import { withLocalKey } from '@muster/clusters/devices/suspects.ts'
 import { planUsers } from '@muster/clusters/planning/plan-users.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readDefinitionIfText } from '../clusters/definition-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { readRevokedSshKeys } from '../files/key-file.ts'
 import { loadUpState } from '../files/up-state.ts'
@@ -34,7 +34,7 @@ export async function updateDefinitionFiles(
   const here = [...rosters.keys(), 'lab'].map((name) => join(workingFolder, `${name}.yaml`))
   for (const file of new Set([...Object.values(clusters).map((saved) => saved.file), ...here])) {
     await removeFromFile(deps, file, droppedMachines)
-    const text = await readIfPresent(file).catch(() => '')
+    const text = await readDefinitionIfText(file).catch(() => '')
     const { cluster } = decodeClusterFile(text)
     if (cluster?.users === undefined) continue
     const hasOwnKey = ({ keys = [] }: (typeof cluster.users)[number]) =>

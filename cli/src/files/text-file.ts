@@ -1,10 +1,29 @@
 import { open } from 'node:fs/promises'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { readUpTo } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Terminal } from '@muster/runtime/workstation/terminal/terminal.ts'
 
 /** File name that stands for standard input. */
 export const STANDARD_INPUT = '-'
+
+/**
+ * Reads a user's text file, or standard input for `-`.
+ *
+ * @throws {CliError} bad-file - the file is unreadable or too large; {TextError}
+ */
+export async function readTextFile(terminal: Terminal, file: string, maxBytes: number): Promise<string> {
+  return textOfFile(await readBytes(terminal, file, maxBytes), file, maxBytes)
+}
+
+/** Decodes the result of {@link readBytes}. @throws {CliError} bad-file - it is too large; {TextError} */
+export function textOfFile(bytes: Uint8Array, file: string, maxBytes: number): string {
+  const source = file === STANDARD_INPUT ? 'Standard input' : file
+  if (bytes.length <= maxBytes) return decodeText(bytes, source)
+  throw new CliError('bad-file', `${source} is larger than ${Math.floor(maxBytes / 1024)} KiB`, {
+    hint: 'Check that it is the right file.',
+  })
+}
 
 /**
  * Reads a file, or standard input for `-`. Returns at most `maxBytes` + 1 bytes, so that the caller can detect an

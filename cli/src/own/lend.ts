@@ -19,11 +19,11 @@ import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { wrapText } from '@muster/runtime/workstation/terminal/wrap.ts'
 import { accountOf } from '../auth/server.ts'
+import { readDefinitionIfText } from '../clusters/definition-file.ts'
 import { createContextOpener } from '../clusters/deploy.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, updateSavedCluster } from '../files/up-state.ts'
@@ -117,7 +117,7 @@ async function updateDefinitionFile(deps: CliDeps, { id, name }: Cluster, { draf
   const saved = entryOf((await loadUpState(deps)).clusters, name)
   const isSaved = saved?.deployed?.id === id
   const file = isSaved ? saved.file : join(workingFolder, `${name}.yaml`)
-  const text = await readIfPresent(file)
+  const text = await readDefinitionIfText(file)
   if (decodeClusterFile(text).cluster?.name !== name) {
     deps.terminal.note(`This computer has no valid definition file for ${name}, so only the running cluster changes.`)
     return

@@ -1,11 +1,12 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { keyProblem } from '@muster/clusters/definition/validate-users.ts'
+import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readRevokedSshKeys } from '../files/key-file.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readTextFile } from '../files/text-file.ts'
 
 const MAX_KEY_FILE_BYTES = 64 * 1024
 /** The keys that ssh offers without being configured, best first. */
@@ -25,7 +26,7 @@ export async function findLocalKeys({ environment }: CliDeps): Promise<readonly 
   const names = (await readdir(folder).catch(() => [])).flatMap((file) => /^(.+)\.pub$/.exec(file)?.[1] ?? [])
   const found: LocalKey[] = []
   for (const name of new Set([...DEFAULT_KEYS.filter((one) => names.includes(one)), ...names.toSorted()])) {
-    const key = (await readFile(join(folder, `${name}.pub`), 'utf8').catch(() => '')).trim()
+    const key = (await readTextIfPresent(join(folder, `${name}.pub`)).catch(() => '')).trim()
     if (keyProblem(key) === undefined && !revoked.includes(keyFingerprint(key)))
       found.push({ key, identity: join(folder, name) })
   }
@@ -37,7 +38,7 @@ export async function readKeyArguments({ terminal }: CliDeps, values: readonly s
   const keys: string[] = []
   for (const value of values) {
     const isKey = /^(?:ssh|ecdsa|sk)-\S+ |PRIVATE KEY/.test(value)
-    const text = isKey ? value : new TextDecoder().decode(await readBytes(terminal, value, MAX_KEY_FILE_BYTES))
+    const text = isKey ? value : await readTextFile(terminal, value, MAX_KEY_FILE_BYTES)
     const lines = text.split('\n').map((line) => line.trim())
     const found = lines.filter((line) => line !== '' && !line.startsWith('#'))
     for (const key of found.length === 0 ? [''] : found) {

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import type { LocalAccount } from '@muster/clouds/cloud/accounts.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
+import { readClientFile } from '@muster/clouds/drivers/settings/client-files.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
@@ -34,6 +35,8 @@ export async function findAccounts(deps: CliDeps, file?: string, name?: string):
     const local = { name: OWN_CLOUD, source: file, settings: {} }
     return { accounts: [{ cloud: OWN_CLOUD, driver: OWN_CLOUD, title: 'Your server', local }], searched: [] }
   }
+  // The drivers skip a file that is not theirs, so none of them would report one that is not text.
+  if (file !== undefined) await readClientFile(file)
   const { environment } = deps
   const search = {
     environment: environment.variables,

@@ -6,9 +6,10 @@ import type { ChangedUsers } from '@muster/clusters/deploy/change-users.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
 import { planUsers } from '@muster/clusters/planning/plan-users.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { type ClusterControl, openCluster } from '../clusters/cluster-control.ts'
+import { readDefinitionIfText } from '../clusters/definition-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadFormerClusters, loadUpState, updateSavedCluster } from '../files/up-state.ts'
 import { parseDefinition, saveDefinition } from './definition.ts'
@@ -30,7 +31,7 @@ export async function openClusterUsers(deps: CliDeps, reference: string): Promis
   const former = saved === undefined ? entryOf(await loadFormerClusters(deps), reference)?.file : undefined
   const inFolder = join(environment.workingFolder, `${reference}.yaml`)
   const here = existsSync(inFolder) ? inFolder : (former ?? inFolder)
-  const isHere = decodeClusterFile(await readIfPresent(here)).cluster?.name === reference
+  const isHere = decodeClusterFile(await readDefinitionIfText(here)).cluster?.name === reference
   const control = await openCluster(deps, reference).catch((error: unknown) => {
     // Being signed out does not mean that a cluster is down.
     const isDown =
@@ -41,7 +42,7 @@ export async function openClusterUsers(deps: CliDeps, reference: string): Promis
   const deployed = saved?.deployed?.id === control?.cluster.id ? saved?.deployed : undefined
   const file =
     saved !== undefined && deployed !== undefined && existsSync(saved.file) ? saved.file : isHere ? here : undefined
-  const text = file === undefined ? '' : await readIfPresent(file)
+  const text = file === undefined ? '' : await readDefinitionIfText(file)
   const signed = control && requireDeployed(await control.verified()).state
   const roster = (signed ?? planUsers(parseDefinition(text), { deployed: undefined })).roster ?? NOBODY
   return {
@@ -56,7 +57,7 @@ export async function openClusterUsers(deps: CliDeps, reference: string): Promis
         )
         return changed
       }
-      const edited = writeUsers(await readIfPresent(file), changed.roster, names)
+      const edited = writeUsers(await readTextIfPresent(file), changed.roster, names)
       await saveDefinition({ file, text: edited })
       terminal.note(`Updated ${relative(environment.workingFolder, file)}.`)
       if (saved === undefined || deployed === undefined) return changed

@@ -13,11 +13,11 @@ import { formatTime } from '@muster/protocol/format/time.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_DEFINITION_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { readStart } from '@muster/runtime/workstation/inspect-file.ts'
 import { openReadingClient } from '../auth/owner-client.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
-import { requireClusterFile } from '../clusters/definition-file.ts'
+import { readDefinitionIfText, requireClusterFile } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
@@ -170,7 +170,8 @@ async function findDefinitionFiles(folder: string) {
     .filter((one) => one.isFile() && /\.ya?ml$/.test(one.name))
     .slice(0, MAX_SEARCHED_FILES)) {
     const path = join(folder, name)
-    const text = (await stat(path)).size > MAX_DEFINITION_CHARS ? '' : await readIfPresent(path).catch(() => '')
+    // A definition in an unknown encoding is found too, so that it is reported and not passed over.
+    const text = (await stat(path)).size > MAX_DEFINITION_CHARS ? '' : readStart(path)
     if (/^apiVersion: *muster\//m.test(text))
       found.push({ file: path, name: decodeClusterFile(text).cluster?.name ?? name.replace(/\.ya?ml$/, '') })
   }
@@ -191,7 +192,7 @@ export async function locateDefinition(
 
 /** Writes a definition file, unless it has this text already. @throws {CliError} bad-file */
 export async function saveDefinition({ file, text }: Pick<DefinitionText, 'file' | 'text'>): Promise<void> {
-  if ((await readIfPresent(file)) === text) return
+  if ((await readDefinitionIfText(file)) === text) return
   await replaceFile(await realpath(file).catch(() => file), text).catch((cause: unknown) => {
     throw new CliError('bad-file', `Cannot write ${file}`, {
       cause,

@@ -6,12 +6,12 @@ import { digestDefinition } from '@muster/clusters/deploy/definition-changes.ts'
 import { removeOwnMachine } from '@muster/clusters/deploy/remove-own-machine.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { OwnMachine } from '@muster/protocol/wire/clusters/own-machines.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { openOwnerClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import type { ClusterControl } from '../clusters/cluster-control.ts'
+import { readDefinitionIfText } from '../clusters/definition-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { entryOf, loadUpState, updateSavedCluster } from '../files/up-state.ts'
 import { saveDefinition } from './definition.ts'
@@ -52,7 +52,7 @@ export async function deleteOwnMachine(
 
 /** Removes the own machines with these keys from a definition file. @returns whether it has listed any */
 export async function removeFromFile(deps: CliDeps, file: string, keys: readonly string[]): Promise<boolean> {
-  const text = await readIfPresent(file).catch(() => '')
+  const text = await readDefinitionIfText(file).catch(() => '')
   const listed = ownMachinesOf(decodeClusterFile(text).cluster ?? { clouds: [] })
   const remaining = listed.filter(({ key }) => !keys.includes(key))
   if (remaining.length === listed.length) return false

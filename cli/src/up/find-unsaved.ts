@@ -17,9 +17,10 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterUser, Roster } from '@muster/protocol/wire/clusters/users.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readIfPresent, readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import type { ClusterControl } from '../clusters/cluster-control.ts'
+import { readContextText } from '../contexts/check-context.ts'
 import type { CliDeps } from '../deps.ts'
 import type { SavedCluster } from '../files/up-state.ts'
 import { locateDefinition, parseDefinition } from './definition.ts'
@@ -100,7 +101,7 @@ async function addCluster(
   })
   if (current?.active === undefined || !current.client.isLinked()) return
   const signed = current.active.definition
-  const before = await readIfPresent(file)
+  const before = await readTextIfPresent(file)
   const own = decodeClusterFile(before).cluster
   const isFromHere = deployed?.digest === digestDefinition(signed)
   const isCurrent = own?.name === name && (isFromHere || compareDefinitions(outline(own), outline(signed)).length === 0)
@@ -208,7 +209,9 @@ async function addContext(
   if (name.startsWith('muster/')) return name
   const path = join(dirname(folder), name)
   if (file !== undefined && own?.services.some(({ context }) => context === name) && existsSync(path)) {
-    if (!file.isPinned || pinContextFile(name, await readIfPresent(path)) === reference) return name
+    // A file that cannot be read is not the deployed one, which is then saved beside it.
+    const present = await readContextText(saving.deps, path).catch(() => undefined)
+    if (!file.isPinned || (present !== undefined && pinContextFile(name, present.text) === reference)) return name
   }
   const text =
     bundled !== undefined && bundled.isSealed !== true

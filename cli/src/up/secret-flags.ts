@@ -1,7 +1,7 @@
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
-import { readBytes } from '../files/text-file.ts'
+import { readBytes, textOfFile } from '../files/text-file.ts'
 
 const MAX_SECRET_FILE_BYTES = 8192
 
@@ -24,7 +24,7 @@ export async function readSecrets(deps: CliDeps, assignments: readonly string[])
       })
     })
     await rememberSecretFile(deps, file)
-    secrets.set(name, new TextDecoder().decode(bytes).split(/\r?\n/)[0] ?? '')
+    secrets.set(name, textOfFile(bytes, file, MAX_SECRET_FILE_BYTES).split('\n')[0] ?? '')
   }
   return Object.fromEntries(secrets)
 }

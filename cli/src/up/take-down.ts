@@ -18,13 +18,13 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isAbort } from '@muster/runtime/workstation/cli-error.ts'
 import { isInvited, removeSshFiles, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
 import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
+import { readDefinitionIfText } from '../clusters/definition-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewayCloudOf, loadUpState, saveFormerCluster, updateSavedClusters, withUpLock } from '../files/up-state.ts'
 import { asStep, startSteps } from '../steps.ts'
@@ -291,7 +291,7 @@ async function rememberDefinitions(deps: CliDeps, clusters: readonly KnownCluste
   const deployed = clusters.filter(({ id, isFromUp, saved }) => isFromUp && (id ?? saved?.deployed) !== undefined)
   for (const { name, saved } of deployed) {
     const file = await locateDefinition(deps, name, saved?.file)
-    const text = await readIfPresent(file)
+    const text = await readDefinitionIfText(file)
     if (decodeClusterFile(text).cluster?.name === name) {
       await saveFormerCluster(deps, name, { file, text })
       files.set(name, file)

@@ -1,8 +1,10 @@
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { expect, test } from 'vitest'
 import { parseClassList } from '../../src/clusters/class-list.ts'
 
 const [A, B, C] = [...'ABC'].map((letter) => `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA${letter.repeat(42)} me@laptop`)
-const parse = (text: string, encoding: BufferEncoding = 'utf8') => parseClassList(Buffer.from(text, encoding), 'list')
+const parse = (text: string, encoding: BufferEncoding = 'utf8') =>
+  parseClassList(decodeText(Buffer.from(text, encoding), 'list'), 'list')
 
 test.each<[string, string, BufferEncoding?]>([
   ['plain lines', `# Physics, 2nd year\nemmy ${A}\n\nlise  ${B}`],
@@ -15,7 +17,8 @@ test.each<[string, string, BufferEncoding?]>([
   ],
   ['Moodle', `Surname,"Email address","Response 1"\nN,emmy@x.org,${A?.replace(' ', '\u00a0')}\nM,lise@x.org,${B}`],
   ['Canvas', `Student,ID,SIS Login ID,Notes\n    Points Possible,,,\n"N, E",1,emmy,${A}\n"M, L",2,lise,${B}`],
-  ['German', `sep=;\nÜbung 1;;\nName;Anmeldename;Schlüssel\nNöther;emmy;${A}\nMeißner;lise;${B}`, 'latin1'],
+  ['German', `sep=;\nÜbung 1;;\nName;Anmeldename;Schlüssel\nNöther;emmy;${A}\nMeißner;lise;${B}`],
+  ['empty cells between tabs', `note\tlogin\tkey\n\temmy\t${A}\n\tlise\t${B}`],
   ['misleading headings', `#,Last login,Key for your username,Email\n1,never,${A},emmy@x\n2,today,${B},lise@x`],
   ['unknown headings', `Pubkey,Student\n${A},emmy\n${B},lise`],
   ['a repeated row', `emmy,${A}\nlise,${B}\nEmmy,${A}`],
@@ -28,6 +31,10 @@ test.each<[string, string, BufferEncoding?]>([
 
 test.each(['mickey,', 'max@email.org,later', `#N/A,${C}`, `max,command="id" ${C}`])('%s is a mistake', (line) => {
   expect(() => parse(`${line}\nemmy,${A}`)).toThrow('1 mistake')
+})
+
+test('a quote that is never closed is reported with its row', () => {
+  expect(() => parse(`emmy,${A}\nlise,"${B}\notto,${C}`)).toThrow('never closed, in the row at line 2')
 })
 
 test('a cell may have several keys on one line', () => {

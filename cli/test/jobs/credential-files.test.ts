@@ -1,9 +1,9 @@
-import { linkSync, statSync, symlinkSync, utimesSync } from 'node:fs'
+import { linkSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openCredentialFinder } from '@muster/jobs/laptop/credential-files.ts'
 import { listProjectFiles } from '@muster/jobs/laptop/project-files.ts'
 import { expect, test } from 'vitest'
-import { readPassphrase } from '../../src/auth/read-secret.ts'
+import { readNewPassphrase } from '../../src/auth/read-secret.ts'
 import { readParameterOptions } from '../../src/contexts/parameters.ts'
 import { createLaptop } from '../laptop.ts'
 
@@ -35,10 +35,35 @@ test.each([
   expect((await upload([join(root, 'local', name)])).stamps.has(name)).toBe(true)
 })
 
+const SECRET_LINE = 'export OS_PASSWORD=abc\r\n'
+const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+
+test.each([
+  ['UTF-16', utf16(`\ufeff${SECRET_LINE}`)],
+  ['big-endian UTF-16', utf16(`\ufeff${SECRET_LINE}`).swap16()],
+  ['UTF-16 without a byte order mark', utf16(SECRET_LINE).swap16()],
+  ['UTF-16 appended to UTF-8', Buffer.concat([Buffer.from('A=1\n'), utf16(SECRET_LINE)])],
+  ['Windows-1252', Buffer.from(`# Z\xfcrich\n${SECRET_LINE}`, 'latin1')],
+])('a credential in %s is found', async (_, bytes) => {
+  const { root, write, upload } = createLaptop()
+  write({ 'local/data': '1' })
+  writeFileSync(join(root, 'local/settings'), bytes)
+  expect((await upload()).credentials).toEqual(['settings'])
+})
+
+test('.musterignore is obeyed in UTF-16, and stops the upload if its encoding is unknown', async () => {
+  const { root, write, upload } = createLaptop()
+  write({ 'local/Gehälter': '1' })
+  writeFileSync(join(root, 'local/.musterignore'), utf16('\ufeffa\rGehälter\r').swap16())
+  expect((await upload()).stamps.has('Gehälter')).toBe(false)
+  writeFileSync(join(root, 'local/.musterignore'), 'a\nGehälter\n', 'latin1')
+  await expect(upload()).rejects.toThrow('.musterignore is not UTF-8: line 2')
+})
+
 test('a bare password is recognized by a variable, an earlier use, or a link', async () => {
   const { root, deps, write, upload } = createLaptop({ ONE_AUTH: 'a' })
   write({ 'local/a': '1', 'local/b': '2', 'local/c': '3', 'local/d': '4', '.one/one_auth': '5', 'local/data': '6' })
-  await readPassphrase(deps, join(root, 'local/b'))
+  await readNewPassphrase(deps, join(root, 'local/b'))
   write({ 'local/f': '# values' })
   await readParameterOptions(deps, '', { parameters: join(root, 'local/f') })
   symlinkSync('c', join(root, 'local/clouds.yaml'))
@@ -91,7 +116,7 @@ test('a file that the cluster has is left out once it is used as a credential', 
   const { root, deps, write, upload } = createLaptop()
   write({ 'local/words': 'correct horse' })
   const { versions: synced } = await upload()
-  await readPassphrase(deps, join(root, 'local/words'))
+  await readNewPassphrase(deps, join(root, 'local/words'))
   const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), [], { synced })
   expect(credentials).toEqual(['words'])
 })

@@ -1,8 +1,9 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { readCredentialsFile } from '@muster/clouds/drivers/settings/credentials-file.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { decodeConfigBytes } from '@muster/runtime/config/config.ts'
 import { AgentError } from '../enrollment/agent-error.ts'
 import type { AgentIo } from './agent-io.ts'
 
@@ -24,7 +25,7 @@ export async function readToken(io: AgentIo, file: string | undefined): Promise<
 }
 
 async function readInput({ input, errors, signal }: AgentIo): Promise<string> {
-  if (!input.isTTY) return text(input)
+  if (!input.isTTY) return decodeConfigBytes(await buffer(input), 'Standard input')
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() })
   const lines = createInterface({ input, output: silent, terminal: true, prompt: '' })
   const interrupted = new AbortController()

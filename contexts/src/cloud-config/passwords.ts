@@ -1,4 +1,5 @@
 import { Secret } from '@muster/protocol/secret.ts'
+import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { readPassword } from '../plugins/cernvm/users.ts'
 import { isAccountName } from '../plugins/names.ts'
 import type { PasswordResource, PasswordValue, Resource } from '../resources/resource.ts'
@@ -145,5 +146,5 @@ export function withPasswordLogin(
 function withFirstLine(file: Resource, line: string): Resource {
   if (file.kind !== 'file' || 'copyOf' in file.content) return file
   if (file.content instanceof Secret) return { ...file, content: new Secret(`${line}\n${file.content.reveal()}`) }
-  return { ...file, content: new TextEncoder().encode(`${line}\n${new TextDecoder().decode(file.content)}`) }
+  return { ...file, content: concatBytes(utf8ToBytes(`${line}\n`), file.content) }
 }

@@ -8,7 +8,7 @@ import { readParameters } from './declarations.ts'
 export interface TypedValues {
   /** `NAME=VALUE`, from the command line. */
   readonly set: readonly string[]
-  /** Content of a file with one `NAME = VALUE` per line. */
+  /** Text of a file with one `NAME = VALUE` per line. */
   readonly file: string | undefined
 }
 
@@ -22,7 +22,7 @@ export function readTypedValues(context: string, { set, file = '' }: TypedValues
   const { parameters } = readParameters(decodeContext(context))
   const names = parameters.map(({ key }) => key)
   const values: Record<string, string> = {}
-  const add = (text: string, where: string) => {
+  const add = (text: string, where: string, parse = (value: string) => value) => {
     const separator = text.indexOf('=')
     const name = text.slice(0, Math.max(separator, 0)).trim().toLowerCase()
     if (separator < 1 || name === '') {
@@ -33,12 +33,13 @@ export function readTypedValues(context: string, { set, file = '' }: TypedValues
       const message = `${where}: the context has no parameter "${printable(shorten(name, 60))}"`
       throw new ContextError('invalid', message, { hint: didYouMean(name, names) ?? known })
     }
-    values[name] = text.slice(separator + 1).trim()
+    values[name] = parse(text.slice(separator + 1).trim())
     return name
   }
-  for (const [index, line] of file.split(/\r?\n/).entries()) {
+  for (const [index, line] of file.split('\n').entries()) {
     if (/^\s*(?:#|$)/.test(line)) continue
-    add(line, `Line ${index + 1} of the parameters file`)
+    const where = `Line ${index + 1} of the parameters file`
+    add(line, where, (value) => unquote(value, where))
   }
   for (const text of set) {
     const name = add(text, `--set ${printable(shorten(text.split('=', 1)[0] ?? '', 60))}`)
@@ -48,4 +49,15 @@ export function readTypedValues(context: string, { set, file = '' }: TypedValues
     })
   }
   return values
+}
+
+/** Removes the quotes around a value, and a comment after them. There are no escapes, so a password needs none. */
+function unquote(value: string, where: string): string {
+  const [, inQuotes, inApostrophes] = /^(?:"([^"]*)"|'([^']*)')(?:\s+#.*)?$/.exec(value) ?? []
+  const quoted = inQuotes ?? inApostrophes
+  if (quoted !== undefined) return quoted
+  if (!/(?:^|\s)#\s/.test(value)) return value
+  throw new ContextError('invalid', `${where} has a "#" that may be a comment or a part of the value`, {
+    hint: 'Put the value in quotes.',
+  })
 }

@@ -14,3 +14,19 @@ test('secrets are rejected on the command line, and undeclared names are rejecte
   expect(() => read(['wrokers=1'])).toThrow(/no parameter "wrokers"/)
   expect(() => read([], 'workers\n')).toThrow('Line 1 of the parameters file is not NAME=VALUE')
 })
+
+test.each([
+  ['key="s3cret"', 's3cret'],
+  ["key = ' a # b ' # mine", ' a # b '],
+  [`key = '"a\\b"'`, '"a\\b"'],
+  ['key = "a" and "b"', '"a" and "b"'],
+  ['key = room #4', 'room #4'],
+  ['key = #4', '#4'],
+])('the line %s gives %s', (line, key) => {
+  expect(read([], line)).toEqual({ key })
+})
+
+test('what may be a comment is neither dropped nor kept, and the command line is taken as it is', () => {
+  expect(() => read([], 'key = hunter2 # mine')).toThrow(/^Line 1 of the parameters file has a "#" that may be/)
+  expect(read(['workers="8" # a'])).toEqual({ workers: '"8" # a' })
+})

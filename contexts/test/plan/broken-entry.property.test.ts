@@ -67,7 +67,7 @@ const breakage = fc.oneof(
     '{{self.x}}',
     '$(',
   ),
-  fc.string({ unit: 'binary', maxLength: 12 }).map((text) => text.replace(/[\r\n,]/g, '')),
+  fc.string({ unit: 'binary', maxLength: 12 }).map((text) => text.replace(/[\0\r\n,]/g, '')),
 )
 
 interface Entry {
@@ -105,15 +105,12 @@ async function contains(text: string, numRuns = 400): Promise<void> {
     at: fc.nat({ max: 40 }),
     length: fc.nat({ max: 40 }),
     wrong: breakage,
-    isLatin1: fc.boolean(),
   })
   await fc.assert(
-    fc.property(location, async ({ entry, at, length, wrong, isLatin1 }) => {
+    fc.property(location, async ({ entry, at, length, wrong }) => {
       const from = Math.min(entry.to, entry.from + at)
       const to = Math.min(entry.to, from + length)
-      const bytes = [text.slice(0, from), wrong, text.slice(to)].map((piece) => Buffer.from(piece))
-      const odd = isLatin1 ? Buffer.from([0xe9]) : Buffer.alloc(0)
-      const accounts = await accountsIn(Buffer.concat([bytes[0] ?? odd, bytes[1] ?? odd, odd, bytes[2] ?? odd]))
+      const accounts = await accountsIn(Buffer.from(text.slice(0, from) + wrong + text.slice(to)))
       const broken = text.slice(entry.from, entry.to).trim().split(':', 1)[0] ?? ''
       const unconcerned = whole.filter((one) => one !== `user ${broken}`)
       // Naming a plugin that does not run changes the selection; it is not a fault in that plugin's resources.

@@ -94,19 +94,9 @@ const VALUES: readonly Row[] = [
     users: ['mia'],
     reported: ['4:odd-blank', '5:odd-blank'],
   },
-  {
-    name: 'Latin-1 in a comment',
-    input: Buffer.from(`# gr\xfc\xdfe\n${INI}`, 'latin1'),
-    users: ['mia'],
-    reported: ['1:not-utf8'],
-  },
-  {
-    name: 'a zero byte and a filled medium',
-    input: `${INI}#\0\n${'\0'.repeat(600)}`,
-    users: ['mia'],
-    reported: ['6:zero-byte'],
-  },
-  { name: 'UTF-16', input: Buffer.from(`\ufeff${INI}`, 'utf16le'), users: ['mia'], reported: ['1:not-utf8'] },
+  { name: 'a filled medium', input: `${INI}${'\0'.repeat(600)}`, users: ['mia'], reported: [] },
+  { name: 'UTF-16', input: Buffer.from(`\ufeff${INI}`, 'utf16le'), users: ['mia'], reported: [] },
+  { name: 'CR everywhere', input: INI.replaceAll('\n', '\r'), users: ['mia'], reported: [] },
   { name: 'CR LF everywhere', input: INI.replaceAll('\n', '\r\n'), users: ['mia'], reported: [] },
   {
     name: 'one user without a password field',
@@ -283,7 +273,7 @@ test('a strict plan fails as soon as anything is skipped or odd', async () => {
     const isClean = diagnostics.every(({ severity }) => severity === 'info')
     const strict = planContext(decodeContext(text), FACTS, { isStrict: true })
     if (isClean) expect(strict.plan, reported.join()).toBeDefined()
-    else if (!reported.some((one) => /byte|utf8/.test(one))) expect(strict.plan, reported.join()).toBeUndefined()
+    else expect(strict.plan, reported.join()).toBeUndefined()
   }
 })
 

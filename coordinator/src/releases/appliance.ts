@@ -7,7 +7,7 @@ import {
   type ApplianceFormat,
   type ApplianceImage,
 } from '@muster/protocol/wire/releases/releases.ts'
-import { namesIn, type OpenedFile, openRegular, readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { namesIn, type OpenedFile, openRegular, readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { createSeedImage } from '@muster/runtime/files/seed-image.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { type Content, wholeFile } from './content.ts'
@@ -84,19 +84,22 @@ export async function openAppliance(
 
 /** Returns only certificates, in case the file also has a private key. @throws {ApiError} release-broken */
 export async function readAuthorities(folder: string): Promise<readonly string[] | null> {
-  const text = await readIfPresent(join(folder, 'ca.pem')).catch(() => undefined)
+  const text = await readTextIfPresent(join(folder, 'ca.pem')).catch(() => undefined)
   const certificates = text?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? null
   if (certificates !== null || text === '') return certificates
-  throw new ApiError('release-broken', 'The operator’s ca.pem is unreadable, or has no certificate in PEM format.')
+  throw new ApiError(
+    'release-broken',
+    'The operator’s ca.pem is unreadable, is not UTF-8, or has no certificate in PEM format.',
+  )
 }
 
 /** Anyone can download the seed, so a proxy with a password is refused. @throws {ApiError} release-broken */
 async function readProxyLines(folder: string): Promise<readonly string[]> {
-  const text = await readIfPresent(join(folder, 'proxy.env')).catch(() => undefined)
-  const lines = text?.split(/\r?\n/).filter((line) => !/^\s*(?:#|$)/.test(line))
+  const text = await readTextIfPresent(join(folder, 'proxy.env')).catch(() => undefined)
+  const lines = text?.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
   if (lines?.every((line) => /^(?:https?|no)_proxy=[^\s@]*$/i.test(line)) === true) return lines
   const rule = 'It may only set http_proxy, https_proxy and no_proxy, without a password.'
-  throw new ApiError('release-broken', `The operator’s proxy.env is unreadable or invalid. ${rule}`)
+  throw new ApiError('release-broken', `The operator’s proxy.env is unreadable, not UTF-8, or invalid. ${rule}`)
 }
 
 /** Opens an image as it is stored. The caller must close it. */

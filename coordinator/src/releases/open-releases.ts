@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
@@ -16,7 +17,7 @@ export async function openReleases({ folder, keysFile }: ReleaseConfig): Promise
 
 async function readKeys(file: string): Promise<readonly ReleaseKey[]> {
   try {
-    return decodeReleaseKeys(await readFile(file, 'utf8'), file)
+    return decodeReleaseKeys(decodeText(await readFile(file), file), file)
   } catch (cause) {
     const isRead = !(cause instanceof Error && 'syscall' in cause)
     throw new ConfigError(isRead ? 'invalid' : 'unreadable', messageOf(cause), {

@@ -1,6 +1,7 @@
 import { type BigIntStats, existsSync, lstatSync, readdirSync, readlinkSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
@@ -9,6 +10,7 @@ import {
   followLinks,
   matchLocations,
   pathBelow,
+  readFirstBytes,
   readStart,
   withParents,
 } from '@muster/runtime/workstation/inspect-file.ts'
@@ -146,7 +148,7 @@ export function listProjectFiles(
       .map(([path, stats]) => [path, versionOf(stats) + (allowedPaths.has(join(real, path)) ? '!' : '')] as const)
     return { ...summarize(real, entries), credentials, versions: new Map(versions) }
   } catch (cause) {
-    if (cause instanceof CliError) throw cause
+    if (cause instanceof CliError || cause instanceof TextError) throw cause
     throw new CliError('bad-file', `Cannot read this folder: ${printable(messageOf(cause))}`, {
       cause,
       hint: IGNORE_HINT,
@@ -154,9 +156,10 @@ export function listProjectFiles(
   }
 }
 
-/** Returns the text of a folder's {@link IGNORE_FILE}. */
+/** Returns the text of a folder's {@link IGNORE_FILE}. A misread rule would upload what it lists. @throws {TextError} */
 export function readIgnoreFile(folder: string): string {
-  return readStart(join(folder, IGNORE_FILE))
+  const path = join(folder, IGNORE_FILE)
+  return decodeText(readFirstBytes(path), printable(path))
 }
 
 /** Returns the rules for what is not uploaded from a folder, or from any folder. */

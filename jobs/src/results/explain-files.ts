@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { followLinks, pathsIn, readStart } from '@muster/runtime/workstation/inspect-file.ts'
+import { followLinks, pathsIn, readFirstBytes } from '@muster/runtime/workstation/inspect-file.ts'
 import { statsOf } from '../laptop/project-state.ts'
 import type { RunRecord } from '../submit/run-record.ts'
 import { namesLaptopPath } from '../submit/same-path.ts'
@@ -18,7 +18,7 @@ export function explainFileFailure(
     return `A program looks for ${library} at this computer's path of the project. To run it at that path, add --same-path.`
   if (library !== undefined || /Exec format error|cannot execute binary file|version `GLIBC/.test(output))
     return 'A program was built for another system. Build it in a job, as with "muster run -- make -B". If the worker lacks a compiler or a library, list that in an environment.yml.'
-  if (program !== undefined && isMissing && /^#!.*\r\n/.test(readStart(join(folder, program))))
+  if (program !== undefined && isMissing && /^#!.*\r\n/.test(readFirstBytes(join(folder, program)).toString('latin1')))
     return printable(`${program} has the line endings of Windows. Convert it with dos2unix.`)
   if (options.samePath !== true && namesLaptopPath(root, output))
     return "The job has used this computer's path of the project. To run it at that path, add --same-path."

@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { formatFirst } from '@muster/protocol/format/count.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
@@ -246,7 +247,7 @@ export function badFile(message: string, hint = 'Correct it'): CliError {
  * Reads a text file as any platform writes it. The text goes to the cluster, and the folder's author may have chosen the
  * path, so the rules of the upload apply.
  *
- * @throws {CliError} bad-file
+ * @throws {CliError} bad-file; {TextError}
  */
 export function readText(project: Project, path: string): string {
   const { folder } = project
@@ -266,11 +267,7 @@ export function readText(project: Project, path: string): string {
       'If the job should have it, copy it into this folder and keep it out of .musterignore (a credential also needs --copy-secret)',
     )
   }
-  // PowerShell's > writes UTF-16.
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8'
-  const text = new TextDecoder(encoding).decode(bytes)
-  if (text.includes('\0')) throw badFile(`${path} is not a text file`)
-  return text.replaceAll(/\r\n?/g, '\n')
+  return decodeText(bytes, printable(path))
 }
 
 /** Reads a file that need not exist. */

@@ -1,6 +1,7 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { basename, parse, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
@@ -83,10 +84,9 @@ function readLines(start: Admitted, name: string): readonly string[] {
     if (statSync(file).size > MAX_LIST_BYTES) throw new Error('it is too large')
     const bytes = readAdmitted(start, name)
     if (bytes === undefined) throw new Error(`it leads to ${followLinks(file)}, which is not among the uploaded files`)
-    const text = bytes.toString().replace(/^\uFEFF/, '')
-    if (text.includes('\0')) throw new Error('it is not UTF-8 text')
-    return text.split(/\r?\n/)
+    return decodeText(bytes, printable(name)).split('\n')
   } catch (cause) {
+    if (cause instanceof TextError) throw cause
     const hint =
       '--values-from needs a text file with one value on each line. Name the file itself, and not a link to it. A credential also needs --copy-secret.'
     throw new CliError('bad-file', printable(`Cannot read ${file}: ${messageOf(cause)}`), { cause, hint })

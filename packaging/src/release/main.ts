@@ -3,6 +3,7 @@ import { mkdir, readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { decodeReleaseKeys } from '@muster/protocol/release/release-keys.ts'
@@ -182,9 +183,12 @@ function channelOf(name: string | undefined): string | undefined {
 
 async function readText(path: string): Promise<string> {
   try {
-    return await readFile(path, 'utf8')
+    return decodeText(await readFile(path), path)
   } catch (cause) {
-    throw new PublishError('bad-file', `${path} cannot be read`, { cause, hint: 'Check that the file exists.' })
+    throw new PublishError('bad-file', `${path} cannot be read`, {
+      cause,
+      hint: 'Check that the file exists and is UTF-8.',
+    })
   }
 }
 

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
-import { parse } from 'ini'
+import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
+import { parse as parseIni } from 'ini'
 import { systemCode } from '../files/system-error.ts'
 import { ConfigError } from './config-error.ts'
 
@@ -50,17 +51,29 @@ export function oneOf<const T extends string>(...choices: readonly T[]): FieldDe
  * Reads a configuration file.
  *
  * @param isOptional - treat a missing file as empty
- * @throws {ConfigError} unreadable
+ * @throws {ConfigError} unreadable, invalid
  */
 export async function readConfigText(path: string, isOptional = false): Promise<string> {
+  let bytes: Uint8Array
   try {
-    return await readFile(path, 'utf8')
+    bytes = await readFile(path)
   } catch (cause) {
     if (isOptional && systemCode(cause) === 'ENOENT') return ''
     throw new ConfigError('unreadable', `${path} cannot be read (${systemCode(cause) ?? 'error'})`, {
       cause,
       hint: 'Check that the file exists and that this user can read it.',
     })
+  }
+  return decodeConfigBytes(bytes, path)
+}
+
+/** Decodes a file of settings or credentials. @throws {ConfigError} invalid */
+export function decodeConfigBytes(bytes: Uint8Array, path: string): string {
+  try {
+    return decodeText(bytes, path)
+  } catch (cause) {
+    if (!(cause instanceof TextError)) throw cause
+    throw new ConfigError('invalid', cause.message, { cause, hint: cause.hint })
   }
 }
 
@@ -120,6 +133,20 @@ export function sectionNames(content: string, kind: string): readonly string[] {
   return Object.entries(parse(content)).flatMap(([section, value]) =>
     typeof value === 'object' && section.startsWith(`${kind} `) ? [section.slice(kind.length + 1).trim()] : [],
   )
+}
+
+/** A comment needs a space before it. The library would start one at any `#` or `;`, as in `/data/lab#2`. */
+function parse(content: string): object {
+  return parseIni(
+    content.replaceAll(/^([ \t]*[^\s#;[=][^=\n]*=)(.*)$/gm, (_, key: string, rest: string) => {
+      const quoted = /^[ \t]*("(?:[^"\\]|\\.)*"|'[^']*')[ \t]*(?:[#;].*)?$/.exec(rest)?.[1]
+      return key + (quoted ?? rest.replace(/[ \t][#;].*/, '').replaceAll(/\\.|([#;])/g, escapeComment))
+    }),
+  )
+}
+
+function escapeComment(match: string, sign: string | undefined): string {
+  return sign === undefined ? match : `\\${sign}`
 }
 
 /** Flattens the parser's nested objects and booleans into `section.key` strings. */

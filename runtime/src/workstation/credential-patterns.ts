@@ -77,5 +77,7 @@ export function hasCredentialName(path: string, isFolder: boolean): boolean {
 
 /** Whether the start of a file shows a credential. */
 export function hasCredentialContent(text: string): boolean {
-  return CONTENTS.some((all) => all.every((pattern) => pattern.test(text)))
+  // UTF-16 without a byte order mark, as PowerShell's >> appends it, has a NUL beside each ASCII character.
+  const narrow = text.replaceAll(/\0?(?:[\t-~]\0){8,}[\t-~]?/g, (run) => run.replaceAll('\0', ''))
+  return CONTENTS.some((all) => all.every((pattern) => pattern.test(narrow)))
 }

@@ -1,5 +1,6 @@
 import { closeSync, openSync, readdirSync, readlinkSync, readSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { searchableText } from '@muster/protocol/encoding/text.ts'
 import { systemCode } from '../files/system-error.ts'
 
 /** How much of a file is examined. Muster reads no larger file as a credential or a definition. */
@@ -42,17 +43,19 @@ export function withParents(path: string): readonly string[] {
   return dirname(path) === path ? [path] : [path, ...withParents(dirname(path))]
 }
 
-/** Reads the start of a file as text. It is empty for anything but a readable, regular file. */
+/** Reads the start of a file, to search it. It is empty for anything but a readable, regular file. */
 export function readStart(path: string): string {
+  return searchableText(readFirstBytes(path))
+}
+
+/** Like {@link readStart}, but returns the bytes. */
+export function readFirstBytes(path: string): Buffer {
   const stats = ifAccessible(() => statSync(path))
   const file = stats?.isFile() === true ? ifAccessible(() => openSync(path, 'r')) : undefined
-  if (stats === undefined || file === undefined) return ''
+  if (stats === undefined || file === undefined) return Buffer.alloc(0)
   try {
     const bytes = Buffer.allocUnsafe(Math.min(stats.size, START_BYTES))
-    const length = readSync(file, bytes)
-    // PowerShell writes UTF-16.
-    const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8'
-    return bytes.toString(encoding, 0, length).replace(/^\uFEFF/, '')
+    return bytes.subarray(0, readSync(file, bytes))
   } finally {
     closeSync(file)
   }

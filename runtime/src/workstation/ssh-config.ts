@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -60,7 +60,8 @@ export async function includeClusters(config: string): Promise<boolean> {
     await mkdir(dirname(config), { recursive: true, mode: 0o700 })
     await writeFile(config, '', { flag: 'a', mode: 0o600 })
     // The file may be a link into a repository of dotfiles.
-    await replaceFile(await realpath(config), `${line}\n${text === '' ? '' : '\n'}${text}`)
+    const start = Buffer.from(`${line}\n${text === '' ? '' : '\n'}`)
+    await replaceFile(await realpath(config), Buffer.concat([start, await readFile(config)]))
     return true
   } catch (cause) {
     throw new OperationError('bad-file', `Cannot change ${config}: ${messageOf(cause)}`, {

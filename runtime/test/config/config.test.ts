@@ -28,6 +28,28 @@ function problemsOf(content: string): ConfigError {
 }
 
 describe('configuration file', () => {
+  test.each([
+    ['/data/lab#2/muster', '/data/lab#2/muster'],
+    ['a;b#c # a comment', 'a;b#c'],
+    ['a\t; a comment', 'a'],
+    ['"a #b" # a comment', 'a #b'],
+    ["'a ;b'", 'a ;b'],
+    ['a\\#b \\#c', 'a#b #c'],
+  ])('a comment needs a space before it: %s', (written, value) => {
+    expect(decodeConfigText(`# a = b\ncoordinator = ${written}\n`, 'a', fields).coordinator).toBe(value)
+  })
+
+  test('is read in UTF-16, and refused in an unknown encoding', async () => {
+    const path = join(folder, 'windows.conf')
+    await writeFile(path, '\ufeffcoordinator = Zürich\r\n', 'utf16le')
+    expect(await readConfigText(path)).toBe('coordinator = Zürich\n')
+    await writeFile(path, 'coordinator = Zürich\r\n', 'latin1')
+    await expect(readConfigText(path)).rejects.toMatchObject({
+      code: 'invalid',
+      message: expect.stringContaining('line 1'),
+    })
+  })
+
   test('returns frozen, typed values and defaults', () => {
     const config = decodeConfigText('coordinator = https://muster.example\n[http]\nport=81\nsecure = no\n', 'x', fields)
     expect(config).toEqual({

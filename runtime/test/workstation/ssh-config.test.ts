@@ -17,6 +17,14 @@ test("the user's ssh configuration gains one line, once, and stays a link into h
   expect(lstatSync(config).isSymbolicLink()).toBe(true)
 })
 
+test("the user's ssh configuration keeps its bytes in any encoding", async () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'muster-ssh-config-'))
+  const config = join(home.path, 'config')
+  writeFileSync(config, '# Zürich\r\n', 'latin1')
+  await includeClusters(config)
+  expect(readFileSync(config, 'latin1')).toMatch(/^Include .*\n\n# Zürich\r\n$/)
+})
+
 test("a cluster's file gets its new text, such as another host key", async () => {
   using home = mkdtempDisposableSync(join(tmpdir(), 'muster-ssh-config-'))
   const file = join(home.path, 'lab.known_hosts')

@@ -1,4 +1,5 @@
 import { ImageError, type ImageErrorCode } from '@muster/image-hooks/image-error.ts'
+import { TextError } from '@muster/protocol/encoding/text.ts'
 import { CodedError, ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { errorJson, errorLines } from '@muster/protocol/format/error-text.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
@@ -63,8 +64,8 @@ const UNAVAILABLE: ReadonlySet<UpdateErrorCode> = new Set(['unreachable', 'no-ch
 /** Maps an error to the exit code documented in the command reference. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof ApplyError) return EXIT_BY_CODE[error.code]
-  if (error instanceof ContextError || error instanceof CommandError) return EXIT.badInput
   if (error instanceof ConfigError || error instanceof StoredDataError) return EXIT.badConfig
+  if (error instanceof ContextError || error instanceof TextError || error instanceof CommandError) return EXIT.badInput
   if (error instanceof AgentError) return EXIT_BY_AGENT_CODE[error.code]
   if (error instanceof ImageError) return IMAGE_EXIT[error.code]
   if (error instanceof UpdateError) return UNAVAILABLE.has(error.code) ? EXIT.unavailable : EXIT.failed

@@ -7,7 +7,7 @@ import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { type CommandIo, print } from '@muster/runtime/commands/command-io.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { replacePublicFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { parseBaseUrl } from '@muster/runtime/http/base-url.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -90,7 +90,7 @@ async function prompt(io: CommandIo, flags: ConnectFlags) {
 async function save(io: CommandIo, flags: ConnectFlags, coordinator: string) {
   // Another console may have been faster.
   await requireUnconnected(flags)
-  const text = await readIfPresent(flags.config)
+  const text = await readTextIfPresent(flags.config)
   await replacePublicFile(flags.config, text + missingSettings(text, { coordinator }).added)
   print(io, 'Connected. Requesting a PIN ...')
   return EXIT.done

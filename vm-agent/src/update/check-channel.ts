@@ -1,8 +1,9 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { openChannel } from '@muster/protocol/release/channel.ts'
 import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
+import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { evaluateRelease, type ReleaseFacts, type Verdict } from './evaluate-release.ts'
 import { pinsAnyKey, RELEASE_KEYS_PATH, type ReleaseSource } from './release-source.ts'
@@ -48,9 +49,8 @@ export async function checkChannel(check: ChannelCheck): Promise<CheckedChannel>
 /** @throws {UpdateError} no-keys */
 async function pinnedKeys(root: string): Promise<readonly ReleaseKey[]> {
   const path = join(root, RELEASE_KEYS_PATH)
-  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
-    if (systemCode(cause) === 'ENOENT') return ''
-    throw new UpdateError('no-keys', `${path} cannot be read (${systemCode(cause) ?? 'error'})`, { cause })
+  const text = await readTextIfPresent(path).catch((cause: unknown) => {
+    throw new UpdateError('no-keys', `${path} cannot be read (${systemCode(cause) ?? messageOf(cause)})`, { cause })
   })
   if (!pinsAnyKey(text)) {
     throw new UpdateError('no-keys', 'no release key is pinned on this machine', {

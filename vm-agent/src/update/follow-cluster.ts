@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import { isUpgrade } from '@muster/protocol/wire/releases/version.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -47,7 +48,7 @@ export function followCluster(host: Pick<HostService, 'clusterRelease' | 'change
 /** A file that cannot be read may pin a key. */
 function followsChannel(root: string): boolean {
   try {
-    return pinsAnyKey(readFileSync(join(root, RELEASE_KEYS_PATH), 'utf8'))
+    return pinsAnyKey(decodeText(readFileSync(join(root, RELEASE_KEYS_PATH)), RELEASE_KEYS_PATH))
   } catch (error) {
     return systemCode(error) !== 'ENOENT'
   }

@@ -1,6 +1,6 @@
 import { readdir, readFile, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readBytesAsText } from '@muster/contexts/userdata/encoding/readable-text.ts'
+import { searchableText } from '@muster/protocol/encoding/text.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
@@ -66,14 +66,14 @@ async function ownCopyOf(directory: string, raw: string): Promise<string | undef
     const { size } = await stat(path).catch(() => ({ size: Number.POSITIVE_INFINITY }))
     if (size > 2 * Buffer.byteLength(raw) + 16) continue
     const bytes = await readFile(path).catch(() => new Uint8Array())
-    if (plain(readBytesAsText(bytes)?.text ?? '') === expected) return path
+    if (plain(searchableText(bytes)) === expected) return path
   }
   return undefined
 }
 
 /** Normalizes text for comparison: cloud-init strips CRs and may trim whitespace. */
 function plain(text: string): string {
-  return text.replaceAll('\r\n', '\n').trim()
+  return text.replaceAll(/\r\n?/g, '\n').replaceAll('\0', '').trim()
 }
 
 async function hasBegun(instance: string): Promise<boolean> {

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { MAX_CONTEXT_BYTES } from '@muster/contexts/userdata/document.ts'
-import type { ReadableText } from '@muster/contexts/userdata/encoding/readable-text.ts'
-import { readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
+import { type ReadableText, readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
 import { MAX_PARTS } from '@muster/contexts/userdata/mime/mime-parser.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { namesIn, openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
@@ -78,7 +77,11 @@ function tooMuch(what: string): ApplyError {
 
 function unreadable(error: unknown): FoundUserData {
   if (error instanceof CodedError) {
-    const { message, hint } = error
+    const { code, message } = error
+    const hint =
+      code === 'not-text'
+        ? 'The machine is left as it is. Save the context as UTF-8, and apply it with "muster-agent apply FILE".'
+        : error.hint
     return { kind: 'unreadable', message: message.replace(/^The context/, 'The user-data'), hint }
   }
   const code = systemCode(error)

@@ -70,6 +70,15 @@ describe('user-data', () => {
   })
 })
 
+test('user-data in an unknown encoding is reported with a step that works on the machine', async () => {
+  put(`${INSTANCE}/user-data.txt`, Buffer.from('[cernvm]\nusers=ada:users:Grüße\n', 'latin1'))
+  expect(await readUserData(root)).toEqual({
+    kind: 'unreadable',
+    message: expect.stringMatching(/^The user-data is not UTF-8: line 2/),
+    hint: expect.stringContaining('muster-agent apply FILE'),
+  })
+})
+
 describe('malicious user-data', () => {
   test('is rejected if it is too large, without being read in full', async () => {
     put(`${INSTANCE}/user-data.txt`, Buffer.alloc(3 * 1024 * 1024, 'x'))

@@ -20,7 +20,7 @@ import { findSshTarget } from '../../clusters/ssh-target.ts'
 import { watchRollout } from '../../clusters/watch-rollout.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { readBytes } from '../../files/text-file.ts'
+import { readTextFile } from '../../files/text-file.ts'
 import { collect } from '../../option-parsers.ts'
 import { formatInvitation } from '../../ssh/invitation.ts'
 import { readKeyArguments } from '../../ssh/public-keys.ts'
@@ -175,7 +175,7 @@ async function readPeople(
 ): Promise<readonly Person[]> {
   if (name !== undefined && file === undefined) return [{ name, keys: [...(await readKeyArguments(deps, key))] }]
   if (name === undefined && file !== undefined)
-    return parseClassList(await readBytes(deps.terminal, file, MAX_LIST_BYTES), file)
+    return parseClassList(await readTextFile(deps.terminal, file, MAX_LIST_BYTES), file)
   throw new CliError('usage', 'Name either one user or a list', { hint: 'Use NAME --key FILE, or --file FILE.' })
 }
 

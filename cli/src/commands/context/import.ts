@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
-import { readBytes } from '../../files/text-file.ts'
+import { readTextFile } from '../../files/text-file.ts'
 
 /** Maximum input size. It exceeds anything that CernVM Online stored. */
 const MAX_BYTES = 2 * 1024 * 1024
@@ -33,7 +33,7 @@ export function addContextImport(parent: Command, host: CommandHost): void {
 
 async function importContext(deps: CliDeps, file: string, out: string | undefined): Promise<ExitCode> {
   requireNewFile(out)
-  const imported = importAbstract(new TextDecoder().decode(await readBytes(deps.terminal, file, MAX_BYTES)))
+  const imported = importAbstract(await readTextFile(deps.terminal, file, MAX_BYTES))
   if (imported === undefined) {
     throw new CliError('bad-file', `${file} is not a CernVM Online abstract context`, {
       hint: 'Expected JSON with "values", "enabled" and "abstract". Other contexts work without conversion.',

@@ -19,7 +19,7 @@ import { openServer } from '../../auth/server.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { parseContextName } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'
-import { readBytes } from '../../files/text-file.ts'
+import { readTextFile } from '../../files/text-file.ts'
 import { collect } from '../../option-parsers.ts'
 import { findPublishable, type Publishable } from './find-entry.ts'
 
@@ -109,8 +109,8 @@ async function readListing(
     throw new CliError('usage', 'A license is required', { hint })
   }
   const file = options.descriptionFile
-  const bytes = file === undefined ? undefined : await readBytes(deps.terminal, file, MAX_DESCRIPTION_BYTES)
-  const description = bytes === undefined ? (before?.description ?? '') : new TextDecoder().decode(bytes)
+  const description =
+    file === undefined ? (before?.description ?? '') : await readTextFile(deps.terminal, file, MAX_DESCRIPTION_BYTES)
   const { title, category, icon } = options
   return {
     ...withoutUndefined({ title, category, icon }),

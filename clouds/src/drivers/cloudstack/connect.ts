@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises'
 import { Secret } from '@muster/protocol/secret.ts'
+import { readConfigText } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import type { DriverContext } from '../driver.ts'
@@ -14,7 +14,7 @@ export async function connectCloudstack(
   { clock, environment, isRetrying }: DriverContext,
 ): Promise<CloudstackClient> {
   const { certificates, endpoint } = settings
-  const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
+  const ca = certificates === undefined ? {} : { ca: await readConfigText(certificates) }
   const readKey = () => readCloudstackKey(settings, environment)
   await readKey()
   return createCloudstackClient(endpoint, readKey, createCloudHttp({ clock, environment, isRetrying, ...ca }), clock)

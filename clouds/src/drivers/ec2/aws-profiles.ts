@@ -1,7 +1,8 @@
 import { join } from 'node:path'
-import { parseKnownFiles } from '@smithy/core/config'
+import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
 import type { AccountSearch, FindAccounts, LocalAccount } from '../../cloud/accounts.ts'
 import type { DriverSettings } from '../../cloud/infrastructure.ts'
+import { readClientFileIfAllowed, unusableAccount } from '../settings/client-files.ts'
 
 type Environment = AccountSearch['environment']
 
@@ -27,8 +28,19 @@ export function sharedFilesOf(environment: Environment, home: string): SharedFil
   }
 }
 
-/** Reads all profiles, and the sections `services.NAME` and `sso-session.NAME`. An unreadable file counts as empty. */
+/** Hands the current text of the shared files to the SDK, which would read any file as UTF-8. @throws {ConfigError} invalid */
+export async function loadSharedFiles({ filepath, configFilepath }: SharedFiles): Promise<void> {
+  for (const path of [filepath, configFilepath])
+    externalDataInterceptor.interceptFile(path, (await readClientFileIfAllowed(path)) ?? '')
+}
+
+/**
+ * Reads all profiles, and the sections `services.NAME` and `sso-session.NAME`. An unreadable file counts as empty.
+ *
+ * @throws {ConfigError} invalid
+ */
 export async function readProfiles(files: SharedFiles): Promise<ReadonlyMap<string, AwsProfile>> {
+  await loadSharedFiles(files)
   return new Map(Object.entries(await parseKnownFiles({ ...files, ignoreCache: true })))
 }
 
@@ -57,7 +69,12 @@ export function keyInEnvironment(environment: Environment) {
 export const findEc2Accounts: FindAccounts = async ({ environment, home, file, name: named }) => {
   const files = file === undefined ? sharedFilesOf(environment, home) : { filepath: file, configFilepath: file }
   const paths = [...new Set([files.filepath, files.configFilepath])]
-  const profiles = await readProfiles(files)
+  let profiles: ReadonlyMap<string, AwsProfile>
+  try {
+    profiles = await readProfiles(files)
+  } catch (error) {
+    return { accounts: [unusableAccount('aws', paths.join(', '), error)], searched: paths }
+  }
   const selected = selectedProfile(environment)
   const accountOf = (name: string, source: string, own: DriverSettings, profile = profiles.get(name)): LocalAccount => {
     const settings = { ...connectionOf(environment, profile, profiles), ...own }

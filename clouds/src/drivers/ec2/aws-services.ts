@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { decodeConfigBytes } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { Hash } from '@smithy/core/serde'
 import { SignatureV4 } from '@smithy/signature-v4'
@@ -57,11 +58,12 @@ export async function connectAws(settings: Ec2Settings, context: Context): Promi
 }
 
 /** Reads the CA bundle that `certificates` names. @throws {ConfigError} unreadable */
-export function readCertificates(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch((cause: unknown) => {
+export async function readCertificates(path: string): Promise<string> {
+  const bytes = await readFile(path).catch((cause: unknown) => {
     const hint = 'Check "certificates", AWS_CA_BUNDLE, or "ca_bundle" in the AWS profile.'
     throw new ConfigError('unreadable', `Cannot read the CA certificates in ${path}`, { cause, hint })
   })
+  return decodeConfigBytes(bytes, path)
 }
 
 /** Creates the client for IAM, STS, prices and quotas. */

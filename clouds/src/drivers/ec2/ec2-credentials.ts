@@ -12,6 +12,7 @@ import {
   type AwsProfile,
   hasCredentials,
   keyInEnvironment,
+  loadSharedFiles,
   readProfiles,
   selectedProfile,
   sharedFilesOf,
@@ -62,15 +63,17 @@ export async function openCredentials(
   const isInProfile = hasCredentials(profiles.get(profile))
   const provider = isInProfile ? fromIni({ ...options, profile }) : defaultProvider(options)
   return () =>
-    provider().catch((error: unknown) => {
-      if (error instanceof CloudError) throw error
-      // That command line may hold a secret.
-      const reason = sanitizeCloudMessage(
-        messageOf(error).replace(/^Command failed: .*/, 'its credential_process failed:'),
-      )
-      const message = isInProfile ? `Cannot sign in with AWS profile ${profile}` : 'No credentials for EC2'
-      throw new CloudError('auth', `${message}: ${reason}`, { hint: signInHint(profile, profiles) })
-    })
+    loadSharedFiles(files)
+      .then(() => provider())
+      .catch((error: unknown) => {
+        if (error instanceof CloudError) throw error
+        // That command line may hold a secret.
+        const reason = sanitizeCloudMessage(
+          messageOf(error).replace(/^Command failed: .*/, 'its credential_process failed:'),
+        )
+        const message = isInProfile ? `Cannot sign in with AWS profile ${profile}` : 'No credentials for EC2'
+        throw new CloudError('auth', `${message}: ${reason}`, { hint: signInHint(profile, profiles) })
+      })
 }
 
 async function openKeyFile(path: string, profile: string | undefined, clock: Clock) {

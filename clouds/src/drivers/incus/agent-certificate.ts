@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { Secret } from '@muster/protocol/secret.ts'
+import { readConfigText } from '@muster/runtime/config/config.ts'
 import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
 import { Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
@@ -92,7 +92,7 @@ async function credentialOf(pem: string, server: IncusServer, settings: IncusSet
   if (fingerprint !== undefined) return { files, settings: { credentials, fingerprint } }
   if (certificates === undefined) return { files, settings: { credentials } }
   return {
-    files: { ...files, 'ca.pem': new Secret(certificatesIn(await readFile(certificates, 'utf8'))) },
+    files: { ...files, 'ca.pem': new Secret(certificatesIn(await readConfigText(certificates))) },
     settings: { credentials, certificates: `${GATEWAY_CREDENTIALS_FOLDER}/ca.pem` },
   }
 }

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { TESTED_DISTRIBUTION } from '@muster/contexts/distributions/distribution.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { readConfigText } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
@@ -80,7 +80,7 @@ export async function connectIncus(
     clock,
     environment,
     isRetrying,
-    ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
+    ...(certificates === undefined ? {} : { ca: await readConfigText(certificates) }),
     ...withoutUndefined({ clientCertificate, fingerprint, socketPath: endpoint.socketPath }),
   })
   return createIncusClient(endpoint.url, project, http)

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises'
 import { plainScriptOf } from '@muster/contexts/bootstrap/launch-script.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { readConfigText } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, CreateRequest, Image } from '../../cloud/cloud.ts'
@@ -66,7 +66,7 @@ export async function connectOpennebula(
   if (!SESSION_FORMAT.test(text)) {
     throw new ConfigError('invalid', `${settings.credentials} must contain one line: user:password`)
   }
-  const ca = settings.certificates === undefined ? {} : { ca: await readFile(settings.certificates, 'utf8') }
+  const ca = settings.certificates === undefined ? {} : { ca: await readConfigText(settings.certificates) }
   return { session: new Secret(text), http: createCloudHttp({ clock, environment, isRetrying, ...ca }) }
 }
 

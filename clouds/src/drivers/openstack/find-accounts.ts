@@ -4,7 +4,13 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { AccountSearch, FindAccounts, LocalAccount } from '../../cloud/accounts.ts'
 import type { DriverSettings } from '../../cloud/infrastructure.ts'
 import { decodeSettings } from '../driver.ts'
-import { absolutePath, parseClientYaml, readClientFile, stringOf, unusableAccount } from '../settings/client-files.ts'
+import {
+  absolutePath,
+  parseClientYaml,
+  readClientFileIfAllowed,
+  stringOf,
+  unusableAccount,
+} from '../settings/client-files.ts'
 import { cloudNames } from './clouds-yaml.ts'
 import { isOpenrc } from './openrc.ts'
 import { loadCredentials, type OpenstackCredentials, readVariables, secretOf } from './openstack-credentials.ts'
@@ -44,10 +50,14 @@ export const findOpenstackAccounts: FindAccounts = async (search) => {
   const name = environment['OS_CLOUD_NAME'] || 'envvars'
   const selected = stringOf(environment['OS_CLOUD'])
   const hasVariables = Boolean(environment['OS_AUTH_URL']) && (selected ?? name) === name
-  const file = await firstFile('clouds', environment['OS_CLIENT_CONFIG_FILE'], folders, search)
+  const entries = async () => {
+    const file = await firstFile('clouds', environment['OS_CLIENT_CONFIG_FILE'], folders, search)
+    return file === undefined ? [] : await entriesOf(file, selected, search)
+  }
+  const unusable = (error: unknown) => [unusableAccount(selected ?? 'openstack', 'clouds.yaml', error)]
   const accounts = [
     ...(hasVariables ? [await accountOf(name, VARIABLES, {}, search)] : []),
-    ...(file === undefined || selected === name ? [] : await entriesOf(file, selected, search)),
+    ...(selected === name ? [] : await entries().catch(unusable)),
   ]
   if (accounts.length > 0) return { accounts, searched }
   const scripts = await Promise.all(openrcFolders.map(openrcFilesIn))
@@ -95,7 +105,7 @@ async function firstFile(
 ): Promise<FoundFile | undefined> {
   const paths = folders.flatMap((at) => ['yaml', 'yml', 'json'].map((suffix) => join(at, `${name}.${suffix}`)))
   for (const path of override ? [absolutePath(override, search), ...paths] : paths) {
-    const text = await readClientFile(path).catch(() => undefined)
+    const text = await readClientFileIfAllowed(path)
     if (text !== undefined) return { path, text }
   }
   return undefined
@@ -108,12 +118,17 @@ async function openrcFilesIn(folder: string): Promise<readonly string[]> {
 }
 
 async function accountsInFile(path: string, search: AccountSearch): Promise<readonly LocalAccount[]> {
-  const text = (await readClientFile(path).catch(() => undefined)) ?? ''
+  let text: string
+  try {
+    text = (await readClientFileIfAllowed(path)) ?? ''
+  } catch (error) {
+    return [unusableAccount('openrc', path, error)]
+  }
   if (isOpenrc(text)) {
     const name = basename(path).replace(/([-_.]?openrc)?(\.sh)?$/i, '') || 'openrc'
     return [await accountOf(name, path, (await locate(path, search)).settings, search)]
   }
-  if (!/^\uFEFF?clouds:|"clouds"\s*:/m.test(text)) return []
+  if (!/^clouds:|"clouds"\s*:/m.test(text)) return []
   return entriesOf({ path, text }, undefined, search)
 }
 

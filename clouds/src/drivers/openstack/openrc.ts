@@ -16,7 +16,7 @@ const MAX_VALUE_CHARS = 65_536
 
 /** Whether a file is a shell script that sets `OS_*` variables. */
 export function isOpenrc(text: string): boolean {
-  return /^\uFEFF?[ \t]*((export|declare[ \t]+-x)[ \t]+)?OS_\w+=/m.test(text)
+  return /^[ \t]*((export|declare[ \t]+-x)[ \t]+)?OS_\w+=/m.test(text)
 }
 
 /**
@@ -25,8 +25,7 @@ export function isOpenrc(text: string): boolean {
  *
  * @param environment - for references such as `$HOME`. Its `OS_*` variables may belong to another cloud, and are ignored
  */
-export function readOpenrc(script: string, environment: Variables): Variables {
-  const text = script.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n')
+export function readOpenrc(text: string, environment: Variables): Variables {
   const values = new Map<string, string>()
   const lookup = (name: string) => values.get(name) ?? (name.startsWith('OS_') ? undefined : environment[name])
   let at = 0

@@ -1,5 +1,6 @@
 import { open, realpath } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
+import { decodeConfigBytes } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { parse, YAMLError } from 'yaml'
@@ -10,15 +11,16 @@ const MAX_BYTES = 1024 * 1024
 /**
  * Reads a file of a cloud's official client. Returns undefined if there is no such file.
  *
- * @throws {ConfigError} unreadable; invalid - it is too large
+ * @throws {ConfigError} unreadable; invalid - it is too large, or not text
  */
 export async function readClientFile(path: string): Promise<string | undefined> {
   try {
     await using file = await open(path, 'r')
     const status = await file.stat()
     if (!status.isFile()) return undefined
-    if (status.size <= MAX_BYTES) return await file.readFile('utf8')
+    if (status.size <= MAX_BYTES) return decodeConfigBytes(await file.readFile(), path)
   } catch (cause) {
+    if (cause instanceof ConfigError) throw cause
     const code = systemCode(cause)
     if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'EISDIR') return undefined
     throw new ConfigError('unreadable', `Cannot read ${path} (${code ?? 'error'})`, {
@@ -27,6 +29,14 @@ export async function readClientFile(path: string): Promise<string | undefined> 
     })
   }
   throw new ConfigError('invalid', `${path} is larger than 1 MiB`, { hint: 'Check that it is the right file.' })
+}
+
+/** Like {@link readClientFile}, but skips a file that this user cannot read, as most clients do. */
+export async function readClientFileIfAllowed(path: string): Promise<string | undefined> {
+  return await readClientFile(path).catch((error: unknown) => {
+    if (error instanceof ConfigError && error.code === 'unreadable') return undefined
+    throw error
+  })
 }
 
 /** Refuses a path that leads out of the folder of `file`, also through links. @throws {ConfigError} invalid */

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises'
-import { type Field, flag } from '@muster/runtime/config/config.ts'
+import { decodeConfigBytes, type Field, flag } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 
 const MAX_BYTES = 256 * 1024
@@ -27,7 +27,7 @@ export async function readCredentialsFile(path: string, mustBePrivate = true): P
       })
     }
     if (size > MAX_BYTES) throw new ConfigError('invalid', `${path} is ${size} bytes, but the limit is ${MAX_BYTES}`)
-    return await file.readFile('utf8')
+    return decodeConfigBytes(await file.readFile(), path)
   } finally {
     await file.close()
   }

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises'
 import { isIPv4 } from 'node:net'
 import { Secret } from '@muster/protocol/secret.ts'
+import { readConfigText } from '@muster/runtime/config/config.ts'
 import type { Instance, SettingProblem } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import {
@@ -75,7 +75,7 @@ function agentEndpointOf(given: DriverSettings): string {
 
 /** Packs the content of the agent's credentials file. @param caPath - the user's `certificates` setting */
 export async function agentCredentialOf(credentials: Secret, caPath: string | undefined): Promise<AgentCredential> {
-  const ca = caPath === undefined ? {} : { certificates: new Secret(certificatesIn(await readFile(caPath, 'utf8'))) }
+  const ca = caPath === undefined ? {} : { certificates: new Secret(certificatesIn(await readConfigText(caPath))) }
   const files = { credentials, ...ca }
   const paths = Object.keys(files).map((setting) => [setting, `${GATEWAY_CREDENTIALS_FOLDER}/${setting}`])
   return { files, settings: Object.fromEntries(paths) }

@@ -13,15 +13,14 @@ export interface DiagnosticCodeInfo {
 export const DIAGNOSTIC_CODES = {
   'byte-order-mark': {
     severity: 'warning',
-    meaning: 'The text starts with a byte order mark. Muster skips it, but other user-data readers may not.',
+    meaning:
+      'A line starts with a byte order mark, as in concatenated files. Muster skips it, but other user-data readers may not.',
   },
   'not-utf8': {
-    severity: 'warning',
-    meaning: 'The text, or one of its lines, is UTF-16 or Latin-1. Muster can read it, but other programs may not.',
-  },
-  'zero-byte': {
-    severity: 'warning',
-    meaning: 'The line contains NUL bytes, which are skipped.',
+    severity: 'error',
+    isRefusal: true,
+    meaning:
+      'A base64-encoded text or a MIME part is neither UTF-8 nor in an encoding that it declares. Save it as UTF-8.',
   },
   'encoded-again': {
     severity: 'info',

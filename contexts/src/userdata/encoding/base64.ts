@@ -4,12 +4,10 @@
  * @returns undefined if the input is not base64
  */
 export function decodeBase64(text: string): Uint8Array | undefined {
-  const compact = text.replace(/[ \t\r\n]+/g, '')
-  if (!/^[A-Za-z0-9+/]*={0,3}$/.test(compact)) return undefined
   try {
-    return Uint8Array.from(atob(compact.replaceAll('=', '')), (char) => char.charCodeAt(0))
+    return Uint8Array.fromBase64(text.replace(/[ \t\r\n]+/g, '').replace(/={1,3}$/, ''))
   } catch {
-    // Valid characters but an invalid length. The caller reports it with its location.
+    // The caller reports it with its location.
     return undefined
   }
 }

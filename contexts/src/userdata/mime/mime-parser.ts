@@ -2,7 +2,7 @@ import type { ProblemList } from '../diagnostics/problem.ts'
 import { MAX_CONTEXT_BYTES } from '../document.ts'
 import { decodeBase64Leniently } from '../encoding/base64.ts'
 import { gunzip } from '../encoding/gunzip.ts'
-import { readBytesAsText } from '../encoding/readable-text.ts'
+import { decodeContextText } from '../encoding/transport.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from '../text.ts'
 
 /** Maximum number of parts and nesting depth that are read from one message. */
@@ -118,15 +118,21 @@ function decodePart(entity: Entity, type: string, span: Span, reading: Reading):
   const isCompressed = decoded !== undefined && GZIP_TYPES.test(contentType)
   const bytes = isCompressed ? decompress(decoded, span, reading) : decoded
   if (isCompressed && bytes === undefined) return undefined
-  const found = bytes === undefined || bytes.length === 0 ? undefined : readBytesAsText(bytes)
-  if (found === undefined) {
+  const charset = parameterOf(type, 'charset')?.replace(/^(us-)?ascii$/i, 'utf-8')
+  const text = bytes?.length ? decodeContextText(bytes, `A part of type ${contentType}`, charset) : undefined
+  const isText = (isCompressed || contentType.startsWith('text/')) && bytes?.includes(0) === false
+  if (typeof text === 'object' && isText) {
+    reading.problems.add('not-utf8', span, text.message, 'Save the part as UTF-8, and regenerate the message.')
+    return undefined
+  }
+  if (typeof text !== 'string') {
     const message = `A part of type ${contentType} is not ${encoding}-encoded text and is ignored`
     reading.problems.add('mime-invalid', span, message, 'Regenerate the message with plain-text parts.')
     return undefined
   }
   // cloud-init detects the format of a decompressed part by its first line, and drops its Merge-Type.
   const format = isCompressed ? { contentType: 'text/plain', mergeType: undefined } : { contentType, mergeType }
-  return { ...format, filename, lines: splitLines(found.text), encodedSpan: span }
+  return { ...format, filename, lines: splitLines(text), encodedSpan: span }
 }
 
 function decompress(bytes: Uint8Array, span: Span, reading: Reading): Uint8Array | undefined {

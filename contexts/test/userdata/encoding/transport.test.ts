@@ -57,49 +57,44 @@ describe('the transport of a context', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024)
   })
 
-  it('reads invalid UTF-8 as Latin-1 and reports the line', async () => {
-    const rows: readonly (readonly [name: string, bytes: readonly number[], line: string])[] = [
-      ['Latin-1', [0x62, 0xe9, 0x0a], 'bé\n'],
-      ['Latin-1 beside UTF-8', [0xc3, 0xa9, 0xe9], 'éé'],
-      ['a cut sequence', [0x62, 0xe2, 0x82], 'bâ‚'],
-      ['a surrogate', [0x62, 0xed, 0xa0, 0x80], 'bí\u00a0€'],
-      ['an overlong form', [0x62, 0xc0, 0xaf], 'bÀ¯'],
-      ['beyond Unicode', [0x62, 0xf4, 0x91, 0x80, 0x80], 'bô‘€€'],
+  it('refuses invalid UTF-8, and names the line', async () => {
+    const rows: readonly (readonly [name: string, bytes: readonly number[]])[] = [
+      ['Latin-1', [0x62, 0xe9, 0x0a]],
+      ['Latin-1 beside UTF-8', [0xc3, 0xa9, 0xe9]],
+      ['a cut sequence', [0x62, 0xe2, 0x82]],
+      ['a surrogate', [0x62, 0xed, 0xa0, 0x80]],
+      ['an overlong form', [0x62, 0xc0, 0xaf]],
+      ['beyond Unicode', [0x62, 0xf4, 0x91, 0x80, 0x80]],
     ]
-    for (const [name, bytes, line] of rows) {
-      const { text, diagnostics } = await readTransport(Uint8Array.of(0x61, 0x0a, ...bytes))
-      expect(text, name).toBe(`a\n${line}`)
-      expect(diagnostics, name).toMatchObject([{ code: 'not-utf8', span: { start: { line: 2, offset: 2 } } }])
+    for (const [name, bytes] of rows) {
+      const { code, message } = await faultOf(Uint8Array.of(0x61, 0x0a, ...bytes))
+      expect([code, message], name).toEqual(['not-text', expect.stringContaining('not UTF-8: line 2')])
     }
   })
 
-  it('skips zero padding, and skips stray NUL bytes with a diagnostic', async () => {
+  it('skips zero padding', async () => {
     expect(await readTransport(bytesOf(`${TEXT}${'\0'.repeat(5000)}`))).toEqual({ text: TEXT, diagnostics: [] })
-    const { text, diagnostics } = await readTransport(bytesOf(`${TEXT}#\0\n${TEXT}`))
-    expect(text).toBe(`${TEXT}#\n${TEXT}`)
-    expect(diagnostics).toMatchObject([{ code: 'zero-byte', span: { start: { line: 3 } } }])
+  })
+
+  it('converts CR line ends, but keeps CRLF, and a CR within a line', async () => {
+    expect((await readTransport(bytesOf(TEXT.replaceAll('\n', '\r')))).text).toBe(TEXT)
+    for (const text of [TEXT.replaceAll('\n', '\r\n'), "#!/bin/sh\nsed -i 's/\r//' a\n"])
+      expect((await readTransport(bytesOf(text))).text).toBe(text)
   })
 
   it('rejects binary files and reports their type and the location', async () => {
     const fault = await faultOf(Uint8Array.of(0x61, 0x0a, 0x00, 0x62))
     expect(fault.code).toBe('not-text')
-    expect(fault.details).toEqual({ line: 2, offset: 2 })
+    expect(fault.details).toEqual({ line: 2 })
     const zip = await faultOf(Uint8Array.of(0x50, 0x4b, 0x03, 0x04, 0, 0, 0, 1, 2, 3))
     expect(zip.message).toContain('zip archive')
   })
 
-  it('reads UTF-16 with or without a byte order mark', async () => {
-    const little = Buffer.from(TEXT, 'utf16le')
-    const big = Buffer.from(little).swap16()
-    const marked = [Buffer.from([0xff, 0xfe]), little]
-    for (const bytes of [Buffer.concat(marked), Buffer.concat([Buffer.from([0xfe, 0xff]), big])]) {
-      const { text, diagnostics } = await readTransport(bytes)
-      expect(text).toBe(TEXT)
-      expect(diagnostics).toMatchObject([{ code: 'not-utf8', message: expect.stringContaining('UTF-16') }])
-    }
-    const plain = '[cernvm]\nkeyboard=us\n'
-    expect((await readTransport(Buffer.from(plain, 'utf16le'))).text).toBe(plain)
-    expect((await readTransport(Buffer.from(plain, 'utf16le').swap16())).text).toBe(plain)
+  it('reads what a byte order mark declares, and does not guess UTF-16 without one', async () => {
+    const little = Buffer.from(`\ufeff${TEXT}`, 'utf16le')
+    for (const bytes of [little, Buffer.from(little).swap16(), bytesOf(`\ufeff${TEXT}`)])
+      expect(await readTransport(bytes)).toEqual({ text: TEXT, diagnostics: [] })
+    expect((await faultOf(little.subarray(2))).message).toContain('UTF-16 without a byte order mark')
   })
 
   it('unwraps nested layers of base64 and gzip, with a note', async () => {
@@ -114,11 +109,5 @@ describe('the transport of a context', () => {
     for (const token of ['organisations', 'aaaaaaaaaaaaaaaa', 'hello this is plain text']) {
       expect((await readTransport(bytesOf(token))).text).toBe(token)
     }
-  })
-
-  it('skips a UTF-8 byte order mark with a warning', async () => {
-    const { text, diagnostics } = await readTransport(Uint8Array.of(0xef, 0xbb, 0xbf, ...bytesOf(TEXT)))
-    expect(text).toBe(TEXT)
-    expect(diagnostics).toMatchObject([{ severity: 'warning', code: 'byte-order-mark' }])
   })
 })

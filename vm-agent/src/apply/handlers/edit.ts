@@ -35,16 +35,10 @@ export const editHandler: ResourceHandler<'edit'> = {
   },
 }
 
-/** Applies edits as UTF-8 text, or byte by byte if the content is not valid UTF-8. Unedited bytes are preserved. */
+/** Applies edits byte by byte, so that the rest of the file stays as it is in any encoding. */
 export function editBytes(before: Uint8Array, edits: readonly TextEdit[]): Uint8Array {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(before)
-    return new TextEncoder().encode(applyTextEdits(text, edits))
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error
-    const text = Buffer.from(before).toString('latin1')
-    return new Uint8Array(Buffer.from(applyTextEdits(text, edits.map(asBytes)), 'latin1'))
-  }
+  const text = Buffer.from(before).toString('latin1')
+  return new Uint8Array(Buffer.from(applyTextEdits(text, edits.map(asBytes)), 'latin1'))
 }
 
 /** Re-encodes an edit's strings as UTF-8 bytes viewed as Latin-1. */

@@ -5,6 +5,7 @@ import { readTypedValues } from '@muster/contexts/parameters/typed-values.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { MAX_CONTEXT_BYTES } from '@muster/contexts/userdata/document.ts'
 import { readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
+import { decodeText } from '@muster/protocol/encoding/text.ts'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import type { Command } from 'commander'
@@ -65,11 +66,12 @@ function collect(value: string, before: readonly string[]): readonly string[] {
  * @throws {ContextError} invalid
  */
 export async function readParameterFlags(io: CommandIo, { text }: GivenContext, { set, parameters }: ParameterFlags) {
-  const bytes =
-    parameters === undefined
-      ? undefined
-      : await (parameters === '-' ? readStream(io.input) : readFileBounded(parameters))
-  return readTypedValues(text, { set, file: bytes === undefined ? undefined : new TextDecoder().decode(bytes) })
+  if (parameters === undefined) return readTypedValues(text, { set, file: undefined })
+  const bytes = await (parameters === '-' ? readStream(io.input) : readFileBounded(parameters))
+  const source = parameters === '-' ? 'Standard input' : parameters
+  if (bytes.length >= READ_LIMIT)
+    throw new CommandError('bad-file', `${source} is larger than 1 MiB`, { hint: 'Check that it is the right file.' })
+  return readTypedValues(text, { set, file: decodeText(bytes, source) })
 }
 
 /** Read one byte past the limit to detect an oversized file. */

@@ -2,6 +2,8 @@ import { Button, FileButton, Group, Paper, Stack, Text } from '@mantine/core'
 import type { ReadyContext } from '@muster/contexts/context/ready-context.ts'
 import { importAbstract } from '@muster/contexts/parameters/import-abstract.ts'
 import { MAX_CONTEXT_BYTES } from '@muster/contexts/userdata/document.ts'
+import { readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { IconTemplate, IconUpload } from '@tabler/icons-react'
 import { useState } from 'react'
 import { Choices } from '../../shell/choices.tsx'
@@ -26,12 +28,12 @@ export function StartFrom({ onText, onReady }: StartFromProps) {
       return
     }
     try {
-      const text = new TextDecoder('utf-8', { fatal: true }).decode(await file.arrayBuffer())
+      const { text } = await readTransport(await file.bytes())
       setProblem(undefined)
       const imported = importAbstract(text)
       onText(imported?.text ?? text, imported === undefined ? [] : [ABSTRACT, ...imported.notes])
-    } catch {
-      setProblem(`${file.name} is not UTF-8 text.`)
+    } catch (error) {
+      setProblem(error instanceof CodedError ? `${error.message}. ${error.hint}` : `${file.name} cannot be read.`)
     }
   }
   return (

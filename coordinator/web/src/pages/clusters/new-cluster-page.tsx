@@ -3,6 +3,7 @@ import { type ImportNote, isCernvmOnlineCluster } from '@muster/clusters/definit
 import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/parse-definition.ts'
 import { unavailableReason } from '@muster/clusters/planning/fetch-catalogs.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
@@ -113,7 +114,12 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
   const read = async (file: File) => {
     const isTooLarge = file.size > MAX_DEFINITION_CHARS
     setFileProblem(isTooLarge ? `${file.name} is too large for a definition.` : undefined)
-    if (!isTooLarge) setText(await file.text())
+    if (isTooLarge) return
+    try {
+      setText(decodeText(await file.bytes(), file.name))
+    } catch (error) {
+      setFileProblem(error instanceof TextError ? `${error.message}. ${error.hint}` : `${file.name} cannot be read.`)
+    }
   }
   const { isPending, error } = create
   const open = async (id: string) => {
