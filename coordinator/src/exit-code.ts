@@ -6,7 +6,7 @@ import { StoreError, type StoreErrorCode } from './store/store-error.ts'
 
 const STORE_EXITS: Readonly<Record<StoreErrorCode, ExitCode>> = {
   'too-new': EXIT.badConfig,
-  'not-migrated': EXIT.badConfig,
+  'too-old': EXIT.badConfig,
   unusable: EXIT.internal,
   'not-empty': EXIT.notPermitted,
   damaged: EXIT.badInput,

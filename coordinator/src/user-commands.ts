@@ -21,6 +21,7 @@ import { randomLetters } from './pairing/locator.ts'
 import { createArgon2Hasher } from './password.ts'
 import type { StoredAccount } from './store/accounts/accounts.ts'
 import type { Repositories } from './store/repositories.ts'
+import type { Store } from './store/store.ts'
 
 /** The actor recorded in events caused by this CLI. */
 const OPERATOR = 'operator'
@@ -62,6 +63,15 @@ export function addUserCommands(program: Command, world: CommandEnvironment): vo
     .action((login: string, code: string, options: CommandOptions) => runApprove(world, login, code, options))
 }
 
+/** Opens the store for a command that changes an account, and refuses one that this version cannot use. */
+function withExistingStore(
+  world: CommandEnvironment,
+  options: CommandOptions,
+  task: (store: Store) => Promise<void>,
+): Promise<void> {
+  return withStore(world, { ...options, mustExist: true }, (store) => store.migrations().then(() => task(store)))
+}
+
 async function runBootstrap(world: CommandEnvironment, options: CommandOptions & BootstrapRequest): Promise<void> {
   const { tls, publicUrl } = await readConfig(options, world.facts)
   if (tls === undefined || publicUrl === undefined) {
@@ -98,7 +108,7 @@ async function runAdd(world: CommandEnvironment, login: string, options: Command
 async function runPassword(world: CommandEnvironment, login: string, options: CommandOptions): Promise<void> {
   const { password, isMadeUp } = await choosePassword(world, login)
   const passwordHash = await createArgon2Hasher(systemRandom).hash(password)
-  await withStore(world, { ...options, mustExist: true }, async (store) => {
+  await withExistingStore(world, options, async (store) => {
     await store.write(async (tx) => {
       const { id } = await findAccount(tx, login)
       await tx.identities.setPassword(id, passwordHash)
@@ -118,7 +128,7 @@ async function runPassword(world: CommandEnvironment, login: string, options: Co
 }
 
 async function runRole(world: CommandEnvironment, login: string, role: string, options: CommandOptions): Promise<void> {
-  await withStore(world, { ...options, mustExist: true }, async (store) => {
+  await withExistingStore(world, options, async (store) => {
     const change = { actor: OPERATOR, at: systemClock.now() }
     await store.write(async (tx) => {
       const { id } = await findAccount(tx, login)
@@ -134,7 +144,7 @@ async function runSuspension(
   isSuspended: boolean,
   options: CommandOptions,
 ): Promise<void> {
-  await withStore(world, { ...options, mustExist: true }, async (store) => {
+  await withExistingStore(world, options, async (store) => {
     const change = { actor: OPERATOR, at: systemClock.now() }
     const apply = isSuspended ? suspendAccount : resumeAccount
     await store.write(async (tx) => apply(tx, (await findAccount(tx, login)).id, change))
@@ -148,7 +158,7 @@ async function runApprove(
   code: string,
   options: CommandOptions,
 ): Promise<void> {
-  await withStore(world, { ...options, mustExist: true }, async (store) => {
+  await withExistingStore(world, options, async (store) => {
     const now = systemClock.now()
     const device = await store.write(async (tx) => {
       const { id } = await findAccount(tx, login)

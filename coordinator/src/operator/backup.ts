@@ -4,9 +4,10 @@ import { access, copyFile, mkdir, open, readFile, rename, rm, stat } from 'node:
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { encodeSeed } from '@muster/mesh/storage/stored-files.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import { type Static, Type } from 'typebox'
-import { Value } from 'typebox/value'
 import { MESH_KEY_FILE } from '../clusters/mesh/config.ts'
 import { readKeyFile } from '../clusters/mesh/key-file.ts'
 import { createPrivateFile } from '../store/database/private-file.ts'
@@ -27,6 +28,9 @@ const Manifest = Type.Object({
   meshKeySha256: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
 })
 export type Manifest = Static<typeof Manifest>
+
+const ANOTHER_COPY = 'Use another copy of this backup, together with its .json manifest.'
+const MANIFEST = storedFormat('coordinator/backup-manifest', Manifest, { recovery: ANOTHER_COPY })
 
 /**
  * Returns the path of a backup's mesh key. The key can sign for every cluster, so it is a separate file that can be
@@ -80,11 +84,12 @@ export interface RestoreOptions {
 /**
  * Restores a backup into a data folder that has no store, and its mesh key to the configured path.
  *
- * @throws {StoreError} not-empty, damaged, too-new
+ * @throws {StoreError} not-empty, damaged, too-old, too-new
  */
 export async function restore(file: string, folder: string, options: RestoreOptions = {}): Promise<Manifest> {
   const target = join(folder, SQLITE_FILE)
-  if (await exists(target)) {
+  // SQLite would apply a leftover write-ahead log to the restored file.
+  if ((await exists(target)) || (await exists(`${target}-wal`))) {
     throw new StoreError('not-empty', `${folder} already contains a store`, {
       hint: 'Restore into an empty folder, then start the coordinator with --data set to that folder.',
     })
@@ -110,10 +115,10 @@ export async function restore(file: string, folder: string, options: RestoreOpti
 }
 
 async function checkRestored(folder: string, file: string): Promise<void> {
-  const store = await openStore({ kind: 'sqlite', folder })
+  const store = await openStore({ kind: 'sqlite', folder }, { name: file })
   try {
     const [problem] = await store.integrity()
-    if (problem !== undefined) throw damaged(`${file} failed the integrity check: ${problem}`)
+    if (problem !== undefined) throw damaged(`${file} is damaged: ${problem}`)
     await store.migrations()
   } finally {
     await store.close()
@@ -153,17 +158,19 @@ function digestOfText(text: string): string {
 
 async function readManifest(path: string): Promise<Manifest> {
   try {
-    const manifest: unknown = JSON.parse(await readFile(path, 'utf8'))
-    if (Value.Check(Manifest, manifest)) return manifest
+    const manifest = decodeStored(MANIFEST, await readFile(path), path)
+    if (manifest !== undefined) return manifest
   } catch (cause) {
-    throw damaged(`${path} cannot be read`, cause)
+    if (!(cause instanceof StoredDataError)) throw damaged(`${path} cannot be read`, cause)
+    // These codes have the exit codes that scripts expect of `restore`.
+    throw new StoreError(cause.code === 'state-newer' ? 'too-new' : 'damaged', cause.message, { hint: cause.hint })
   }
   throw damaged(`${path} is not a backup manifest`)
 }
 
 function damaged(message: string, cause?: unknown): StoreError {
   return new StoreError('damaged', message, {
-    hint: 'Use another copy of this backup, together with its .json manifest.',
+    hint: ANOTHER_COPY,
     ...(cause === undefined ? {} : { cause }),
   })
 }

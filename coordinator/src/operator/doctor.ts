@@ -8,7 +8,9 @@ import { readKeyFile } from '../clusters/mesh/key-file.ts'
 import type { CoordinatorConfig } from '../config.ts'
 import { examineProviders } from '../providers/examine.ts'
 import { examineAppliance, examineReleases } from '../releases/examine.ts'
+import { hasServed } from '../store/database/serving-lock.ts'
 import { SQLITE_FILE, type Store } from '../store/store.ts'
+import { StoreError } from '../store/store-error.ts'
 import { examineMail } from './examine-mail.ts'
 import type { Finding } from './finding.ts'
 import { createHealthCheck } from './health.ts'
@@ -19,12 +21,21 @@ const EARLIEST_PLAUSIBLE_MS = Date.UTC(2026, 0, 1)
 /** Runs all `doctor` checks. The coordinator does not need to be running. */
 export async function examine(config: CoordinatorConfig, store: Store, clock: Clock): Promise<readonly Finding[]> {
   const dataFolder = config.store.kind === 'sqlite' ? config.store.folder : undefined
+  let isEmpty: boolean
+  try {
+    isEmpty = (await store.verify()).applied.length === 0
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error
+    // No other check of the store would mean anything.
+    const refusal: Finding = {
+      check: 'store',
+      severity: 'error',
+      detail: error.message,
+      fix: error.hint ?? FIXES.store,
+    }
+    return [refusal, ...(await examineSettings(config, undefined, clock))]
+  }
   const health = await createHealthCheck({ store, clock })()
-  // The health check reports a failure to read the migrations.
-  const isEmpty = await store.migrations().then(
-    ({ applied }) => applied.length === 0,
-    () => false,
-  )
   return [
     ...health.map(({ name, isOk, detail }): Finding => {
       if (name === 'migrations' && isEmpty)
@@ -41,7 +52,7 @@ export async function examine(config: CoordinatorConfig, store: Store, clock: Cl
 
 /** Whether a data folder has no database yet. */
 export function isStoreMissing(dataFolder: string): boolean {
-  return !existsSync(join(dataFolder, SQLITE_FILE))
+  return !existsSync(join(dataFolder, SQLITE_FILE)) && !hasServed(dataFolder)
 }
 
 /** Runs the checks that need no database, and creates nothing. */

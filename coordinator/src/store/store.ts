@@ -1,16 +1,18 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { Kysely, sql } from 'kysely'
 import { createDiskReserve, type DiskSpace } from './database/disk-reserve.ts'
+import { isCorruption } from './database/failure-code.ts'
 import { createPrivateFile } from './database/private-file.ts'
+import { hasServed } from './database/serving-lock.ts'
 import { createSqliteDialect, openSqlite, SqliteReads } from './database/sqlite-dialect.ts'
 import { type MigrationState, migrate, readMigrations } from './migrate.ts'
 import { createRepositories, type Repositories } from './repositories.ts'
 import type { Tables } from './schema/tables.ts'
-import { StoreError } from './store-error.ts'
+import { damagedStore, StoreError } from './store-error.ts'
 
 /** A transaction: all queries, and topics to notify once it is committed. */
 export interface Transaction extends Repositories {
@@ -40,8 +42,11 @@ export interface Store {
    * @throws if the connection is lost; call it again to reconnect
    */
   readonly follow: ((signal: AbortSignal) => Promise<void>) | undefined
+  /** Checks the schema, which is quick. @throws {StoreError} too-old, too-new, damaged */
   migrations(): Promise<MigrationState>
-  /** @throws {StoreError} too-new, unusable */
+  /** Like `migrations`, but also reads all of a SQLite file to find corruption. */
+  verify(): Promise<MigrationState>
+  /** Verifies the store, and applies the pending migrations. @throws {StoreError} unusable; as `migrations` */
   migrate(): Promise<readonly string[]>
   /** Returns the free space, including the database's free pages; undefined for a database server. */
   diskSpace(): DiskSpace | undefined
@@ -71,15 +76,20 @@ export const SQLITE_FILE = 'muster.sqlite'
 /**
  * Opens a store without migrating it.
  *
- * @param options - with `mustExist`, a missing SQLite database is an error instead of being created
- * @throws {StoreError} unusable - the folder or file cannot be opened
+ * @param options - with `mustExist`, a missing SQLite database is an error instead of being created. `name` is what
+ * errors call it, if not by its path
+ * @throws {StoreError} unusable - the folder or file cannot be opened; damaged
  */
 export async function openStore(
   location: StoreLocation,
-  options: { readonly mustExist?: boolean } = {},
+  options: { readonly mustExist?: boolean; readonly name?: string } = {},
 ): Promise<Store> {
   if (location.kind === 'postgres') return openOnServer(location.url)
   const file = join(location.folder, SQLITE_FILE)
+  const { name = `the store ${file}` } = options
+  if (hasServed(location.folder) && !statSync(file, { throwIfNoEntry: false })?.size) {
+    throw damagedStore(name, 'it is missing or empty, although a coordinator has served from this folder')
+  }
   if (options.mustExist === true && !existsSync(file)) {
     throw new StoreError('unusable', `there is no store in ${location.folder}`, {
       hint: 'Specify its folder with --data, or create one with `muster-coordinator migrate`.',
@@ -99,7 +109,7 @@ export async function openStore(
       return write(task)
     }
     return {
-      ...createStore('sqlite', db, { write: writeWithReserve, onCommit }),
+      ...createStore('sqlite', name, db, { write: writeWithReserve, onCommit }),
       read: createRepositories(reads, { account: () => undefined }),
       // Close the writer last: the last connection cleans up the WAL files, and a read-only one cannot.
       close: () => reads.destroy().then(() => db.destroy()),
@@ -108,6 +118,7 @@ export async function openStore(
       copyTo: async (copy) => void (await sql`vacuum into ${copy}`.execute(db)),
     }
   } catch (cause) {
+    if (isCorruption(cause)) throw damagedStore(name, messageOf(cause), cause)
     throw new StoreError('unusable', `the store ${file} cannot be opened: ${messageOf(cause)}`, {
       cause,
       hint: 'Check that this user can write to the folder and that the disk is not full.',
@@ -134,7 +145,10 @@ async function openOnServer(url: string): Promise<Store> {
     // The pool connects lazily, and a wrong URL must be reported here.
     await sql`select 1`.execute(db)
     return {
-      ...createStore('postgres', db, { write: (task) => mutex(() => write(task)), onCommit }),
+      ...createStore('postgres', 'the database in DATABASE_URL', db, {
+        write: (task) => mutex(() => write(task)),
+        onCommit,
+      }),
       follow: (signal) => notices.follow(emit, () => emit(EVERY_TOPIC), signal),
     }
   } catch (cause) {
@@ -183,17 +197,27 @@ function createWrites(db: Kysely<Tables>, { announce, committed }: WriteHooks): 
 
 function createStore(
   kind: Store['kind'],
+  name: string,
   db: Kysely<Tables>,
   { write, onCommit }: Pick<Writes, 'write' | 'onCommit'>,
 ): Store {
+  const migrations = () =>
+    readMigrations(db, name).catch((cause: unknown) => {
+      throw isCorruption(cause) ? damagedStore(name, messageOf(cause), cause) : cause
+    })
+  async function requireIntact(): Promise<void> {
+    const [problem] = kind === 'sqlite' ? await findCorruption(db, 'quick_check') : []
+    if (problem !== undefined) throw damagedStore(name, problem)
+  }
   return {
     kind,
     read: createRepositories(db, { account: () => undefined }),
     write,
     onCommit,
     follow: undefined,
-    migrations: () => readMigrations(db),
-    migrate: () => migrate(db),
+    migrations,
+    verify: () => requireIntact().then(migrations),
+    migrate: () => requireIntact().then(() => migrate(db, name)),
     diskSpace: () => undefined,
     keepReserve: async () => undefined,
     async ping() {
@@ -211,12 +235,24 @@ function createStore(
         hint: 'Use pg_dump.',
       })
     },
-    async integrity() {
-      if (kind !== 'sqlite') return []
-      const { rows } = await sql<{ integrity_check: string }>`pragma integrity_check`.execute(db)
-      return rows.map((row) => row.integrity_check).filter((line) => line !== 'ok')
-    },
+    integrity: async () => (kind === 'sqlite' ? await findCorruption(db, 'integrity_check') : []),
     close: () => db.destroy(),
+  }
+}
+
+/** Runs one of SQLite's checks. The quick one does not compare the indexes with their tables. */
+async function findCorruption(
+  db: Kysely<Tables>,
+  check: 'quick_check' | 'integrity_check',
+): Promise<readonly string[]> {
+  try {
+    const { rows } = await sql<Record<string, string>>`pragma ${sql.raw(check)}`.execute(db)
+    const lines = rows.flatMap((row) => row[check]?.split('\n') ?? [])
+    // The first line of a report only names the database.
+    return lines.filter((line) => line !== 'ok' && !line.startsWith('***'))
+  } catch (error) {
+    if (!isCorruption(error)) throw error
+    return [messageOf(error)]
   }
 }
 

@@ -25,7 +25,7 @@ describe('the embedded store', () => {
   test('reports when it cannot be opened', async () => {
     const path = await folder()
     await writeFile(join(path, SQLITE_FILE), 'this is no database, it is a letter to the operator'.repeat(100))
-    await expect(openStore({ kind: 'sqlite', folder: path })).rejects.toMatchObject({ code: 'unusable' })
+    await expect(openStore({ kind: 'sqlite', folder: path })).rejects.toMatchObject({ code: 'damaged' })
     await writeFile(join(path, 'file'), '')
     await expect(openStore({ kind: 'sqlite', folder: join(path, 'file', 'below') })).rejects.toMatchObject({
       code: 'unusable',

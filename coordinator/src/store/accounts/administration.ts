@@ -2,6 +2,7 @@ import type { OperatorBasis } from '@muster/protocol/wire/coordinator/administra
 import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import type { Expression } from 'kysely'
 import type { Db, PageRequest } from '../query.ts'
+import { decodeEvent } from '../system/events.ts'
 import { PUBLISHER_ID, type StoredAccount } from './accounts.ts'
 
 /** An account with its resource counts. */
@@ -151,7 +152,7 @@ export function createAdministrationStore(db: Db) {
         .where((eb) => eb('type', 'not in', ['deployment-changed', 'cloud-changed']).or('actor', 'not like', 'cld%'))
         .orderBy('sequence')
         .execute()
-      return rows.map((row) => ({ ...row, data: JSON.parse(row.data) }))
+      return rows.map((row) => ({ ...row, ...decodeEvent(row) }))
     },
     async groups({ after, limit }: PageRequest): Promise<readonly AdminGroup[]> {
       let query = db

@@ -6,8 +6,10 @@ const SQLITE_CODES: Readonly<Record<number, string>> = {
   6: 'SQLITE_LOCKED',
   8: 'SQLITE_READONLY',
   10: 'SQLITE_IOERR',
+  11: 'SQLITE_CORRUPT',
   13: 'SQLITE_FULL',
   19: 'SQLITE_CONSTRAINT',
+  26: 'SQLITE_NOTADB',
   778: 'SQLITE_IOERR_WRITE',
   4874: 'SQLITE_IOERR_SHMSIZE',
 }
@@ -21,4 +23,9 @@ const PRIMARY_CODE_MASK = 0xff
 export function failureCode(error: unknown): string | undefined {
   if (!(error instanceof Error && 'errcode' in error && typeof error.errcode === 'number')) return systemCode(error)
   return SQLITE_CODES[error.errcode] ?? SQLITE_CODES[error.errcode & PRIMARY_CODE_MASK] ?? systemCode(error)
+}
+
+/** Whether an error means that a SQLite file is corrupt, or is no database. */
+export function isCorruption(error: unknown): boolean {
+  return ['SQLITE_CORRUPT', 'SQLITE_NOTADB'].includes(failureCode(error) ?? '')
 }

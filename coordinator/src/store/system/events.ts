@@ -121,12 +121,15 @@ function counterOf(accountId: string): string {
 }
 
 function toEvent(row: Selectable<EventsTable>): Event {
-  return {
-    sequence: row.position,
-    at: wireTime(row.at),
-    type: row.type as EventType,
-    subject: row.subject,
-    actor: row.actor,
-    data: JSON.parse(row.data),
-  }
+  return { sequence: row.position, at: wireTime(row.at), subject: row.subject, actor: row.actor, ...decodeEvent(row) }
+}
+
+/** The events that Muster 0.4.0 logged for machines that were joined by hand. */
+const RETIRED_TYPES = ['machine-authorized', 'member-revoked']
+
+/** Reads an event's type and data. A retired type becomes a change of its cluster, and is kept as `data.change`. */
+export function decodeEvent(row: Pick<Selectable<EventsTable>, 'type' | 'data'>): Pick<Event, 'type' | 'data'> {
+  const data = JSON.parse(row.data)
+  if (RETIRED_TYPES.includes(row.type)) return { type: 'cluster-changed', data: { ...data, change: row.type } }
+  return { type: row.type as EventType, data }
 }
