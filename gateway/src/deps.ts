@@ -1,4 +1,4 @@
-import type { GatewayPrograms } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { GatewayPrograms, GatewaySetup } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { GatewayAddresses } from '@muster/clouds/cloud/infrastructure.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { ClientRecord, OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -20,7 +20,7 @@ export interface GatewayEvent {
 /** A gateway to connect to. A `GatewayRecord` is one. */
 export interface SshTarget {
   readonly id: string
-  readonly addresses?: GatewayAddresses
+  readonly addresses?: Omit<GatewayAddresses, 'ports'> & { readonly ports?: GatewaySetup['ports'] | undefined }
   readonly hostKeys: readonly string[]
   /** A private key to use instead of this computer's. */
   readonly identityFile?: string

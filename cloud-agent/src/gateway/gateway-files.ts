@@ -86,7 +86,7 @@ export function gatewayFiles(
     files.set(`${UNITS_FOLDER}/${service}.service.d/gateway.conf`, dropIn(service, folder, credential, setup) + more)
   }
   addUnit('muster-cloud-agent', `${ON_VOLUME.agent} ${BASTION_FOLDER}`)
-  if (setup.hasOwnCloud === true) {
+  if (setup.hasOwnCloud === true && setup.ports.own !== undefined) {
     // It has its own user, who cannot read the cloud's credential.
     const { state, config } = AGENT_PATHS['muster-own-agent']
     files.set(config, HEADER + formatSettings(commonSettings(setup, OWN_CLOUD, state, setup.ports.own)))

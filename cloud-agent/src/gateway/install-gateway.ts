@@ -278,7 +278,9 @@ async function notRunningError(service: GatewayService): Promise<Error> {
  * Forwarded packets do not pass these rules: see `runForwarder`.
  */
 async function openHostFirewall({ ports }: GatewaySetup): Promise<void> {
-  const names = [ports.agent, ports.own, ports.mesh, ports.coordinator].map((port) => `${port}/tcp`)
+  const names = [ports.agent, ports.own, ports.mesh, ports.coordinator].flatMap((port) =>
+    port === undefined ? [] : `${port}/tcp`,
+  )
   const hint = "Repair the image's firewall, or choose another image."
   if ((await tryTool(['firewall-cmd', '--state'])).exitCode === 0) {
     // Both configurations are changed, because a reload would drop the rules of others.

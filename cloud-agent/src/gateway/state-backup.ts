@@ -21,7 +21,7 @@ const MAX_FILE_BYTES = 128 * 1024 * 1024
  * What a backup contains. The cloud credential is issued anew. The agent's journal is left out on purpose: an agent
  * without one adopts all of its machines, whereas an old one would make it delete the workers launched since.
  */
-const FILES = [
+export const BACKUP_FILES = [
   ON_VOLUME.hostKey,
   `${ON_VOLUME.hostKey}.pub`,
   ON_VOLUME.successions,
@@ -75,7 +75,7 @@ export async function backUpState(): Promise<GatewayBackup> {
   if (existsSync(DATABASE)) await runTool(gatewayCoordinatorCommand(['backup', SNAPSHOT]))
   try {
     const files: Record<string, string> = {}
-    for (const path of FILES) {
+    for (const path of BACKUP_FILES) {
       // This runs as root, so it must not follow a link that a service has put into its folder.
       const opened = await openRegular(path === DATABASE ? SNAPSHOT : path)
       if (opened === undefined) continue
@@ -99,7 +99,7 @@ export async function restoreState({ files }: GatewayBackup): Promise<void> {
     throw installError('A backup can be restored only onto a blank state volume')
   // An interrupted installation may have given these folders to the agents already, and would not do so again.
   for (const folder of AGENT_FOLDERS) await rm(folder, { recursive: true, force: true })
-  for (const path of FILES) {
+  for (const path of BACKUP_FILES) {
     const content = files[path]
     if (content !== undefined)
       await replaceFile(path, gunzipSync(Buffer.from(content, 'base64'), { maxOutputLength: MAX_FILE_BYTES }))

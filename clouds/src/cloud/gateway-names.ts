@@ -8,7 +8,7 @@ const OWN_SUFFIX = 'own'
 /** The part of a state volume's name that tells its generations apart. */
 const GENERATION_CHARS = 9
 
-/** The format of a gateway's state. Its backups and the name of its state volume record it. */
+/** The format of a gateway's backups. */
 export const GATEWAY_FORMAT = 2
 
 /**
@@ -71,8 +71,9 @@ export function stateVolumeTags(gateway: string, owner: string, generation: numb
   }
 }
 
+/** Independent of `GATEWAY_FORMAT`, so that a state volume has the same name in every version. */
 function stateVolumePrefix(gateway: string): string {
-  return volumeName(gateway, 'format', GATEWAY_FORMAT).slice(0, -GENERATION_CHARS)
+  return volumeName(gateway, 'format', 2).slice(0, -GENERATION_CHARS)
 }
 
 /** Returns the gateway that an agent tag belongs to, and whether it marks the gateway's own instance or volume. */

@@ -107,7 +107,8 @@ export const GatewayPortsSchema = Type.Object({
   coordinator: Port,
   mesh: Port,
   agent: Port,
-  own: Port,
+  /** Absent in what Muster 0.4.0 has set up. */
+  own: Type.Optional(Port),
   forwarded: Type.Object({ first: Port, last: Port }),
 })
 

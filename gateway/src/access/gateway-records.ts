@@ -49,6 +49,8 @@ export const GatewayRecord = Type.Object({
   settings: Type.Optional(GatewaySettings),
   /** The clusters that `down` deletes with it. A repeated command finds them here once the coordinator is gone. */
   lastClusters: Type.Optional(Type.Array(Type.Object({ name: Type.String(), id: Type.Optional(Type.String()) }))),
+  /** Marks the record of Muster 0.4.0's cloud "local", which has no gateway. It is kept, and otherwise ignored. */
+  localPorts: Type.Optional(Type.Unknown()),
   /** The public host keys that the gateway may present. */
   hostKeys: Type.Array(Type.String()),
   addresses: Type.Optional(
@@ -119,6 +121,15 @@ function readAnyRecord(deps: Deps, id: string): Promise<GatewayRecord | undefine
 }
 
 async function listAllRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
+  return (await readRecords(deps)).filter(({ localPorts }) => localPorts === undefined)
+}
+
+/** Finds the record of a cluster that Muster 0.4.0 has started with `--cloud local`, unless it has removed it. */
+export async function findLocalCloudRecord(deps: Deps): Promise<GatewayRecord | undefined> {
+  return (await readRecords(deps)).find(({ localPorts }) => localPorts !== undefined)
+}
+
+async function readRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
   const names = await namesIn(gatewaysFolder(deps))
   const ids = names.flatMap((name) => /^(.+)\.json$/.exec(name)?.[1] ?? []).filter(isGatewayId)
   const records = await Promise.all(ids.toSorted().map((id) => readAnyRecord(deps, id)))

@@ -4,11 +4,13 @@ import { rename, stat } from 'node:fs/promises'
 import { GATEWAY_HOST_KEY, GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { IMAGE_KIND } from '@muster/clouds/cloud/infrastructure.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { damagedData } from '@muster/protocol/stored/stored-error.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { retry } from '@muster/protocol/time/retry.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
@@ -23,6 +25,9 @@ import type { Survey } from './survey.ts'
  * Machines trust only the keys that their cloud agent had, and a client refuses a coordinator that is older than what it
  * has seen. So this computer keeps a backup of each gateway, and renews it whenever it has seen a signed change.
  */
+
+const RECOVERY = 'Run "muster up" on another linked computer, or move the file out of its folder.'
+const BACKUP = storedFormat('cli/gateway-backup', GatewayBackup, { recovery: RECOVERY })
 
 /**
  * Renews the backups that are outdated. A gateway that fails causes a warning.
@@ -62,23 +67,16 @@ async function refreshBackup(deps: GatewayDeps, record: GatewayRecord, isForced:
   }
 }
 
-/** Decrypts this computer's backup of a gateway, if it has one. @throws {OperationError} bad-credentials-file */
+/** Decrypts this computer's backup of a gateway, if it has one. @throws {StoredDataError} */
 export async function readBackup(deps: GatewayDeps, gateway: string): Promise<GatewayBackup | undefined> {
   const path = backupPaths(deps, gateway).sealed
+  if (!existsSync(path)) return undefined
   const sealed = await readIfPresent(path)
-  if (sealed === '') return undefined
   for (const { party } of await deps.device.listClients()) {
     const bytes = await openSealed(new Secret(party.sealing), sealed).catch(() => undefined)
-    const backup = bytes && decodeJson(GatewayBackup, bytes)
-    if (backup !== undefined) return backup
+    if (bytes !== undefined) return decodeStored(BACKUP, bytes, path)
   }
-  throw new OperationError(
-    'bad-credentials-file',
-    `${path} is damaged, is from a newer Muster, or is not sealed to this CLI`,
-    {
-      hint: 'Run "muster up" on another linked computer, or delete the file.',
-    },
-  )
+  throw damagedData(path, "none of this computer's keys can decrypt it", RECOVERY)
 }
 
 /** The part of this computer's backup that has a gateway's host key. @throws as `readBackup` */

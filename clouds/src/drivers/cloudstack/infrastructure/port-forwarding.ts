@@ -67,13 +67,15 @@ export async function forwardPorts(
     { protocol: 'tcp', first: coordinator, last: forwarded.last, target: coordinator },
     { protocol: 'udp', first: forwarded.first, last: forwarded.last, target: forwarded.first },
   ]
-  for (const { protocol, first, last, target } of rules) {
-    const isDesired = isOpen || first === ssh
-    const existing = own.find((rule) => rule.protocol === protocol && Number(rule.publicport) === first)
-    if (isDesired && existing?.virtualmachineid === instance) continue
-    // A destroyed machine keeps its rules until it is expunged.
-    if (existing !== undefined) await deleteForwardingRule(session, existing.id)
-    if (!isDesired) continue
+  const desired = rules.filter(({ first }) => isOpen || first === ssh)
+  const isMetBy = (rule: Rule, { protocol, first, last }: (typeof rules)[number]) =>
+    rule.virtualmachineid === instance &&
+    rule.protocol === protocol &&
+    Number(rule.publicport) === first &&
+    Number(rule.publicendport) === last
+  // A destroyed machine keeps its rules until it is expunged, and the ranges of Muster 0.4.0 overlap with these.
+  for (const rule of own) if (!desired.some((one) => isMetBy(rule, one))) await deleteForwardingRule(session, rule.id)
+  for (const { protocol, first, last, target } of desired.filter((one) => !own.some((rule) => isMetBy(rule, one)))) {
     await session.run('createPortForwardingRule', {
       ipaddressid: address.id,
       virtualmachineid: instance,
