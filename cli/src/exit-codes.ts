@@ -34,6 +34,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'partly-applied': EXIT.partial,
   'upgrade-failed': EXIT.failed,
   'agent-silent': EXIT.unavailable,
+  'outdated-coordinator': EXIT.unavailable,
   'not-allowed': EXIT.notPermitted,
   'unsupported-platform': EXIT.failed,
   'cluster-unreachable': EXIT.unavailable,

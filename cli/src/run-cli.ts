@@ -1,3 +1,4 @@
+import { withUpgradeNotes } from '@muster/runtime/commands/upgrade-notes.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import {
   columnsOf,
@@ -64,7 +65,7 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
   command.exitOverride().configureOutput({
     writeOut: listen ?? writeHelp(streams.output),
     writeErr: listen ?? writeHelp(streams.errors),
-    outputError: (text) => writeError(withSuggestions(command, text)),
+    outputError: (text) => writeError(withUpgradeNotes(withSuggestions(command, text))),
   })
   for (const child of command.commands) withoutExit(child, streams, listen)
   return command

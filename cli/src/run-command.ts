@@ -59,7 +59,8 @@ export async function runCommand(
     // ssh discards the output of its `ssh-config --refresh`.
     const isRead = !options.json && !options.quiet && command.name() !== 'ssh-config'
     if (isOnline && isRead) await printAlerts(deps, topLevelName(command))
-  } catch (error) {
+  } catch (thrown) {
+    const error = await (await import('./auth/outdated-coordinator.ts')).explainIfOutdated(deps, thrown)
     reportError(terminal, error)
     exitCode = (await import('./exit-codes.ts')).exitCodeOf(error)
   }

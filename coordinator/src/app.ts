@@ -71,6 +71,9 @@ import { registerProblemPages, registerSystemRoutes } from './routes/system.ts'
 import type { Store } from './store/store.ts'
 import { createWakeups } from './wakeups.ts'
 
+/** The User-Agent of the CLI of Muster 0.4.0. Agents of that version are served, so that they can be upgraded. */
+const OUTDATED_CLI = /^muster\/0\.4\./
+
 /** The server's dependencies. The store must be migrated and open; the caller closes it after the server. */
 export interface AppDeps {
   readonly store: Store
@@ -143,7 +146,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   app.addHook('onRequest', (request, reply, done) => {
     plainForwarded(request.raw)
     setSecurityHeaders(request, reply)
-    done()
+    done(OUTDATED_CLI.test(request.headers['user-agent'] ?? '') ? new ApiError('client-outdated') : undefined)
   })
   boundConnections(app.server, limits.connections)
   closeUnusedConnections(app.server, parts.stopping)

@@ -1,3 +1,4 @@
+import { withUpgradeNotes } from '@muster/runtime/commands/upgrade-notes.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -17,7 +18,7 @@ export function createCommands(world: CommandEnvironment, setExit: (code: ExitCo
   const program = new Command('muster-coordinator')
     .description('The Muster coordinator: API, web UI and database')
     .version(VERSION)
-    .showHelpAfterError('(see --help)')
+    .configureOutput({ outputError: (text, write) => write(withUpgradeNotes(`${text}(see --help)\n`)) })
 
   withStoreOptions(program.command('serve'))
     .description('run the coordinator')
@@ -108,8 +109,8 @@ async function runMigrate(
   options: CommandOptions & { readonly dryRun?: boolean },
 ): Promise<ExitCode> {
   return withStore(world, { ...options, mustExist: options.dryRun === true }, async (store) => {
-    const { pending } = await store.migrations()
     if (options.dryRun === true) {
+      const { pending } = await store.verify()
       for (const name of pending) world.print(`would apply ${name}`)
       return pending.length === 0 ? EXIT.done : EXIT.differences
     }

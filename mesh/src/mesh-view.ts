@@ -33,6 +33,8 @@ export interface MemberView {
   readonly address: string | undefined
   readonly program: string | undefined
   readonly certificateExpiresAt: number | undefined
+  /** Set if it has received this node's definition, and has kept an older one. Only cloud agents know this. */
+  readonly refusesDefinition?: true
 }
 
 /** An event on this node, for `trace`; the newest 500 are kept. */

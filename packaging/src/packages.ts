@@ -73,12 +73,13 @@ export function makeDebianPackage(
   }
 }
 
-/** Lays out a package's files, with the SBOM and license under /usr/share/doc. */
+/** Lays out a package's files, with the SBOM, license and changelog under /usr/share/doc. */
 export function layPackageTree(built: BuiltProgram, folder: string, downloads?: string): PackageTree {
   const { program, file, sbom } = built
   const documents = join(folder, 'usr/share/doc', program.name)
   copy(sbom, documents, basename(sbom), 0o644)
   copy(join(import.meta.dirname, '../../LICENSE'), documents, 'copyright', 0o644)
+  copy(join(import.meta.dirname, '../../CHANGELOG.md'), documents, 'CHANGELOG.md', 0o644)
   if (program.name === 'muster-agent') return layAgentTree(file, folder)
   copy(file, join(folder, 'usr/bin'), program.name, 0o755)
   const files = copyFolder(join(FILES, program.name), folder)

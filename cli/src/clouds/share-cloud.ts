@@ -130,7 +130,7 @@ async function close(
 function requireChangeable({ name, report }: Cloud, person: string): void {
   if (report !== undefined && report.access === undefined) {
     throw new CliError('not-allowed', `The agent for ${name} only accepts users listed in its config file`, {
-      hint: 'Add the user or group to "users" in that file. Or remove "remote_users = off", and update the agent if it is outdated.',
+      hint: 'Add the user or group to "users" in that file. Or remove "remote_users = off".',
     })
   }
   if (report?.users?.some(({ account, isSigned }) => account === person && isSigned !== true) === true) {

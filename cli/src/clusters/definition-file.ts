@@ -3,6 +3,7 @@ import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { TextError } from '@muster/protocol/encoding/text.ts'
+import { UPGRADE_NOTES } from '@muster/protocol/release/upgrade-notes.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { readTextIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
@@ -36,7 +37,11 @@ export async function checkCluster(deps: CliDeps, file: string): Promise<Checked
   const cluster = contexts?.diagnostics.length === 0 ? decoded.cluster : undefined
   if (diagnostics.length > 0) {
     const shown = annotate(diagnostics, text, { file: displayName(file) }).trimEnd()
-    deps.terminal.report(shown, { file: displayName(file), diagnostics: diagnostics.map(diagnosticJson) })
+    const notes = diagnostics.some(({ code }) => code === 'unknown-key') ? [UPGRADE_NOTES] : []
+    deps.terminal.report([shown, ...notes].join('\n'), {
+      file: displayName(file),
+      diagnostics: diagnostics.map(diagnosticJson),
+    })
   }
   return { file: displayName(file), text, diagnostics, cluster, files: contexts?.files ?? new Map() }
 }

@@ -10,6 +10,7 @@ import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import { UPGRADE_NOTES } from '@muster/protocol/release/upgrade-notes.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_DEFINITION_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -222,7 +223,9 @@ async function readDefinition(deps: CliDeps, file: string): Promise<DefinitionTe
   const { cluster, diagnostics, text, files } = await requireClusterFile(deps, file)
   // Ignoring a misspelled "max" or "budget" would remove the limit on what the cluster costs.
   if (diagnostics.some(({ code }) => code === 'unknown-key'))
-    throw new CliError('invalid-context', `${file} has an unknown key`, { hint: 'Correct it, or remove it.' })
+    throw new CliError('invalid-context', `${file} has an unknown key`, {
+      hint: `Correct it, or remove it. ${UPGRADE_NOTES}`,
+    })
   return { name: cluster.name, file, text, files, isNew: false }
 }
 

@@ -22,6 +22,7 @@ import { entryOf, type UpState } from '../files/up-state.ts'
 import { type AccountList, accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
 import { findChangedSettings, mergeSettings } from './changed-settings.ts'
+import { LOCAL_CLOUD, localCloudError } from './local-cloud-error.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
 
 /** The flags that select a cloud account. */
@@ -117,6 +118,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     isConnected(known, { ...flags, cloud: name }, named, accountNamed(list, name) !== undefined)
   )
     return { type: 'connected', cloud: name, listed: named }
+  if (name === LOCAL_CLOUD && accountNamed(list, name) === undefined) throw localCloudError()
   if (accountNamed(list, name ?? '') === undefined && flags.credentials === undefined) requireChoice(name, list, clouds)
   const chosen = await chooseAccount(deps, list, name)
   const listed = enrolled(chosen.cloud)

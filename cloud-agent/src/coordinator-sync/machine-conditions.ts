@@ -1,6 +1,7 @@
 import { formatStep, formatUnitProblem } from '@muster/clusters/status/cause.ts'
 import { hasProbe } from '@muster/clusters/status/machine-status.ts'
 import type { Endpoint, Mesh } from '@muster/mesh/mesh.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -41,6 +42,7 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
   const reachable = new Set(
     mesh?.members().flatMap(({ peer, status }) => (status === 'alive' || status === 'suspect' ? peer : [])),
   )
+  const refusing = new Map(mesh?.members().flatMap((one) => (one.refusesDefinition ? [[one.peer, one.program]] : [])))
   const healthByService = new Map(
     services
       .filter(hasProbe)
@@ -114,6 +116,10 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
     if (phase !== 'joined') return []
     if (state.unreachableSince.has(name) || !reachable.has(peer)) {
       return [condition(record, 'unreachable', 'it does not respond to its cloud agent')]
+    }
+    if (refusing.has(peer)) {
+      const message = `its agent (${printable(refusing.get(peer) ?? 'version unknown')}) refuses the cluster's definition`
+      return [{ ...condition(record, 'context-outdated', message), refusesDefinition: true }]
     }
     const health = healthByService.get(slot.service)
     const probe = health?.get(peer) ?? assignments.statusOf(name)?.health?.probe

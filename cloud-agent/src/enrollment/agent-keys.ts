@@ -64,7 +64,7 @@ export async function generateAgentKeys(stateFolder: string, random: Pick<Random
  */
 export async function requireAgentKeys(stateFolder: string, { agent, peer }: Enrollment): Promise<AgentKeys> {
   const keys = await readKeys(stateFolder, agent.name)
-  if (keys.identity.peer === (peer ?? keys.identity.peer)) return keys
+  if (keys.identity.peer === peer) return keys
   throw noKeyError(`${join(stateFolder, SEED_FILE)} does not match the key that this agent enrolled with`, agent.name)
 }
 

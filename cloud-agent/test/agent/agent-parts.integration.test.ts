@@ -68,7 +68,12 @@ async function createAgent(driverSettings = 'allow_guests = on', prepare = async
   const parts = await createAgentParts({
     ...{ clock: systemClock, random: systemRandom, log: silentLog, folder, keys },
     settings: { ...settings, driver: requireDriver(settings, 'agent.conf') },
-    enrollment: { coordinatorUrl, agent: { ...agent, coordinator: parties.coordinator.peer }, isReplaced: false },
+    enrollment: {
+      coordinatorUrl,
+      agent: { ...agent, coordinator: parties.coordinator.peer },
+      peer: keys.identity.peer,
+      isReplaced: false,
+    },
     cloud: {
       ...cloud,
       catalog: async () => CATALOG,

@@ -51,6 +51,14 @@ test('a probe is pending until it has passed, and failing from its first failure
   ])
 })
 
+test('a machine that refuses the definition is reported with its version, as a condition that 0.5.0 knows', () => {
+  const member = { peer: 'peer', status: 'alive', program: 'muster-agent 0.4.0', refusesDefinition: true } as MemberView
+  const message = "its agent (muster-agent 0.4.0) refuses the cluster's definition"
+  expect(createReporter()(JOINED, 0, { mesh: { members: () => [member], resolve: () => [] } })).toMatchObject([
+    { type: 'context-outdated', message, refusesDefinition: true },
+  ])
+})
+
 test('a machine that the agent cannot see is unreachable, even if the fault may be on this side', () => {
   for (const mesh of [meshWith('passing', 'gone'), undefined]) {
     expect(createReporter()(JOINED, 0, { mesh })).toMatchObject([{ type: 'unreachable' }])

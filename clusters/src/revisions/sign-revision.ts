@@ -73,6 +73,7 @@ export function signNextDefinition(
     clouds: definedCloudsOf(definition),
     services: definedServicesOf(definition),
     ...withoutUndefined({ network, vmAgent: input.vmAgent ?? previous?.vmAgent }),
+    admissions: [],
     document: digestText(document),
   }
   const proofs = { keyrings: [...input.keyrings], ...withoutUndefined({ access: nextAccess(input, serial, signer) }) }

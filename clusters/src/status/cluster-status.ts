@@ -51,6 +51,8 @@ export interface StatusInput extends Stretchable {
   readonly createdAt: string
   /** Undefined if the cluster was never deployed. */
   readonly deployment: DeploymentFacts | undefined
+  /** Whether it was never deployed, and Muster 0.4.0 has joined machines to it by hand. */
+  readonly wasJoinedByHand?: boolean
   /** Epoch milliseconds. */
   readonly now: number
 }
@@ -267,6 +269,7 @@ function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
   const { deployment, machines, createdAt, steps } = facts
   const [worst] = findings
   if (deployment?.state === 'ending') return endingStatus(deployment, machines, worst)
+  if (facts.wasJoinedByHand === true) return joinedByHandStatus(facts)
   if (deployment?.state !== 'running') return stoppedStatus(deployment, createdAt)
   if (worst !== undefined && worst.state !== 'ready') return worst
   const ready = machines.filter(({ state }) => state === 'ready').length
@@ -300,6 +303,16 @@ function endingStatus(
   const left = machines.length
   const reason = left === 0 ? 'waiting for the clouds to confirm' : `${formatCount(left, 'machine')} left`
   return assess('deleting', 'progress', reason, deployment.changedAt)
+}
+
+function joinedByHandStatus({ name, createdAt }: Facts): Status {
+  const reason = 'its machines were joined by hand, which Muster no longer supports; its definition is kept'
+  const deploy = {
+    text: 'Deploy it to a cloud, or to a server of your own.',
+    command: 'muster up FILE --cloud ssh://HOST',
+  }
+  const pair = { text: 'Then add each of the other machines.', command: `muster pair ssh://HOST --cluster ${name}` }
+  return assess('stopped', 'fine', reason, createdAt, deploy, pair)
 }
 
 function stoppedStatus(deployment: DeploymentFacts | undefined, createdAt: string): Status {

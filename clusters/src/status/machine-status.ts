@@ -98,6 +98,7 @@ export function assessMachine(machine: MachineReport, inputs: MachineInputs): As
     assessPower(machine, inputs) ??
     assessDrain(machine, inputs) ??
     assessLaunch(machine, inputs) ??
+    assessDefinition(machine, inputs) ??
     assessContext(machine, inputs) ??
     assessStorage(machine, inputs) ??
     assessSpec(machine, inputs) ??
@@ -309,6 +310,17 @@ function assessStorage(machine: MachineReport, { service, steps }: MachineInputs
   if (service?.volumes !== undefined) return assess('degraded', 'fault', message, since, log)
   const text = "Check the home's server. Jobs wait for it, and this machine carries on by itself once it is back."
   return assess('degraded', 'fault', message, since, { text }, log)
+}
+
+/** A machine that keeps an older definition neither follows the cluster's changes nor gets its upgrade. */
+function assessDefinition(machine: MachineReport, { steps }: MachineInputs): Assessment | undefined {
+  const refusal = machine.conditions?.find(({ refusesDefinition }) => refusesDefinition)
+  if (refusal === undefined) return undefined
+  const upgrade = {
+    text: 'Deploy the cluster with the latest Muster, which also upgrades its agents.',
+    command: 'muster up',
+  }
+  return assess('degraded', 'fault', refusal.message, refusal.since, upgrade, steps.inspect(machine))
 }
 
 function assessContext(machine: MachineReport, { service, cloud, steps }: MachineInputs): Assessment | undefined {

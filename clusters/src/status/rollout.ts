@@ -1,4 +1,5 @@
 import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import { findHost, formatAway } from '../operations/find-host.ts'
 
 /**
@@ -39,6 +40,10 @@ export function rolloutOf(
   )
 }
 
+function assessOutdated({ refusesDefinition, message }: Condition): readonly [RolloutState, string] {
+  return refusesDefinition === true ? ['failed', message] : ['pending', 'it has not received the change yet']
+}
+
 function assess(machine: MachineReport, cloud: DeployedCloud, revision: number): readonly [RolloutState, string] {
   const { phase, maintenance, condition, conditions = [], context } = machine
   const messageOf = (type: string) => conditions.find((one) => one.type === type)?.message
@@ -52,7 +57,8 @@ function assess(machine: MachineReport, cloud: DeployedCloud, revision: number):
   if ((cloud.revision ?? 0) < revision) return ['pending', `the agent of ${cloud.name} has not received the change yet`]
   if (condition?.type === 'restarting' && condition.message === undefined) return ['pending', 'it is starting']
   if (condition !== undefined || messageOf('unreachable') !== undefined) return ['failed', 'it does not respond']
-  if (messageOf('context-outdated') !== undefined) return ['pending', 'it has not received the change yet']
+  const outdated = conditions.find(({ type }) => type === 'context-outdated')
+  if (outdated !== undefined) return assessOutdated(outdated)
   if (context?.state === 'configured') return ['applied', '']
   if (maintenance !== undefined) return ['failed', 'it is drained, and changes nothing until it is resumed']
   if (context === undefined || context.state === 'applying') return ['pending', 'it is applying the change']

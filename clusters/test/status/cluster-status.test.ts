@@ -102,6 +102,16 @@ test('a machine without a context is not ready before its setup is applied', () 
   ])
 })
 
+test('neither a machine that refuses its definition nor its cluster is ready', () => {
+  const message = "its agent (muster-agent 0.4.0) refuses the cluster's definition"
+  const since = '2026-01-01T00:00:00Z'
+  const refusing = head({ conditions: [{ type: 'context-outdated', message, since, refusesDefinition: true }] })
+  const status = statusOf([refusing, machine('worker', 0), worker({})])
+  expect(status.machines[0]).toMatchObject({ state: 'degraded', reason: message })
+  expect(status).toMatchObject({ state: 'degraded', reason: expect.stringContaining(message) })
+  expect(status.nextSteps[0]?.command).toBe('muster up')
+})
+
 test('only a stored context is shown with a version', () => {
   const definition: ClusterDefinition = { ...DEFINITION, services: [{ name: 'head', kind: 'singleton' }] }
   const reasonOf = (named: { readonly name: string; readonly id?: string }) =>

@@ -1,10 +1,14 @@
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
+import { decodeToken } from '@muster/protocol/orders/signed-definition.ts'
+import { readCheckedStatement } from '@muster/protocol/orders/statement.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { DefinitionClaims } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { Caller } from '../access.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
+import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 import { readDeployment } from './deployment/present.ts'
 
@@ -45,7 +49,15 @@ export async function readStatusInput(
     definition: definition.content,
     createdAt: wireTime(cluster.createdAt),
     deployment,
+    wasJoinedByHand: deployment === undefined && (await hasAdmissions(read, cluster.id)),
     now,
     timeoutFactor: parts.clock.timeoutFactor,
   }
+}
+
+async function hasAdmissions(read: Repositories, clusterId: string): Promise<boolean> {
+  const signed = await read.clusters.signedDefinition(clusterId)
+  if (signed === undefined) return false
+  const { admissions = [] } = readCheckedStatement('definition', DefinitionClaims, decodeToken(signed.token))
+  return admissions.length > 0
 }

@@ -8,6 +8,7 @@ const problemReference = Type.Unsafe<Problem>({ $ref: 'Problem#' })
 /** Errors that every route can return. */
 const UNIVERSAL = [
   'invalid-request',
+  'client-outdated',
   'slow-down',
   'internal',
   'unavailable',

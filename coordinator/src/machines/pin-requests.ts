@@ -1,5 +1,4 @@
 import type { PinRequest } from '@muster/protocol/wire/machines/machines.ts'
-import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine, StoredPinRequest } from '../store/machines/machines.ts'
 import type { Transaction } from '../store/store.ts'
@@ -12,10 +11,9 @@ const WAITING_MS = 2 * 60_000
 /**
  * Requests that a machine show a PIN; the machine can refuse. While a request is pending, the same one is returned.
  *
- * @throws {ApiError} agent-outdated, slow-down
+ * @throws {ApiError} slow-down
  */
 export async function requestPin(parts: Parts, tx: Transaction, machine: StoredMachine): Promise<PinRequest> {
-  if (machine.status.pinRequests === undefined) throw new ApiError('agent-outdated')
   const now = parts.clock.now()
   const open = openPinRequest(machine, machine.status, now)
   if (open !== undefined) return { id: open.id, expiresAt: wireTime(open.expiresAt) }

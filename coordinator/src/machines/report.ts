@@ -58,9 +58,7 @@ export async function recordStatus(
   })
 }
 
-/**
- * Drops unknown fields. Older agents send a digest of their context, which could be used to brute-force a secret in it.
- */
+/** Drops unknown fields, whose size no schema limits. */
 function knownFields(reported: MachineStatus): MachineStatus {
   return Value.Clean(MachineStatus, structuredClone(reported)) as MachineStatus
 }

@@ -50,6 +50,7 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
   const presence = presenceOf(node, peer)
   const { address, program } = presence ?? node.connections.get(peer)?.announced ?? {}
   const connection = node.connections.has(peer) ? connections.get(peer) : undefined
+  const refusedSerial = node.connections.get(peer)?.refusedSerial
   const isNamed = membership.expiresAt === Number.MAX_SAFE_INTEGER
   return {
     peer,
@@ -63,6 +64,8 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
     address,
     program,
     certificateExpiresAt: isNamed ? undefined : membership.expiresAt,
+    ...(refusedSerial !== undefined &&
+      refusedSerial === node.roster?.definition().serial && { refusesDefinition: true }),
   }
 }
 

@@ -81,6 +81,29 @@ export function recordDelivery(node: NodeState, peer: PeerId): void {
   connection.received = { certificate: node.roster?.certificateOf(node.deps.identity.peer) }
 }
 
+/**
+ * The peer has handled the definition with this serial. A member does not report a refusal, so a cloud agent requests
+ * one more announcement, which shows the serial that the peer has now.
+ */
+export function recordDefinitionDelivery(node: NodeState, peer: PeerId, serial: number): void {
+  const connection = node.connections.get(peer)
+  if (connection === undefined || connection.deliveredSerial === serial) return
+  if (ownMembership(node)?.role !== 'cloud-agent') return
+  connection.deliveredSerial = serial
+  node.syncQueue.add(peer, 'announcement')
+}
+
+/** @param deliveredSerial - of the definition that the peer had handled before it made this announcement */
+export function recordRefusal(node: NodeState, peer: PeerId, theirs: Announcement, deliveredSerial = 0): void {
+  const connection = node.connections.get(peer)
+  if (connection === undefined) return
+  const serial = Math.max(deliveredSerial, connection.refusedSerial ?? 0)
+  const refusedSerial = theirs.definitionSerial < serial ? serial : undefined
+  if (refusedSerial === connection.refusedSerial) return
+  connection.refusedSerial = refusedSerial
+  node.monitor.changed()
+}
+
 /** Documents that the other side lacks; the definition first, as revocation lists are verified against it. */
 export function documentsFor(node: NodeState, announcement: Announcement): readonly SyncDocument[] {
   const roster = rosterOf(node)

@@ -22,6 +22,10 @@ export interface PeerConnection {
    * follow its topic, so the record expires there while the worker is still connected.
    */
   announced?: Pick<PresencePayload, 'address' | 'program'> | undefined
+  /** Serial of the last definition that the peer has received from this node. Only cloud agents track it. */
+  deliveredSerial?: number
+  /** Serial of the last definition that the peer has received and not accepted. */
+  refusedSerial?: number | undefined
 }
 
 /** Everything that this node publishes about itself. */

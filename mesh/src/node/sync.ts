@@ -27,7 +27,9 @@ import {
   acceptRevocations,
   announcementFor,
   documentsFor,
+  recordDefinitionDelivery,
   recordDelivery,
+  recordRefusal,
   rosterOf,
 } from './documents.ts'
 import { countRefusal } from './monitor.ts'
@@ -94,6 +96,7 @@ export async function exchangeAnnouncements(
   peer: PeerId,
   isWhole: boolean,
 ): Promise<void> {
+  const deliveredSerial = node.connections.get(peer)?.deliveredSerial
   await opened(node, streams, peer, async (stream) => {
     await sendMessage(stream, { type: 'announcement', ...announcementFor(node, peer, isWhole) })
     for (let count = 0; count < MAX_MESSAGES; count++) {
@@ -101,12 +104,12 @@ export async function exchangeAnnouncements(
       if (message?.type === 'document') await applyDocument(node, message, peer)
       else if (message?.type === 'announcement') {
         await applyAnnouncement(node, message, peer)
-        for (const each of documentsFor(node, message)) await sendMessage(stream, { type: 'document', ...each })
+        recordRefusal(node, peer, message, deliveredSerial)
+        const onHandled = await sendDocuments(node, stream, message)
         await stream.close()
         // The other side closes once it has handled everything.
         await stream.receive()
-        recordDelivery(node, peer)
-        return
+        return onHandled()
       } else throw refusal('malformed', 'The announcement exchange ended early')
     }
     throw refusal('too-large', `The announcement exchange exceeded ${MAX_MESSAGES} messages`)
@@ -115,13 +118,24 @@ export async function exchangeAnnouncements(
 
 async function handleAnnouncement(node: NodeState, stream: FrameStream, theirs: Announcement): Promise<void> {
   await applyAnnouncement(node, theirs, stream.peer)
-  for (const each of documentsFor(node, theirs)) await sendMessage(stream, { type: 'document', ...each })
+  recordRefusal(node, stream.peer, theirs)
+  const onHandled = await sendDocuments(node, stream, theirs)
   await sendMessage(stream, { type: 'announcement', ...announcementFor(node, stream.peer, false) })
   for (let count = 0; count < MAX_MESSAGES; count++) {
     const message = await receiveMessage(stream)
-    if (message === undefined) return recordDelivery(node, stream.peer)
+    if (message === undefined) return onHandled()
     if (message.type !== 'document') throw refusal('malformed', `Expected a document, received ${message.type}`)
     await applyDocument(node, message, stream.peer)
+  }
+}
+
+/** Sends the documents that a peer lacks. @returns a function to call once the peer has handled everything */
+async function sendDocuments(node: NodeState, stream: FrameStream, theirs: Announcement): Promise<() => void> {
+  const { serial } = rosterOf(node).definition()
+  for (const each of documentsFor(node, theirs)) await sendMessage(stream, { type: 'document', ...each })
+  return () => {
+    recordDelivery(node, stream.peer)
+    if (serial > theirs.definitionSerial) recordDefinitionDelivery(node, stream.peer, serial)
   }
 }
 

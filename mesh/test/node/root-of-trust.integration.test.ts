@@ -137,6 +137,23 @@ describe("new owner's keys", () => {
   })
 })
 
+test('a cloud agent learns that a member has refused its definition, until it accepts another', async () => {
+  const { world } = await withWorker()
+  const refusing = () =>
+    world.agent.node.mesh.members().flatMap(({ peer, refusesDefinition }) => (refusesDefinition ? peer : []))
+  await world.agent.node.acceptDefinition(signDefinitionText(contentOf(2)))
+  await world.pass(5_000)
+  expect(refusing()).toEqual([])
+  // The agent can vouch for new keys of the owner only to the machines that it has created.
+  const unrelated = signAsOwner(contentOf(3, { keyrings: [UNRELATED] }), THIEF)
+  await world.agent.node.acceptDefinition(unrelated.token)
+  await world.pass(5_000)
+  expect(refusing()).toEqual([coordinator.peer])
+  await world.coordinator.node.acceptDefinition(unrelated.token)
+  await world.pass(5_000)
+  expect(refusing()).toEqual([])
+})
+
 test('the coordinator can admit nobody', async () => {
   const definition = signAsOwner(contentOf(2))
   const member = { cluster: CLUSTER, peer: identityOf(40).peer, role: 'demand-owner', slot: slotOf('head') } as const

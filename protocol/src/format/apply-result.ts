@@ -65,9 +65,9 @@ export const INTERRUPTED = 'interrupted'
 
 /** An apply that was interrupted, and rolled back when the agent next started. */
 export interface InterruptedApply {
-  /** Files and settings changed before the interruption, the last possibly only in part. Undefined for older agents. */
-  readonly changesMade: number | undefined
-  /** RFC 3339. Undefined for older agents. */
+  /** Files and settings changed before the interruption, the last possibly only in part. */
+  readonly changesMade: number
+  /** RFC 3339. */
   readonly startedAt: string | undefined
   /** RFC 3339. */
   readonly takenBackAt: string
@@ -80,7 +80,7 @@ export function interruptedApply(summary: ApplySummary): InterruptedApply | unde
   const { errorCode, startedAt, changes, finishedAt, outcome } = summary
   if (errorCode !== INTERRUPTED) return undefined
   return {
-    changesMade: startedAt === undefined ? undefined : changes,
+    changesMade: changes,
     startedAt,
     takenBackAt: finishedAt,
     isTakenBack: outcome === 'rolled-back',
@@ -92,14 +92,13 @@ export function formatInterruptedApply({ changesMade, isTakenBack }: Interrupted
   return `It was interrupted ${formatProgress(changesMade)} by a power cut, a reset or a killed process. ${formatRollback(changesMade, isTakenBack)}`
 }
 
-function formatProgress(changesMade: number | undefined): string {
-  if (changesMade === undefined) return 'partway through'
+function formatProgress(changesMade: number): string {
   if (changesMade === 0) return 'before making any changes'
   if (changesMade === 1) return 'after changing one file or setting (possibly only in part)'
   return `after changing ${changesMade} files and settings (the last possibly only in part)`
 }
 
-function formatRollback(changesMade: number | undefined, isTakenBack: boolean): string {
+function formatRollback(changesMade: number, isTakenBack: boolean): string {
   if (!isTakenBack) return 'Not everything could be rolled back at the next start: check the machine before you use it.'
   if (changesMade === 0) return 'The machine is unchanged.'
   return 'Everything was rolled back at the next start, so the machine is unchanged.'

@@ -23,7 +23,7 @@ const REFUSALS: Readonly<Record<Exclude<PinRequestOutcome, 'shown'>, readonly [m
  * trusts.
  *
  * @throws {OrderError} refused - `details.reason` is the `PinRequestOutcome`; machine-silent
- * @throws {ApiError} agent-outdated, slow-down
+ * @throws {ApiError} slow-down
  */
 export async function requestPin(
   { machines }: Pick<ApiClient, 'machines'>,

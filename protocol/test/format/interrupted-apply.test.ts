@@ -41,15 +41,6 @@ test.each<[string, Partial<ApplySummary>, string]>([
   },
 )
 
-test('an older agent reports no progress, and no number is invented for it', () => {
-  const { startedAt: _, ...old } = cutOff({ changes: 0 })
-  const interrupted = interruptedApply(old)
-  expect(interrupted).toMatchObject({ changesMade: undefined, takenBackAt: '2026-11-28T10:05:00Z' })
-  expect(interrupted === undefined ? '' : formatInterruptedApply(interrupted)).toMatch(
-    /^It was interrupted partway through by/,
-  )
-})
-
 test('an apply that failed by itself is not reported as interrupted', () => {
   expect(interruptedApply(cutOff({ errorCode: 'write-failed' }))).toBeUndefined()
 })

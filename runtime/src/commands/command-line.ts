@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander'
 import { EXIT } from '../lifecycle/exit.ts'
 import type { CommandIo } from './command-io.ts'
+import { withUpgradeNotes } from './upgrade-notes.ts'
 
 /** A program with commands. */
 export interface CommandLine<Io extends CommandIo> {
@@ -18,7 +19,7 @@ export async function runCommandLine<Io extends CommandIo>(
   args: readonly string[],
 ): Promise<void> {
   try {
-    await withoutExit(await createProgram(line, io, args[0]), io).parseAsync(args, { from: 'user' })
+    await withoutExit(await createProgram(line, io, args[0]), io, line.name).parseAsync(args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     io.setExitCode(error.exitCode === 0 ? EXIT.done : EXIT.usage)
@@ -31,10 +32,7 @@ async function createProgram<Io extends CommandIo>(
   io: Io,
   requested: string | undefined,
 ): Promise<Command> {
-  const program = new Command(name)
-    .description(description)
-    .version(version)
-    .showHelpAfterError(`(run ${name} --help to list the commands)`)
+  const program = new Command(name).description(description).version(version)
   if (requested === '--version') return program
   const load = commands.get(requested ?? '')
   const loaders = load === undefined ? [...commands.values()] : [load]
@@ -43,11 +41,12 @@ async function createProgram<Io extends CommandIo>(
 }
 
 /** Commander writes to our streams and throws instead of leaving the process. */
-function withoutExit(command: Command, io: CommandIo): Command {
+function withoutExit(command: Command, io: CommandIo, name: string): Command {
   command.exitOverride().configureOutput({
     writeOut: (text) => io.output.write(text),
     writeErr: (text) => io.errors.write(text),
+    outputError: (text, write) => write(withUpgradeNotes(`${text}(run ${name} --help to list the commands)\n`)),
   })
-  for (const child of command.commands) withoutExit(child, io)
+  for (const child of command.commands) withoutExit(child, io, name)
   return command
 }

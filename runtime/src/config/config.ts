@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
 import { parse as parseIni } from 'ini'
+import { UPGRADE_NOTES } from '@muster/protocol/release/upgrade-notes.ts'
 import { systemCode } from '../files/system-error.ts'
 import { ConfigError } from './config-error.ts'
 
@@ -102,8 +103,9 @@ export function decodeConfigText<F extends Fields>(content: string, path: string
     result[key] = field.default
   }
   if (problems.length > 0) {
+    const hasUnknown = given.keys().some((key) => fields[key] === undefined)
     throw new ConfigError(hasInvalid ? 'invalid' : 'missing', problems.join('\n'), {
-      hint: `Fix ${path}. Valid keys are ${Object.keys(fields).join(', ')}.`,
+      hint: `Fix ${path}. Valid keys are ${Object.keys(fields).join(', ')}.${hasUnknown ? `\n${UPGRADE_NOTES}` : ''}`,
     })
   }
   return Object.freeze(result) as ConfigOf<F>

@@ -44,6 +44,7 @@ export type CliErrorCode =
   | 'partly-applied'
   | 'upgrade-failed'
   | 'agent-silent'
+  | 'outdated-coordinator'
   | 'not-allowed'
   | 'unsupported-platform'
   | 'cluster-unreachable'

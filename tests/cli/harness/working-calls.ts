@@ -93,6 +93,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   notebook: [],
   'context delete': ['spare', '--yes'],
   open: ['--no-browser'],
+  changelog: [],
   completion: ['bash'],
   logout: [],
 }

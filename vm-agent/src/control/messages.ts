@@ -154,10 +154,10 @@ const UpdateMessage = Type.Object({
 const MoveMessage = Type.Object({
   type: Type.Literal('move'),
   move: Type.Union([PendingMove, Type.Null()]),
-  /** Whether a move was already requested before this call. Older agents omit this field and the next. */
-  wasRequested: Type.Optional(Type.Boolean()),
+  /** Whether a move was already requested before this call. */
+  wasRequested: Type.Boolean(),
   /** The cluster's name, or its ID until the name is known. */
-  cluster: Type.Optional(Text),
+  cluster: Text,
   isDraining: Type.Boolean(),
 })
 

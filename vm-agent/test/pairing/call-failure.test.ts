@@ -92,7 +92,7 @@ test('a response from another service is not mistaken for a pairing response', (
 test.each([
   ['unknown-route', 404],
   ['method-not-allowed', 405],
-  ['agent-outdated', 409],
+  ['context-in-use', 409],
   ['a-future-code', 401],
   ['a-future-code', 410],
 ])('%s with status %d does not mean that the machine was removed', (code, status) => {

@@ -147,12 +147,12 @@ export const ERROR_TABLE = {
     hint: 'First apply another context to the machines that use it, or forget those machines.',
     explanation: 'A context can be deleted only when no machine uses it.',
   },
-  'agent-outdated': {
-    status: 409,
-    title: 'The machine’s agent is too old for this',
-    hint: 'Run "muster-agent pair --add" as root on the machine and enter the PIN that it shows, or update the agent first.',
+  'client-outdated': {
+    status: 400,
+    title: 'This version of the muster command is too old for the coordinator',
+    hint: 'Install the latest Muster on this computer. It keeps your sign-in and keys, and "muster changelog" lists what has changed.',
     explanation:
-      'Older agents do not support this request (such as showing a PIN or changing owner), so the machine would never respond.',
+      'The command of Muster 0.4.0 cannot read a cluster’s status, and would drop newer settings when it deploys.',
   },
   'request-in-flight': {
     status: 409,

@@ -26,7 +26,7 @@ export function registerMachineKeyRoutes(app: App, parts: Parts): void {
   route(MACHINE_ENDPOINTS.requestPin, {
     bodyLimit: 16_384,
     response: 'The result appears in the machine’s status.',
-    errors: ['not-found', 'agent-outdated', 'slow-down'],
+    errors: ['not-found', 'slow-down'],
     handler: (request) =>
       parts.store.write(async (tx) => requestPin(parts, tx, await findMachine(tx, request, request.params.id))),
   })

@@ -38,12 +38,6 @@ describe('a request for a PIN', () => {
     expect((await send(alice, machine)).json['id']).not.toBe(id)
   })
 
-  test('is rejected for an agent that does not support it and would never respond', async () => {
-    const { alice, machine } = await start()
-    await exchange(machine)
-    expect((await send(alice, machine)).json['code']).toBe('agent-outdated')
-  })
-
   test('from another account does not find the machine', async () => {
     const { testApp, machine } = await start()
     await exchange(machine, { status: READY })

@@ -86,7 +86,6 @@ const TITLES: Readonly<Record<string, string>> = {
   'pin-format': 'Incomplete PIN',
   declined: 'The machine declined',
   'machine-silent': 'The machine stopped responding',
-  'agent-outdated': 'This machine’s agent is out of date',
   'claim-ended': 'The pairing has ended',
   ended: 'The pairing has ended',
   refused: 'The machine rejected the request',

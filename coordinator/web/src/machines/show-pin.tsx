@@ -67,12 +67,8 @@ function RunCommand({ machine }: { readonly machine: Machine }) {
   )
 }
 
-function reasonFor({ keys, status: { pinRequests } }: Machine): string {
-  if (pinRequests?.isAccepted === true)
-    return 'The machine is offline. Once it is back online, you can request a PIN from here.'
-  if (pinRequests !== undefined)
-    return 'This machine already has a context. Without the browser that paired it, you need root access on the machine to authorize this one.'
-  const isOld =
-    keys === undefined ? 'The machine was paired before remote management was supported, and its' : 'The machine’s'
-  return `${isOld} agent is too old to support remote PIN requests.`
+function reasonFor({ status: { pinRequests } }: Machine): string {
+  return pinRequests?.isAccepted === false
+    ? 'This machine already has a context. Without the browser that paired it, you need root access on the machine to authorize this one.'
+    : 'The machine is offline. Once it is back online, you can request a PIN from here.'
 }

@@ -16,7 +16,11 @@ const MAX_TILES = 500
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowLeft: -1, ArrowUp: -1, ArrowRight: 1, ArrowDown: 1 }
 
 /** Shows a cluster's clouds side by side, with one tile for each machine, the mesh above them, and the paths for their traffic below. */
-export function CloudPicture({ clouds, paths, meshLinks }: Pick<ClusterOverview, 'clouds' | 'paths' | 'meshLinks'>) {
+export function CloudPicture({
+  clouds,
+  paths,
+  meshLinks = [],
+}: Pick<ClusterOverview, 'clouds' | 'paths' | 'meshLinks'>) {
   // Each cloud spans two grid columns, so that a path can begin and end below its middle.
   const middleOf = (cloud: string) => 2 * clouds.findIndex(({ name }) => name === cloud) + 2
   const isOffline = (cloud: string) => clouds.some(({ name, staleSince }) => name === cloud && staleSince !== undefined)

@@ -91,10 +91,7 @@ export const CloudReport = Type.Object({
   guestNotice: Type.Optional(GuestNotice),
   /** The volumes of all accounts. Absent if there are none. */
   volumes: Type.Optional(VolumeReports),
-  /**
-   * Version of the `CloudAccess` in effect; 0 before the first. Absent if the agent is too old for signed lists or has
-   * them disabled.
-   */
+  /** Version of the `CloudAccess` in effect; 0 before the first. Absent if the agent has signed lists disabled. */
   access: Type.Optional(Type.Integer({ minimum: 0 })),
   /** The `keysFingerprint` of the devices of the cloud's owner that the agent trusts. */
   ownerKeys: Type.Optional(Type.String({ maxLength: 100 })),

@@ -90,6 +90,6 @@ export const ClusterOverview = Type.Object({
     Type.Object({ from: Type.String(), to: Type.String(), path: NetworkPath, description: Type.String() }),
   ),
   /** Empty while the coordinator is not a member of the cluster's mesh. */
-  meshLinks: Type.Array(MeshLink),
+  meshLinks: Type.Optional(Type.Array(MeshLink)),
 })
 export type ClusterOverview = Static<typeof ClusterOverview>

@@ -101,6 +101,11 @@ export const DefinitionClaims = Type.Object({
   network: Type.Optional(OverlayNetwork),
   /** Absent until the first upgrade. */
   vmAgent: Type.Optional(VmAgentRelease),
+  /**
+   * The machines that Muster 0.4.0 has joined by hand, which are no longer admitted. New definitions have an empty list,
+   * because an agent of 0.4.0 requires one, and gets its upgrade only through a definition that it accepts.
+   */
+  admissions: Type.Optional(Type.Array(Type.Unknown())),
   /** Hash of the full definition as JSON, which few members need. */
   document: Digest,
   /** The owner's signed `Keyring`s, oldest first. A member follows them from the version that it has pinned. */

@@ -49,34 +49,38 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `powered-off`: the cloud reports it as stopped, although it should be running
  * - `delete-failing`: the cloud refuses to delete it, or has not done so
  */
-export const Condition = conditionOf([
-  'launch-blocked',
-  'launch-refused',
-  'launch-failed',
-  'install-failed',
-  'not-joining',
-  'unreachable',
-  'context-outdated',
-  'context-failed',
-  'service-down',
-  'probe-pending',
-  'probe-failing',
-  'dependency-unreachable',
-  'queue-pending',
-  'queue-unusable',
-  'queue-cordoned',
-  'limits-unenforced',
-  'backup-failing',
-  'backup-scheduled',
-  'network-unavailable',
-  'network-slow',
-  'not-forwarded',
-  'storage-unavailable',
-  'storage-full',
-  'storage-low',
-  'powered-off',
-  'delete-failing',
-])
+export const Condition = Type.Object({
+  ...conditionOf([
+    'launch-blocked',
+    'launch-refused',
+    'launch-failed',
+    'install-failed',
+    'not-joining',
+    'unreachable',
+    'context-outdated',
+    'context-failed',
+    'service-down',
+    'probe-pending',
+    'probe-failing',
+    'dependency-unreachable',
+    'queue-pending',
+    'queue-unusable',
+    'queue-cordoned',
+    'limits-unenforced',
+    'backup-failing',
+    'backup-scheduled',
+    'network-unavailable',
+    'network-slow',
+    'not-forwarded',
+    'storage-unavailable',
+    'storage-full',
+    'storage-low',
+    'powered-off',
+    'delete-failing',
+  ]).properties,
+  /** Set on `context-outdated` if the machine has received the cluster's signed definition, and has not accepted it. */
+  refusesDefinition: Type.Optional(Type.Boolean()),
+})
 export type Condition = Static<typeof Condition>
 
 /** Maximum length of a step's name. */

@@ -106,7 +106,7 @@ export const MachineStatus = Type.Object({
   /** True if it applies new versions of this context automatically. */
   isFollowing: Type.Optional(Type.Boolean()),
   lastApply: Type.Optional(ApplySummary),
-  /** Whether it accepts PIN requests, and the outcome of the last one. Omitted by older agents. */
+  /** Whether it accepts PIN requests, and the outcome of the last one. Absent for a computer, and until the first report. */
   pinRequests: Type.Optional(
     Type.Object({
       isAccepted: Type.Boolean(),

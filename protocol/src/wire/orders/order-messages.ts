@@ -126,7 +126,7 @@ export const Progress = Type.Object({
   type: Type.Literal('progress'),
   index: Type.Integer(),
   total: Type.Integer(),
-  /** Steps so far that changed something, counted as in the plan and summary. Omitted by older agents. */
+  /** Steps so far that changed something, counted as in the plan and summary. Absent while packages are downloaded. */
   changes: Type.Optional(Type.Integer()),
   address: Type.String(),
   phase: Type.Enum(['started', 'done', 'skipped', 'not-done', 'failed']),
@@ -236,7 +236,7 @@ export const Planned = Type.Object({
   /** The total number of changes, if the list is truncated. */
   total: Type.Optional(Type.Integer({ minimum: 0 })),
   diagnostics: Type.Array(WireDiagnostic),
-  /** The context's parameters, in order. Omitted by agents without parameter support. */
+  /** The context's parameters, in order. */
   parameters: Type.Optional(Type.Array(ParameterState)),
 })
 export type Planned = Static<typeof Planned>

@@ -22,13 +22,12 @@ export function formatMoveStatus(status: MoveStatus | undefined): string {
 export function moveLines({ move, wasRequested, cluster, isDraining }: MoveMessage): readonly string[] {
   const draining = isDraining ? ['This worker is already draining; this command does not change that.'] : []
   if (move === null) {
-    const state = wasRequested === false ? 'There is no request to withdraw.' : 'The move request was withdrawn.'
+    const state = wasRequested ? 'The move request was withdrawn.' : 'There is no request to withdraw.'
     return [state, ...draining]
   }
-  const state =
-    wasRequested === true ? 'A move was already requested for this worker.' : 'Requested a move of this worker.'
+  const state = wasRequested ? 'A move was already requested for this worker.' : 'Requested a move of this worker.'
   if (isDraining) return [state, ...draining]
-  const owner = cluster === undefined ? '' : `; the owner can use "muster cluster events ${printable(cluster)}"`
+  const owner = `; the owner can use "muster cluster events ${printable(cluster)}"`
   const next = move.status?.state === 'refused' ? [] : [`Run "muster-agent status" to follow its progress${owner}.`]
   return [state, formatMoveStatus(move.status), ...next]
 }
