@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { decodeText, TextError } from '@muster/protocol/encoding/text.ts'
-import { parse as parseIni } from 'ini'
 import { UPGRADE_NOTES } from '@muster/protocol/release/upgrade-notes.ts'
+import { parse as parseIni } from 'ini'
 import { systemCode } from '../files/system-error.ts'
 import { ConfigError } from './config-error.ts'
 
