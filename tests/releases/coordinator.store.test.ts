@@ -19,11 +19,11 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { Value } from 'typebox/value'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createEmptyDatabase, runSql, STORE_KIND } from '../../coordinator/test/store/test-database.ts'
-import { bearer, createCall, createTestApp, listAt, textAt } from '../../coordinator/test/test-app.ts'
-import { sendReport } from '../../coordinator/test/test-cloud.ts'
-import { createSilentMeshes } from '../../coordinator/test/test-meshes.ts'
-import { exchange } from '../../coordinator/test/test-pairing.ts'
+import { createEmptyDatabase, runSql, STORE_KIND } from '@muster/coordinator/test/store/test-database.ts'
+import { bearer, createCall, createTestApp, listAt, textAt } from '@muster/coordinator/test/test-app.ts'
+import { sendReport } from '@muster/coordinator/test/test-cloud.ts'
+import { createSilentMeshes } from '@muster/coordinator/test/test-meshes.ts'
+import { exchange } from '@muster/coordinator/test/test-pairing.ts'
 import { createMemoryStore } from '../orders/memory-store.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import {
@@ -39,6 +39,8 @@ import { RELEASES } from './releases.ts'
 const REMOVED_FIELDS = ['isManual', 'vacuum', 'fizzleSeconds']
 /** What is computed for each request, and not stored. */
 const COMPUTED_FIELDS = ['isOnline', 'lastUsedAt']
+/** The same, in one list only. */
+const COMPUTED_IN: Readonly<Record<string, string>> = { clusters: 'status', sessions: 'expiresAt' }
 
 const sampleOf = (version: string) => join(import.meta.dirname, 'samples', version, 'coordinator')
 
@@ -101,7 +103,7 @@ async function openOwner({ server, users }: Awaited<ReturnType<typeof serveSampl
 function storedPart(value: unknown, path: string): unknown {
   if (Array.isArray(value)) return value.map((item) => storedPart(item, path))
   if (!isRecord(value)) return value
-  const ignored = [...REMOVED_FIELDS, ...COMPUTED_FIELDS, ...(path.startsWith('/clusters') ? ['status'] : [])]
+  const ignored = [...REMOVED_FIELDS, ...COMPUTED_FIELDS, COMPUTED_IN[path.split('/')[1] ?? '']]
   const kept = Object.entries(value).filter(([key]) => !ignored.includes(key))
   return Object.fromEntries(kept.map(([key, item]) => [key, storedPart(item, path)]))
 }

@@ -4,7 +4,7 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { localCloudError } from '../up/local-cloud-error.ts'
+import { localCloudError } from './local-cloud-error.ts'
 import { version } from '../version.ts'
 import { connect, findServer } from './server.ts'
 

@@ -22,7 +22,7 @@ import { entryOf, type UpState } from '../files/up-state.ts'
 import { type AccountList, accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
 import { findChangedSettings, mergeSettings } from './changed-settings.ts'
-import { LOCAL_CLOUD, localCloudError } from './local-cloud-error.ts'
+import { LOCAL_CLOUD, localCloudError } from '../auth/local-cloud-error.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
 
 /** The flags that select a cloud account. */

@@ -150,7 +150,7 @@ test('an upgrade fails if its agent does not stay up, and a new coordinator alon
     token: 'token',
     coordinator,
   }
-  const enrollment = JSON.stringify({ coordinatorUrl: 'https://192.0.2.1', agent, isReplaced: false })
+  const enrollment = JSON.stringify({ coordinatorUrl: 'https://192.0.2.1', agent, peer: 'peer', isReplaced: false })
   const [repeated, crashed, withCoordinator] = runOnGateway(`
     const install = async (programs) => {
       write('/etc/calls', '')
