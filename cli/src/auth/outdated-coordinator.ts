@@ -4,8 +4,8 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { localCloudError } from './local-cloud-error.ts'
 import { version } from '../version.ts'
+import { localCloudError } from './local-cloud-error.ts'
 import { connect, findServer } from './server.ts'
 
 /** How a coordinator fails a request that only a later version understands. */

@@ -11,7 +11,7 @@ export const Enrollment = Type.Object({
   coordinatorUrl: Type.String({ minLength: 1, maxLength: 2000 }),
   agent: EnrolledAgent,
   /** Peer ID of the key that was enrolled. */
-  peer: Type.String(),
+  peer: Type.Optional(Type.String()),
   /**
    * Set once the coordinator reports that the cloud was removed or has a new agent. This agent then refuses to run,
    * because two agents would delete each other's machines.
