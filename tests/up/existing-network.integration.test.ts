@@ -271,6 +271,22 @@ describe('CloudStack', () => {
     expect(networking.forwardingRules).toEqual(rules)
   })
 
+  test('the port ranges of a gateway of 0.4.0, which overlap with the current ones, are replaced', async () => {
+    const { networking, infrastructure, launchGateway } = await start(NETWORKS.isolated)
+    const { id } = await launchGateway()
+    const rangesOf = () => networking.forwardingRules.map((rule) => [rule['publicport'], rule['publicendport']])
+    const current = rangesOf()
+    const [ssh = {}, tcp = {}, udp = {}] = networking.forwardingRules
+    const portAt = (offset: number) => String(Number(ssh['publicport']) + offset)
+    networking.forwardingRules = [
+      ssh,
+      { ...tcp, publicendport: portAt(35) },
+      { ...udp, publicport: portAt(4), publicendport: portAt(35) },
+    ]
+    await infrastructure.expose(SPEC, id, signal)
+    expect(rangesOf()).toEqual(current)
+  })
+
   test('only ssh is forwarded to a gateway without a second cloud', async () => {
     const { networking, infrastructure, launchGateway } = await start(NETWORKS.isolated)
     const { id } = await launchGateway()
