@@ -7,8 +7,8 @@ import { listFiles } from './source.ts'
 const PROJECT_ROOT = join(import.meta.dirname, '../..')
 /** `main.ts` starts it without loading the command tree. */
 const LISTENER = 'muster vm listen'
-/** Tests name wrong commands on purpose. */
-const EXEMPT = /(^|\/)tests?\/.*\.(tsx?|py)$|\.(png|gz)$/
+/** Tests name wrong commands on purpose, and the samples of releases name those of their time. */
+const EXEMPT = /^tests\/releases\/samples\/|(^|\/)tests?\/.*\.(tsx?|py)$|\.(png|gz)$/
 /** Text in which "muster" is not a command, but a word in a sentence or the argument of another program. */
 const PROSE = /^muster (on|or|in|needs|cli|bootstrap|ohpc|uid|owner|member|value|csv|-c|--time)$/
 

@@ -149,10 +149,10 @@ export const ERROR_TABLE = {
   },
   'client-outdated': {
     status: 400,
-    title: 'This version of the muster command is too old for the coordinator',
+    title: 'This version of the CLI is too old for the coordinator',
     hint: 'Install the latest Muster on this computer. It keeps your sign-in and keys, and "muster changelog" lists what has changed.',
     explanation:
-      'The command of Muster 0.4.0 cannot read a cluster’s status, and would drop newer settings when it deploys.',
+      'The CLI of Muster 0.4.0 cannot read a cluster’s status, and would drop newer settings when it deploys.',
   },
   'request-in-flight': {
     status: 409,

@@ -65,7 +65,7 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
           <BudgetMeter spending={spending} />
         </StatCard>
       </div>
-      <CloudPicture clouds={overview.clouds} paths={overview.paths} meshLinks={overview.meshLinks} />
+      <CloudPicture clouds={overview.clouds} paths={overview.paths} meshLinks={overview.meshLinks ?? []} />
       {jobs !== undefined && (
         <Group align="flex-start" className="hidden-if-empty">
           <JobSection jobs={jobs} obstacles={<WorkerObstacles cluster={cluster} />} />
