@@ -25,7 +25,7 @@ export interface EntryName {
  */
 export function cacheFolder(
   environment: Readonly<Record<string, string | undefined>>,
-  part: 'images' | 'trees' | 'openstack' | 'conda' | 'appliance' | 'wheels',
+  part: 'images' | 'trees' | 'openstack' | 'conda' | 'appliance' | 'wheels' | 'releases',
 ): string {
   const cache = environment['XDG_CACHE_HOME']
   return join(cache === undefined || cache === '' ? join(homedir(), '.cache') : cache, 'muster', part)

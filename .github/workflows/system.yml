@@ -32,6 +32,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The upgrade tests build the previous release from the history.
+          fetch-depth: 0
       - uses: ./.github/actions/debian
       - name: Run the tests
         timeout-minutes: 330

@@ -17,8 +17,6 @@ export interface BuildInput {
   readonly out: string
   readonly architecture: Architecture
   readonly commit: string | undefined
-  /** Overrides the output of `--version`, which is otherwise the manifest version plus the commit. */
-  readonly version?: string | undefined
   /** Source timestamp, in Unix seconds. */
   readonly epoch: number
 }

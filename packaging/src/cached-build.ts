@@ -12,8 +12,6 @@ import { type ShippedProgram, shippedProgram } from './shipped-program.ts'
 export interface CachedBuildOptions {
   /** @default 'muster-agent' */
   readonly name?: ShippedProgram['name']
-  /** Output of `--version`, without spaces. @default the version in the manifest, without a commit */
-  readonly version?: string | undefined
   /** @default this machine's */
   readonly architecture?: Architecture
 }
@@ -47,31 +45,26 @@ const MAX_CACHED = 20
 export async function cachedBuild({
   name = 'muster-agent',
   architecture = HOST,
-  version,
 }: CachedBuildOptions = {}): Promise<CachedBuild> {
-  const key = `${name} ${architecture} ${version ?? ''}`
-  const build = known.get(key) ?? reuseBuild(ROOT, key, () => findOrBuild(shippedProgram(name), architecture, version))
+  const key = `${name} ${architecture}`
+  const build = known.get(key) ?? reuseBuild(ROOT, key, () => findOrBuild(shippedProgram(name), architecture))
   known.set(key, build)
   const built = await build
   if (!existsSync(built.file)) {
     // Another process has evicted it, because this one has not used it for an hour.
     if (known.get(key) === build) known.delete(key)
-    return await cachedBuild({ name, architecture, version })
+    return await cachedBuild({ name, architecture })
   }
   touchEntry(dirname(built.file))
   return built
 }
 
-async function findOrBuild(
-  program: ShippedProgram,
-  architecture: Architecture,
-  version: string | undefined,
-): Promise<CachedBuild> {
+async function findOrBuild(program: ShippedProgram, architecture: Architecture): Promise<CachedBuild> {
   mkdirSync(BUILD_CACHE, { recursive: true })
   using draft = mkdtempDisposableSync(join(BUILD_CACHE, 'draft-'))
   const outfile = join(draft.path, `${program.name}.cjs`)
-  const bundle = await bundleProgram({ root: ROOT, program, outfile, commit: undefined, version })
-  const agent = program.carriesAgent ? await cachedBuild({ architecture, version }) : undefined
+  const bundle = await bundleProgram({ root: ROOT, program, outfile, commit: undefined })
+  const agent = program.carriesAgent ? await cachedBuild({ architecture }) : undefined
   const target = { root: ROOT, architecture }
   const digest = digestOfProgram({ ...target, program, main: outfile, parts: bundle.parts, agentDigest: agent?.digest })
   const folder = join(BUILD_CACHE, digest)

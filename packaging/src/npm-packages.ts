@@ -92,22 +92,18 @@ function writeManifest(folder: string, fields: object): void {
 }
 
 /** Returns the package for the current sources and this machine's architecture. It is shared, so do not modify it. */
-export async function cachedCliPackage(
-  asVersion?: string,
-): Promise<{ readonly file: string; readonly version: string }> {
-  const built = await reuseBuild(ROOT, `${CLI_PACKAGE} ${asVersion ?? ''}`, () => findOrPack(asVersion))
+export async function cachedCliPackage(): Promise<{ readonly file: string; readonly version: string }> {
+  const built = await reuseBuild(ROOT, CLI_PACKAGE, findOrPack)
   touchEntry(built.file)
   return built
 }
 
-async function findOrPack(asVersion: string | undefined) {
+async function findOrPack() {
   using work = mkdtempDisposableSync(join(tmpdir(), 'muster-npm-'))
-  const version = await layCliPackage({ root: ROOT, commit: undefined, version: asVersion }, work.path)
+  const version = await layCliPackage({ root: ROOT, commit: undefined }, work.path)
   const inputs = filesOf(work.path, '.').flatMap(([key, file]) => [key, readFileSync(file)])
   // The path of a cached executable includes its digest.
-  const executables = await Promise.all(
-    PACKED_PROGRAMS.map(async (name) => (await cachedBuild({ name, version: asVersion })).file),
-  )
+  const executables = await Promise.all(PACKED_PROGRAMS.map(async (name) => (await cachedBuild({ name })).file))
   return { file: await cached([...inputs, ...executables], (out) => pack(work.path, executables, out)), version }
 }
 

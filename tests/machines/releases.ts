@@ -1,4 +1,3 @@
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
@@ -11,8 +10,6 @@ export interface SiteReleases {
   readonly publicKey: string
   /** Publishes an executable on a channel. */
   publish(release: SiteRelease): Promise<void>
-  /** Publishes a shell script instead of an executable. */
-  publishScript(release: Omit<SiteRelease, 'file'> & { readonly script: string }): Promise<void>
 }
 
 /** One release of a site. */
@@ -36,18 +33,7 @@ export async function createReleases(folder: string, others: readonly string[] =
     await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file, ...more])
   }
   await publish({ version: AGENT_VERSION, file: (await cachedBuild()).file }, others)
-  return {
-    publicKey,
-    publish,
-    async publishScript({ script, ...release }) {
-      const own = join(folder, 'scripts', release.version)
-      mkdirSync(own, { recursive: true })
-      const file = join(own, 'muster-agent')
-      writeFileSync(file, script)
-      chmodSync(file, 0o755)
-      await publish({ ...release, file })
-    },
-  }
+  return { publicKey, publish }
 }
 
 async function runRelease(args: readonly string[]): Promise<string> {

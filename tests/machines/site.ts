@@ -13,6 +13,7 @@ import { createReleases, type SiteReleases } from './releases.ts'
 export interface Site<M extends Machine = Machine> {
   readonly coordinator: SiteCoordinator
   readonly releases: SiteReleases
+  readonly programs: SitePrograms
   /** Starts the package mirror that the machines' apt sources name. */
   startMirror(contents: MirrorContents): Promise<Mirror>
   /** `muster` on a computer in this network, signed in as `alice`. */
@@ -27,7 +28,13 @@ export interface Site<M extends Machine = Machine> {
   remove(): Promise<void>
 }
 
-/** `bin/muster-coordinator serve` in the network of a site. */
+/** The paths of the CLI and the coordinator. A test may change one, which takes effect when it next starts. */
+export interface SitePrograms {
+  muster: string
+  coordinator: string
+}
+
+/** `muster-coordinator serve` in the network of a site. */
 export interface SiteCoordinator {
   /** Where machines find it. */
   readonly url: string
@@ -52,8 +59,16 @@ fetch(url + '/api/v2/accounts', { method: 'POST', headers, body }).then(async (a
   process.exit(answer.ok ? 0 : 1)
 })`
 
-/** Creates a site and starts its coordinator, which serves this checkout's agent to stock images. */
-export async function createSite<M extends Machine>(maker: MachineMaker<M>): Promise<Site<M>> {
+/**
+ * Creates a site and starts its coordinator, which serves this checkout's agent to stock images.
+ *
+ * @param bin - the folder with the CLI and the coordinator
+ */
+export async function createSite<M extends Machine>(
+  maker: MachineMaker<M>,
+  bin = join(PROJECT_ROOT, 'bin'),
+): Promise<Site<M>> {
+  const programs = { muster: join(bin, 'muster'), coordinator: join(bin, 'muster-coordinator') }
   sweepFolders()
   const folder = mkdtempSync(join(tmpdir(), `muster-site-${process.pid}-`))
   const lab = createLab([{ name: 'site' }])
@@ -70,9 +85,9 @@ export async function createSite<M extends Machine>(maker: MachineMaker<M>): Pro
   try {
     const laptop = lab.addHost('site', 'desk')
     const releases = await createReleases(folder)
-    const coordinator = createCoordinator(laptop, folder)
+    const coordinator = createCoordinator(laptop, programs, folder)
     stops.push(() => coordinator.stop())
-    const muster = createCommandLine(laptop, coordinator.url, join(folder, 'config'))
+    const muster = createCommandLine(laptop, programs, coordinator.url, join(folder, 'config'))
     const musterDone = async (args: readonly string[], stdin?: string) => {
       const { code, stdout, stderr } = await muster(args, stdin)
       if (code !== 0) throw new Error(`muster ${args.join(' ')} ended with ${code}: ${stdout}${stderr}`)
@@ -101,7 +116,7 @@ export async function createSite<M extends Machine>(maker: MachineMaker<M>): Pro
       stops.push(mirror.remove)
       return mirror
     }
-    return { coordinator, releases, startMirror: mirrorOf, muster, musterDone, onLaptop, machine, remove }
+    return { coordinator, releases, programs, startMirror: mirrorOf, muster, musterDone, onLaptop, machine, remove }
   } catch (error) {
     await remove()
     throw error
@@ -123,7 +138,7 @@ export function sweepFolders(parent = tmpdir()): void {
   }
 }
 
-function createCoordinator(laptop: LabHost, folder: string): SiteCoordinator {
+function createCoordinator(laptop: LabHost, programs: SitePrograms, folder: string): SiteCoordinator {
   const url = `http://${laptop.address}:${PORT}`
   const args = [
     'serve',
@@ -139,7 +154,7 @@ function createCoordinator(laptop: LabHost, folder: string): SiteCoordinator {
     url,
     async start() {
       if (program !== undefined) return
-      const started = laptop.start(join(PROJECT_ROOT, 'bin/muster-coordinator'), args)
+      const started = laptop.start(programs.coordinator, args)
       program = started
       const poll = async () => {
         if (started.child.exitCode !== null) throw new Error(`the coordinator ended:\n${started.stderr()}`)
@@ -155,9 +170,9 @@ function createCoordinator(laptop: LabHost, folder: string): SiteCoordinator {
   }
 }
 
-function createCommandLine(laptop: LabHost, url: string, config: string): Site['muster'] {
+function createCommandLine(laptop: LabHost, programs: SitePrograms, url: string, config: string): Site['muster'] {
   const env = { XDG_CONFIG_HOME: config, XDG_STATE_HOME: config, MUSTER_SERVER: url, MUSTER_TOKEN: '' }
-  return (args, stdin = '') => laptop.start(join(PROJECT_ROOT, 'bin/muster'), args, { env, stdin }).ended
+  return (args, stdin = '') => laptop.start(programs.muster, args, { env, stdin }).ended
 }
 
 async function runNode(host: LabHost, script: string, args: readonly string[]): Promise<void> {

@@ -2,14 +2,15 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { architectureOf, HOST } from '@muster/packaging/architecture.ts'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { checkProgram } from '@muster/packaging/check-program.ts'
 import { OLDEST_GLIBC, shippedProgram } from '@muster/packaging/shipped-program.ts'
 import { compareVersions, neededGlibc } from '@muster/packaging/symbol-versions.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startProgram } from '../program.ts'
+import { CURRENT_VERSION } from '../releases/previous-release.ts'
 import { until } from '../until.ts'
-import { NEWER_VERSION } from './newer-version.ts'
 
 const PROGRAMS = ['muster-agent', 'muster-cloud-agent', 'muster', 'muster-coordinator'] as const
 
@@ -19,21 +20,16 @@ describe('the executable built from the current sources', { tags: ['readelf'], t
     expect(other).toEqual(one)
     const { status, stdout, stderr } = spawnSync(one.file, ['--version'], { encoding: 'utf8' })
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
-    expect(stdout).toMatch(/^\d+\.\d+\.\d+(-dev)?\n$/)
-  })
-
-  test('reports a different version when built with one', async () => {
-    const [built, usual] = [await cachedBuild({ version: NEWER_VERSION }), await cachedBuild()]
-    expect(spawnSync(built.file, ['--version'], { encoding: 'utf8' }).stdout).toBe(`${NEWER_VERSION}\n`)
-    expect(built.digest).not.toBe(usual.digest)
+    expect(stdout).toBe(`${CURRENT_VERSION}\n`)
   })
 
   test('is built again after another process has evicted it', async () => {
-    const options = { version: '0.0.0-evicted' }
+    // No other test uses this build.
+    const options = { name: 'muster', architecture: HOST === 'x64' ? 'arm64' : 'x64' } as const
     const { file } = await cachedBuild(options)
     onTestFinished(() => rmSync(dirname(file), { recursive: true, force: true }))
     rmSync(dirname(file), { recursive: true })
-    expect(spawnSync((await cachedBuild(options)).file, ['--version']).status).toBe(0)
+    expect(architectureOf((await cachedBuild(options)).file)).toBe(options.architecture)
   })
 
   test.each(PROGRAMS)('%s performs its basic function', async (name) => {

@@ -9,8 +9,8 @@ import { makeDebianPackage } from '@muster/packaging/packages.ts'
 import { makeRpmPackage } from '@muster/packaging/rpm-package.ts'
 import { shippedProgram } from '@muster/packaging/shipped-program.ts'
 import { afterAll, describe, expect, test } from 'vitest'
+import { previousRelease } from '../releases/previous-release.ts'
 import { copyTree } from '../trees/debian-tree.ts'
-import { NEWER_VERSION } from './newer-version.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'muster-packages-'))
 const CONF = 'etc/muster/agent.conf'
@@ -20,20 +20,20 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe('packages of the agent', { tags: ['trees', 'dpkg-deb', 'rpmbuild'], timeout: 600_000 }, () => {
   test("the Debian package installs, upgrades, removes and purges, and preserves an administrator's changes", async () => {
-    const usual = await agent()
-    const [first, second] = [debian(usual), debian(await agent(NEWER_VERSION))]
+    const [older, current] = [await agent(join((await previousRelease()).programs, 'muster-agent')), await agent()]
+    const [first, second] = [debian(older), debian(current)]
     using tree = await copyTree()
     const at = (path: string) => join(tree.root, path)
     dpkg(tree.root, '--install', first)
-    expect(run('chroot', tree.root, '/usr/lib/muster/muster-agent', '--version')).toBe(`${usual.version}\n`)
+    expect(run('chroot', tree.root, '/usr/lib/muster/muster-agent', '--version')).toBe(`${older.version}\n`)
     expect(readFileSync(at('var/lib/dpkg/info/muster-agent.conffiles'), 'utf8').split('\n')).toContain(`/${CONF}`)
     expect(run('readlink', at(ENABLED))).toContain('/muster-agent.service')
     expect(run('readlink', at('bin/sh.before'))).toBe('bash\n')
     expect(run('chroot', tree.root, 'dpkg', '--verify', 'muster-agent')).toBe('')
     appendFileSync(at(CONF), 'log_level=debug\n')
     rmSync(at(ENABLED))
-    dpkg(tree.root, '--install', second)
-    expect(run('chroot', tree.root, '/usr/bin/muster-agent', '--version')).toBe(`${NEWER_VERSION}\n`)
+    dpkg(tree.root, '--refuse-downgrade', '--install', second)
+    expect(run('chroot', tree.root, '/usr/bin/muster-agent', '--version')).toBe(`${current.version}\n`)
     expect(readFileSync(at(CONF), 'utf8')).toContain('log_level=debug')
     // An upgrade does not re-enable a disabled service.
     expect(existsSync(at(ENABLED))).toBe(false)
@@ -72,9 +72,10 @@ describe('packages of the agent', { tags: ['trees', 'dpkg-deb', 'rpmbuild'], tim
   })
 })
 
-async function agent(desired?: string): Promise<BuiltProgram> {
-  const built = await cachedBuild(desired === undefined ? {} : { version: desired })
-  return { ...built, program: shippedProgram('muster-agent'), version: run(built.file, '--version').trim() }
+async function agent(executable?: string): Promise<BuiltProgram> {
+  const file = executable ?? (await cachedBuild()).file
+  const version = run(file, '--version').trim()
+  return { file, sbom: `${file}.cdx.json`, program: shippedProgram('muster-agent'), version }
 }
 
 function debian(built: BuiltProgram): string {

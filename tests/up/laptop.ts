@@ -16,8 +16,10 @@ import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts
 import { stringify } from 'yaml'
 import { runTool } from '../image/run-tool.ts'
 import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { type BrokenProgram, makeBrokenPackage } from '../releases/broken-build.ts'
+import { previousRelease } from '../releases/previous-release.ts'
 import { inNamespace } from '../rig/namespaces.ts'
-import { type BrokenProgram, makeBrokenPackage } from './broken-package.ts'
+import { serveTarball } from './npm-registry.ts'
 import { SITE_URL, type Site } from './site.ts'
 
 /** The computer of Ada, an ordinary user. It has Node.js, ssh and rsync. */
@@ -25,8 +27,10 @@ export interface Laptop extends Disposable {
   readonly home: string
   /** A script that runs its arguments as Ada, or else a shell. */
   readonly shell: string
-  /** Installs Muster's npm package, without a registry. A release has the same sources under another version. */
-  install(release?: { readonly version: string; readonly broken?: BrokenProgram | undefined }): Promise<void>
+  /** Installs an npm package of Muster, without a registry. @param file - by default, that of this checkout */
+  install(file?: string): Promise<void>
+  /** Installs this checkout's package with a fault in one program. */
+  installBroken(program: BrokenProgram): Promise<void>
   /** Starts a command line in her home. The last command replaces the shell if it begins with `exec`. */
   start(command: string): RunningProgram
   /** Runs a command line in her home. @returns its standard output @throws if it fails */
@@ -66,17 +70,20 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
     for (const socket of globSync([join(folder, 'logins/*'), join(home, '.ssh/shared')]))
       spawnSync('ssh', ['-F', '/dev/null', '-S', socket, '-O', 'exit', 'kept'], { timeout: 10_000 })
   }
+  async function install(file?: string): Promise<void> {
+    const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
+    await outputOf(
+      startProgram('npm', ['install', ...options, file ?? (await findPackage())], { cwd: dirname(prefix) }),
+    )
+  }
   return {
     home,
     shell,
     endLogins,
-    async install(release) {
+    install,
+    async installBroken(program) {
       using work = mkdtempDisposableSync(join(folder, 'build-'))
-      const file = release?.broken
-        ? await makeBrokenPackage(release.version, release.broken, work.path)
-        : await findPackage(release?.version)
-      const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
-      await outputOf(startProgram('npm', ['install', ...options, file], { cwd: dirname(prefix) }))
+      await install(await makeBrokenPackage(program, work.path))
     },
     start,
     async run(command) {
@@ -95,10 +102,17 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
   }
 }
 
-/** Returns the npm package of this checkout or, unless a version is given, that of the release in MUSTER_RELEASE. */
-async function findPackage(version: string | undefined): Promise<string> {
+/** Installs the previous release, and lets the site's mirror serve the Node.js that its gateways download. */
+export async function installPreviousRelease(site: Site, laptop: Laptop): Promise<void> {
+  const { cliPackage, node } = await previousRelease()
+  serveTarball(site.mirror.folder, node.name, node.tarball)
+  await laptop.install(cliPackage)
+}
+
+/** Returns the npm package of the release in MUSTER_RELEASE, or else that of this checkout. */
+async function findPackage(): Promise<string> {
   const release = process.env['MUSTER_RELEASE']
-  if (release === undefined || version !== undefined) return (await cachedCliPackage(version)).file
+  if (release === undefined) return (await cachedCliPackage()).file
   const [file] = globSync('muster-cli-*.tgz', { cwd: release })
   if (file === undefined) throw new Error(`${release} has no npm package`)
   return resolve(release, file)

@@ -5,7 +5,6 @@ import { coordinatorAway } from './coordinator-away.ts'
 import { pairByPin } from './pair-by-pin.ts'
 import { powerCut } from './power-cut.ts'
 import { rebootAndClone } from './reboot-and-clone.ts'
-import { selfUpdate } from './self-update.ts'
 import { userData } from './user-data.ts'
 
 /** All cases, in the order of their keys. */
@@ -16,6 +15,5 @@ export const CASES: readonly MachineCase[] = [
   rebootAndClone,
   powerCut,
   coordinatorAway,
-  selfUpdate,
   bootstrapScript,
 ]

@@ -48,10 +48,6 @@ async function readOwnAgent({ laptop }: ClusterRig): Promise<string> {
   return /"peer": ?"(\w+)"/.exec(shown)?.[1] ?? ''
 }
 
-function readOwnVersion(rig: ClusterRig): Promise<string> {
-  return runOn(rig, 'gateway', '/proc/$(systemctl show -P MainPID muster-own-agent)/exe --version')
-}
-
 /** The gateway's second agent, and its installer. */
 export const STEPS: Steps<ClusterRig> = {
   'own-agent': {
@@ -104,25 +100,11 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
-  'own-upgrade': {
-    title: 'it is upgraded with the gateway, and so is the VM agent of the installer',
-    after: ['own-agent'],
-    async run(rig) {
-      await allowForUpgrade(rig)
-      await rig.laptop.install({ version: '9.0.0' })
-      await rig.laptop.run('muster up --yes --no-wait')
-      expect([await readOwnVersion(rig), await runOn(rig, 'gateway', '/opt/muster/dist/sha256/* --version')]).toEqual([
-        '9.0.0',
-        '9.0.0',
-      ])
-    },
-  },
-
   'workers-remain': {
-    title: 'after all that, the own workers run jobs, and their machines have upgraded their agents',
+    title: 'after all that, the own workers still run jobs',
     needs: ['workstations'],
-    after: ['two-nats', 'own-rebuild', 'own-keys', 'own-upgrade'],
-    run: (rig) => expectOwnWorkers(rig, '9.0.0'),
+    after: ['two-nats', 'own-rebuild', 'own-keys'],
+    run: expectOwnWorkers,
   },
 
   installer: {

@@ -19,7 +19,7 @@ const NAT = `table inet router {
 const workstations = new WeakMap<ClusterRig, readonly Workstation[]>()
 
 /** Connects a home network with a NAT to the site's host. In every one, the machine has the same address. */
-function addHomeNetwork({ stack, site }: ClusterRig, number: number): NetworkAttachment {
+export function addHomeNetwork({ stack, site }: ClusterRig, number: number): NetworkAttachment {
   const [name, link, address] = [`desktop${number}`, `10.82.${number}`, '192.168.1.10']
   const [router, namespace] = [`${site.host}-router${number}`, `${site.host}-${name}`]
   ip([`netns add ${router}`, `netns add ${namespace}`])
@@ -39,12 +39,8 @@ async function untilNothingIsRented(rig: ClusterRig): Promise<void> {
   await until('the rented workers to go', async () => (await listInstances(rig)).length === 2 || undefined, LONG)
 }
 
-/** Checks that both machines are online with this version of the agent, and run a job. */
-export async function expectOwnWorkers(rig: ClusterRig, version: string): Promise<void> {
-  const hasVersion = `/proc/$(systemctl show -P MainPID muster-agent)/exe --version | grep -x ${version}`
-  const timing = { ...LONG, timeoutMs: 180_000 }
-  for (const machine of workstations.get(rig) ?? [])
-    await until(`${machine.name} to upgrade`, () => machine.must(hasVersion).catch(() => undefined), timing)
+/** Checks that both machines are online, and run a job. */
+export async function expectOwnWorkers(rig: ClusterRig): Promise<void> {
   const output = await ssh(rig, 'lab', `timeout 300 srun --nodelist=${FIRST},${SECOND} --nodes=2 hostname | sort`)
   expect(output).toBe(`${FIRST}\n${SECOND}`)
   expect(await rig.laptop.run('muster status')).not.toContain('offline')

@@ -3,6 +3,7 @@ import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import { CURRENT_VERSION } from '../../releases/previous-release.ts'
 import { until } from '../../until.ts'
 import { editDefinition } from '../edit-definition.ts'
 import { allowForUpgrade, findInstance, inCloud, listInstances, runOn } from '../instances.ts'
@@ -146,28 +147,14 @@ async function removeDevice(lab: Lab): Promise<void> {
   await expect(ssh(ada, `${login} true`)).rejects.toThrow('Permission denied')
 }
 
-/** Counts from 9.0.0, like the `maintenance` scenario, so that both use the same cached builds. */
-function nextVersion({ version }: Lab): string {
-  if (!version.startsWith('9.')) return '9.0.0'
-  return version.replace(/\d+$/, (patch) => `${Number(patch) + 1}`)
-}
-
+/** Leaves the previous release, on which a year with this operation starts. */
 async function upgrade(lab: Lab): Promise<void> {
-  lab.version = nextVersion(lab)
+  lab.version = CURRENT_VERSION
   await allowForUpgrade(lab)
-  await lab.ada.install({ version: lab.version })
+  await lab.ada.install()
   await up(lab)
   expect(await ssh(lab.ada, 'srun sudo muster-agent --version')).toContain(lab.version)
-}
-
-/** A version whose VM agent does not start is rolled back, and the next one is installed. */
-async function upgradeToBroken(lab: Lab): Promise<void> {
-  await allowForUpgrade(lab)
-  await lab.ada.install({ version: nextVersion(lab), broken: 'vm-agent' })
-  await expect(up(lab)).rejects.toThrow(/rolled back/)
-  expect(await ssh(lab.ada, 'systemctl is-active muster-agent; sudo muster-agent --version')).toContain(lab.version)
-  lab.version = nextVersion(lab)
-  await upgrade(lab)
+  await lab.emmy.install()
 }
 
 const SCHEDULE = '0 3 1 1 * true'
@@ -332,7 +319,6 @@ export const OPERATIONS = {
   'add-user': addUser,
   'remove-device': underJob(removeDevice),
   upgrade: underJob(upgrade),
-  'upgrade-to-broken': underJob(upgradeToBroken),
   'shut-down-worker': loseWorker('stop'),
   'reboot-worker': loseWorker('restart'),
   'power-off-worker': loseWorker('stop', '--force'),
@@ -365,19 +351,21 @@ const WHILE_ASLEEP: readonly OperationName[] = [
   'add-package',
   'add-user',
   'remove-device',
-  'upgrade',
   'power-off-gateway',
   'destroy-gateway',
   'down-and-up',
 ]
 
-/** Chooses a sequence. Every operation has its turn before any is repeated, and the cluster sleeps three times in each round. */
+/**
+ * Chooses a sequence. It starts with the upgrade, of a cluster that is awake or asleep. Then every other operation has
+ * its turn before any is repeated, and the cluster sleeps three times in each round.
+ */
 export function chooseOperations(random: Random, length: number): readonly OperationName[] {
   const draw = <T>(items: T[]) => items.splice(random.integer(items.length), 1)
   const awake = (Object.keys(OPERATIONS) as OperationName[]).filter(
-    (name) => !['sleep', 'log-in', 'run'].includes(name),
+    (name) => !['sleep', 'log-in', 'run', 'upgrade'].includes(name),
   )
-  const chosen: OperationName[] = []
+  const chosen: OperationName[] = random.integer(2) === 0 ? ['upgrade'] : ['sleep', 'upgrade']
   let round: (readonly OperationName[])[] = []
   while (chosen.length < length) {
     if (round.length === 0) {

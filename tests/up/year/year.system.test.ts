@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { keepIfRequested } from '../../real-work/cases.ts'
 import { until } from '../../until.ts'
 import { listInstances } from '../instances.ts'
-import { createBareLaptop, createLaptop } from '../laptop.ts'
+import { createBareLaptop, createLaptop, installPreviousRelease } from '../laptop.ts'
 import { startSite } from '../site.ts'
 import { checkLab, finishJobs, invite, type Lab, MAX_WORKERS, rememberAccount, ssh, submitJobs } from './lab.ts'
 import { chooseOperations, OPERATIONS, type OperationName, PACKAGES } from './operations.ts'
@@ -32,7 +32,8 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
     const site = stack.use(await startSite(PACKAGES))
     const ada = stack.use(await createLaptop(site))
     const emmy = stack.use(await createBareLaptop(site.control.namespace, 'other'))
-    for (const laptop of [ada, emmy]) await laptop.install()
+    for (const laptop of [ada, emmy])
+      await (steps.includes('upgrade') ? installPreviousRelease(site, laptop) : laptop.install())
     const version = await ada.run('muster --version')
     lab = {
       site,
