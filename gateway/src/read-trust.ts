@@ -1,12 +1,11 @@
 import { gunzipSync } from 'node:zlib'
 import { GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { KEYRING_PINS_FORMAT } from '@muster/protocol/orders/keyring-pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { Type } from 'typebox'
+import { decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import { callGateway } from './access/gateway-commands.ts'
 import type { Computer, SshTarget } from './deps.ts'
 
-const Pins = Type.Array(Type.Object({ fingerprint: Type.String() }))
 const MAX_FILE_BYTES = 256 * 1024
 
 /**
@@ -20,9 +19,9 @@ export async function readAgentTrust(deps: Computer, gateway: SshTarget) {
   const read = (name: string) => {
     const content = files[`${GATEWAY_STATE_FOLDER}/agent/${name}`]
     return content === undefined
-      ? ''
+      ? undefined
       : gunzipSync(Buffer.from(content, 'base64'), { maxOutputLength: MAX_FILE_BYTES }).toString()
   }
-  const pins = (decodeJson(Pins, read('keyring-pins.json')) ?? []).map(({ fingerprint }) => fingerprint)
-  return { pins, sealingKey: new Secret(read('sealing.key').trim()) }
+  const pins = decodeStored(KEYRING_PINS_FORMAT, read('keyring-pins.json'), "The gateway's keyring-pins.json") ?? []
+  return { pins: pins.map(({ fingerprint }) => fingerprint), sealingKey: new Secret(read('sealing.key')?.trim() ?? '') }
 }

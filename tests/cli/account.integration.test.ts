@@ -166,10 +166,17 @@ describe('a command that needs a coordinator', () => {
     expect(ended).toMatchObject({ code: 78, stderr: expect.stringContaining('chmod 600') })
   })
 
-  test.each(['{', '{"version":2}', '[]'])('rejects a corrupt stored sign-in: %s', async (content) => {
+  test.each([
+    ['{', 'is damaged'],
+    ['{"version":2}', 'was written by a newer version'],
+    ['[]', 'is damaged'],
+  ])('rejects an unreadable stored sign-in: %s', async (content, problem) => {
     await loginByPassword()
     const { writeFileSync } = await import('node:fs')
     writeFileSync(cli.credentialsFile, content)
-    expect(await cli.run(['whoami'])).toMatchObject({ code: 78, stderr: expect.stringContaining('is corrupt') })
+    expect(await cli.run(['whoami'])).toMatchObject({
+      code: 78,
+      stderr: expect.stringContaining(`credentials.json ${problem}`),
+    })
   })
 })

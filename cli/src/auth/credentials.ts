@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
 
@@ -16,6 +17,9 @@ export type StoredSignIn = Static<typeof StoredSignIn>
 export type Credentials = Static<typeof CredentialsFile>
 
 const NOTHING: Credentials = { version: 1, signIns: {} }
+const FORMAT = storedFormat('cli/credentials', CredentialsFile, {
+  recovery: 'Move it out of the folder, and sign in again with "muster login".',
+})
 
 /** Path of the stored sign-ins. */
 function credentialsPath(configFolder: string): string {
@@ -28,8 +32,7 @@ function credentialsPath(configFolder: string): string {
  * @throws {CliError} bad-credentials-file - the file is malformed or readable by other users
  */
 export async function loadCredentials(configFolder: string): Promise<Credentials> {
-  const remedy = 'Delete the file and sign in again with "muster login".'
-  return (await readPrivateFile(credentialsPath(configFolder), CredentialsFile, remedy)) ?? NOTHING
+  return (await readPrivateFile(credentialsPath(configFolder), FORMAT)) ?? NOTHING
 }
 
 /** Stores the credentials for a server and makes it the default. */

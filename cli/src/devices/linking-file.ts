@@ -18,13 +18,13 @@ import { currentHostKeys } from '@muster/gateway/access/host-keys.ts'
 import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { createClientKey, decodeClientKey } from '@muster/protocol/orders/client-key.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { openParty } from '@muster/protocol/orders/party.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -59,6 +59,10 @@ const AccessFile = Type.Object({
   gateways: Type.Array(GatewayRecord),
 })
 type AccessFile = Static<typeof AccessFile>
+
+const FORMAT = storedFormat('cli/linking-file', AccessFile, {
+  recovery: 'Pass a file that "muster device export" has written, without any changes.',
+})
 
 const MAX_FILE_BYTES = 256 * 1024
 const STOLEN_HINT = 'If somebody else has used it, find that computer with "muster device list", and remove it.'
@@ -106,8 +110,7 @@ async function forOtherComputer(deps: CliDeps, record: GatewayRecord): Promise<G
 export async function importAccess(outer: CliDeps, file: string): Promise<ExitCode> {
   const { terminal } = outer
   requirePosix(outer.environment, 'muster device import')
-  const access = decodeJson(AccessFile, await readTextFile(terminal, file, MAX_FILE_BYTES))
-  if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster device export"`)
+  const access = decodeStored(FORMAT, await readTextFile(terminal, file, MAX_FILE_BYTES), file)
   const deps = asStep({ ...outer, server: access.server })
   await requireFreeNames(deps, access)
   const { signing } = (await openParty(decodeClientKey(new Secret(access.clientKey)).party)).keys

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
@@ -34,10 +35,14 @@ const CarryOver = Type.Object({
 /** What `muster down` leaves on this computer for the next `muster up`. It contains private host keys. */
 export type CarryOver = Static<typeof CarryOver>
 
+const FORMAT = storedFormat('cli/carry-over', CarryOver, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. Clusters that are down then get new host keys, and their spending starts at zero.',
+})
+
 /** Loads it. @throws {OperationError} bad-credentials-file */
 export async function loadCarryOver(deps: CliDeps): Promise<CarryOver> {
-  const remedy = 'Delete the file. Clusters that are down then get new host keys, and their spending starts at zero.'
-  return (await readPrivateFile(pathOf(deps), CarryOver, remedy)) ?? { costs: {}, clusters: {}, gateways: {} }
+  return (await readPrivateFile(pathOf(deps), FORMAT)) ?? { costs: {}, clusters: {}, gateways: {} }
 }
 
 /** Replaces one entry atomically. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { ClientRecord, type ClientStore } from '@muster/protocol/orders/client.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { MAX_REVOKED_SSH_KEYS } from '@muster/protocol/wire/accounts/keyring.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
@@ -9,7 +10,10 @@ import type { CliDeps } from '../deps.ts'
 /** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
 const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Type.String(), ClientRecord) })
 
-const REMEDY = 'Restore the file from a backup. Or delete it and approve this CLI again with "muster device link".'
+const FORMAT = storedFormat('cli/keys', KeysFile, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder and approve this CLI again with "muster device link".',
+})
 
 type Deps = Pick<CliDeps, 'environment'>
 type Records = Readonly<Record<string, ClientRecord>>
@@ -20,7 +24,7 @@ function pathOf({ environment }: Deps): string {
 
 /** Reads all records, by `COORDINATOR ACCOUNT`. @throws {OperationError} bad-credentials-file */
 export async function readStoredRecords(deps: Deps): Promise<Records> {
-  return (await readPrivateFile(pathOf(deps), KeysFile, REMEDY))?.clients ?? {}
+  return (await readPrivateFile(pathOf(deps), FORMAT))?.clients ?? {}
 }
 
 /** Adds or replaces records atomically. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { type GatewayRecord, readGatewaysByCloud } from '@muster/gateway/access/gateway-records.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
 import { isLocked, withFileLock } from '@muster/runtime/workstation/file-lock.ts'
@@ -31,6 +32,10 @@ const SavedCluster = Type.Object({
 })
 
 const ClustersFile = Type.Object({ version: Type.Literal(1), clusters: Type.Record(Type.String(), SavedCluster) })
+const CLUSTERS_FORMAT = storedFormat('cli/clusters', ClustersFile, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder and run "muster up FILE" for each of your clusters.',
+})
 
 const FormerCluster = Type.Object({
   /** Absolute path of its definition. */
@@ -41,6 +46,9 @@ const FormerCluster = Type.Object({
 const FormerClustersFile = Type.Object({
   version: Type.Literal(1),
   clusters: Type.Record(Type.String(), FormerCluster),
+})
+const FORMER_CLUSTERS_FORMAT = storedFormat('cli/former-clusters', FormerClustersFile, {
+  recovery: 'Restore it from a backup, or move it out of the folder and pass the definition file to "muster up".',
 })
 
 /** A cluster that `muster down` has removed. It counts only while no running cluster has its name. */
@@ -60,8 +68,7 @@ export async function loadUpState(deps: CliDeps): Promise<UpState> {
 }
 
 async function loadClusters(deps: CliDeps): Promise<UpState['clusters']> {
-  const remedy = 'Delete the file, and run "muster up FILE" for each of your clusters.'
-  return (await readPrivateFile(pathOf(deps), ClustersFile, remedy))?.clusters ?? {}
+  return (await readPrivateFile(pathOf(deps), CLUSTERS_FORMAT))?.clusters ?? {}
 }
 
 /** Changes the remembered clusters atomically. */
@@ -78,8 +85,7 @@ export async function updateSavedClusters(
 
 /** Loads the clusters that were taken down from this computer, by name. @throws {OperationError} bad-credentials-file */
 export async function loadFormerClusters(deps: CliDeps): Promise<Readonly<Record<string, FormerCluster>>> {
-  const remedy = 'Delete the file, and pass the definition file to "muster up".'
-  return (await readPrivateFile(formerPathOf(deps), FormerClustersFile, remedy))?.clusters ?? {}
+  return (await readPrivateFile(formerPathOf(deps), FORMER_CLUSTERS_FORMAT))?.clusters ?? {}
 }
 
 /** Remembers a cluster's definition for its next `muster up`. */

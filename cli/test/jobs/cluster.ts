@@ -28,6 +28,16 @@ const SQUEUE = `#!/bin/bash
 [[ $* =~ --jobs=([0-9]+) ]] && read -r folder 2>/dev/null <~/queue/\${BASH_REMATCH[1]} && echo "PENDING||JobHeldUser|\${folder#?}"
 exit 0`
 
+/** The programs that stand in for ssh and Slurm, by their path below the laptop's folder. */
+export const STAND_INS = {
+  'bin/ssh': SSH,
+  'cluster/bin/sbatch': SBATCH,
+  'cluster/bin/squeue': SQUEUE,
+  'cluster/bin/scontrol': '#!/bin/sh',
+  'cluster/bin/sacct': '#!/bin/sh',
+  'cluster/bin/scancel': '#!/bin/sh',
+}
+
 /** Kills the processes whose home is in a folder, and waits until they are gone. */
 async function endProcessesIn(folder: string): Promise<void> {
   const kill = (pid: string) => {
@@ -50,8 +60,7 @@ export function createCluster(variables: NodeJS.ProcessEnv = {}) {
   onTestFinished(() => endProcessesIn(root))
   const childEnv: Record<string, string> = { HOME: join(root, 'bin'), PATH: `${root}/bin:/usr/bin:/bin` }
   const deps = { ...laptop.deps, environment: { ...laptop.deps.environment, childEnv } }
-  write({ 'bin/ssh': SSH, 'cluster/bin/sbatch': SBATCH, 'cluster/bin/squeue': SQUEUE }, 0o755)
-  for (const name of ['scontrol', 'sacct', 'scancel']) write({ [`cluster/bin/${name}`]: '#!/bin/sh' }, 0o755)
+  write(STAND_INS, 0o755)
 
   /** Runs the CLI. It has a terminal only with `replies`, which answer its questions in turn. */
   async function muster(args: readonly string[], folder = 'local', replies?: string[]) {

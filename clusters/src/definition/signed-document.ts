@@ -21,7 +21,7 @@ export function signedDocumentOf(name: string, definition: ClusterDefinition): s
   })
 }
 
-const SignedDocument = Type.Object({
+export const SignedDocument = Type.Object({
   ...ClusterDefinition.properties,
   metadata: Type.Object({ description: ClusterDefinition.properties.description }),
 })

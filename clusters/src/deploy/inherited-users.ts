@@ -1,6 +1,6 @@
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ClusterUser, Roster } from '@muster/protocol/wire/clusters/users.ts'
@@ -18,6 +18,9 @@ import { type ClusterReference, readCluster, type VerifiedCluster } from './read
  */
 
 const RememberedUsers = Type.Object({ roster: Roster, listed: Type.Array(ClusterUser) })
+const FORMAT = storedFormat('device/remembered-users', RememberedUsers, {
+  recovery: "Deploy from another device, or restore this one's keys from a backup.",
+})
 
 /** Maximum length of one cluster's users as JSON, to fit in browser storage. */
 const MAX_REMEMBERED_LENGTH = 200_000
@@ -66,7 +69,7 @@ export async function findPredecessor(
   )
   if (volume === undefined) return undefined
   const text = volume.cluster && (await client.pins())[pinOf(volume.cluster.id)]
-  return { volume: volume.name, users: text === undefined ? undefined : decodeJson(RememberedUsers, text) }
+  return { volume: volume.name, users: decodeStored(FORMAT, text, `This device's list of the users of ${volume.name}`) }
 }
 
 function pinOf(clusterId: string): string {

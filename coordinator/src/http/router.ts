@@ -42,7 +42,14 @@ interface Authentication {
 const ACCOUNT_ERRORS = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 const SESSION_ERRORS = ['not-signed-in', 'session-needed', 'cross-site'] as const
 /** Agents may be newer than the coordinator, and nobody is there to correct their reports. */
-const AGENTS: readonly EndpointAuth[] = ['machine', 'machineIfAny', 'agent', 'mailboxParty', 'cloudAgent', 'enrollment']
+export const AGENTS: readonly EndpointAuth[] = [
+  'machine',
+  'machineIfAny',
+  'agent',
+  'mailboxParty',
+  'cloudAgent',
+  'enrollment',
+]
 
 /** Returns a function that serves an endpoint, with the authentication and validation that the endpoint declares. */
 export function createRouter(app: App, parts: Parts, defaultTag: string) {

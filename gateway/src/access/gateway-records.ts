@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { GatewayPortsSchema, GatewaySetup } from '@muster/clouds/cloud/gateway-setup.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
@@ -81,6 +82,11 @@ export const GatewayRecord = Type.Object({
 /** All that this computer remembers about a gateway. The cloud's tags are the truth about what exists. */
 export type GatewayRecord = Static<typeof GatewayRecord>
 
+const FORMAT = storedFormat('cli/gateway', GatewayRecord, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder and run "muster up --gateway ID" with the ID in its name. That rebuilds the gateway around its state volume.',
+})
+
 type Deps = Pick<Computer, 'environment'>
 
 /** Changes to a record. An undefined value removes its field. */
@@ -116,8 +122,7 @@ function pathOf(deps: Deps, id: string): string {
 }
 
 function readAnyRecord(deps: Deps, id: string): Promise<GatewayRecord | undefined> {
-  const remedy = `Delete the file and run "muster up --gateway ${id}", which rebuilds the gateway around its state volume.`
-  return readPrivateFile(pathOf(deps, id), GatewayRecord, remedy)
+  return readPrivateFile(pathOf(deps, id), FORMAT)
 }
 
 async function listAllRecords(deps: Deps): Promise<readonly GatewayRecord[]> {

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { decodeHostKey, encodeHostKey } from '@muster/contexts/cluster/host-key.ts'
 import { findSuccessor } from '@muster/protocol/orders/succession.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { Type } from 'typebox'
 import type { Computer, SshTarget } from '../deps.ts'
@@ -13,9 +14,12 @@ import { backupPaths, replacedKeysPath } from './gateway-records.ts'
 
 /** The newest known host key for each replaced one. */
 const ReplacedKeys = Type.Record(Type.String(), Type.String())
+const FORMAT = storedFormat('cli/replaced-host-keys', ReplacedKeys, {
+  recovery: 'Restore it from a backup, or move it out of the folder.',
+})
 
 async function readReplacedKeys(deps: Computer, id: string): Promise<Readonly<Record<string, string>>> {
-  return (await readPrivateFile(replacedKeysPath(deps, id), ReplacedKeys, 'Delete the file.')) ?? {}
+  return (await readPrivateFile(replacedKeysPath(deps, id), FORMAT)) ?? {}
 }
 
 /** The host keys that a gateway may present now. */

@@ -1,6 +1,7 @@
 import { readdir, realpath } from 'node:fs/promises'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import {
   type ComputerPolicy,
   type ComputerVm,
@@ -209,6 +210,10 @@ async function requireAllowed(
   })
 }
 
+const SETUP_FORMAT = storedFormat('local-vm/setup', Setup, {
+  recovery: 'Restore it from a backup, or move it out of the folder.',
+})
+
 /** A VM records this path as the source of its context, which shows that an order has created it. */
 function setupPath(deps: VmDeps, name: string): string {
   return computerPath(deps, SETUPS, name)
@@ -216,7 +221,7 @@ function setupPath(deps: VmDeps, name: string): string {
 
 async function readStored(deps: VmDeps, name: string): Promise<Stored | undefined> {
   const path = setupPath(deps, name)
-  const setup = await readPrivateFile(path, Setup, 'Delete the file.')
+  const setup = await readPrivateFile(path, SETUP_FORMAT)
   const found = await readVm(deps, name)
   const vm = found?.record.source === path ? found : undefined
   if (setup !== undefined) {

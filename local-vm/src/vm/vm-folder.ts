@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { HYPERVISOR_NAMES } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Usage } from '@muster/protocol/wire/machines/usage.ts'
 import { VM_NAME } from '@muster/protocol/wire/orders/computers.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
@@ -67,7 +68,9 @@ export interface Vm {
 type Deps = Pick<VmDeps, 'environment'>
 
 const RECORD = 'vm.json'
-const REMEDY = "Delete the VM's folder and create a new VM."
+const FORMAT = storedFormat('local-vm/vm', VmRecord, {
+  recovery: "Restore it from a backup, or move the VM's folder away and create a new VM. Its disk is in that folder.",
+})
 
 /** The folder of a VM, which need not exist. @throws {OperationError} usage - the name is invalid */
 export function vmFolderOf(deps: Deps, name: string): string {
@@ -94,7 +97,7 @@ export async function saveVm({ folder, record }: Vm, changes: Partial<VmRecord> 
 /** Reads a VM's metadata; undefined if there is no such VM. */
 export async function readVm(deps: Deps, name: string): Promise<Vm | undefined> {
   const folder = vmFolderOf(deps, name)
-  const record = await readPrivateFile(join(folder, RECORD), VmRecord, REMEDY)
+  const record = await readPrivateFile(join(folder, RECORD), FORMAT)
   return record && { folder, record }
 }
 

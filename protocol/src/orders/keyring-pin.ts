@@ -1,3 +1,5 @@
+import { Type } from 'typebox'
+import { storedFormat } from '../stored/stored-format.ts'
 import type { Keyring } from '../wire/accounts/keyring.ts'
 import { keyringFingerprint } from './keyring.ts'
 
@@ -35,3 +37,12 @@ export function splitEnrollmentToken(text: string): { readonly token: string; re
   const [token = '', ...rest] = text.split('.')
   return { token, pin: rest.length === 0 ? undefined : rest.join('.') }
 }
+
+/** The file in which a cloud agent keeps its pins. */
+export const KEYRING_PINS_FORMAT = storedFormat(
+  'cloud-agent/keyring-pins',
+  Type.Array(Type.Object({ accountId: Type.String(), version: Type.Integer(), fingerprint: Type.String() })),
+  {
+    recovery: 'Restore it from a backup, or move it out of the folder and run "muster-cloud-agent trust" again.',
+  },
+)

@@ -7,7 +7,7 @@ import { DisplayName } from '../wire/common.ts'
 import { OrderError } from './order-error.ts'
 
 /** The content of the link with which a trusted client admits a new one. */
-const Newcomer = Type.Object({
+export const Newcomer = Type.Object({
   ...PartyKeys.properties,
   name: DisplayName,
   /** Proves to the new client that the sender of its welcome has seen the link. */

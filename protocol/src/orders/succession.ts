@@ -11,7 +11,7 @@ import { readStatement, type Signer, signStatement } from './statement.ts'
  * fool with the old key itself.
  */
 
-const Succession = Type.Object({ successor: SigningKey })
+export const Succession = Type.Object({ successor: SigningKey })
 
 /** Number of statements that are kept and read. A peer that has missed more has to be set up again. */
 const MAX_SUCCESSIONS = 50

@@ -1,4 +1,4 @@
-import type { Static, TSchema } from 'typebox'
+import { type Static, type TSchema, Type } from 'typebox'
 import { Value } from 'typebox/value'
 import { isRecord, parseJson } from '../encoding/json.ts'
 import { damagedData, newerData } from './stored-error.ts'
@@ -14,6 +14,11 @@ export interface StoredFormat<S extends TSchema = TSchema> {
   readonly convert?: (value: unknown) => unknown
 }
 
+/** A format that is not a cache. */
+export interface DurableFormat<S extends TSchema = TSchema> extends StoredFormat<S> {
+  readonly recovery: string
+}
+
 const declared = new Map<string, StoredFormat>()
 
 /** Declares data that must never be taken for absent, or overwritten, when it cannot be read. */
@@ -21,7 +26,7 @@ export function storedFormat<S extends TSchema>(
   name: string,
   schema: S,
   options: { readonly recovery: string; readonly convert?: (value: unknown) => unknown },
-): StoredFormat<S> {
+): DurableFormat<S> {
   return declare({ name, schema, ...options })
 }
 
@@ -30,7 +35,7 @@ export function cacheFormat<S extends TSchema>(name: string, schema: S): StoredF
   return declare({ name, schema, recovery: undefined })
 }
 
-function declare<S extends TSchema>(format: StoredFormat<S>): StoredFormat<S> {
+function declare<Format extends StoredFormat>(format: Format): Format {
   declared.set(format.name, format)
   return format
 }
@@ -48,6 +53,16 @@ export function declaredFormats(): readonly StoredFormat[] {
  * @throws {StoredDataError} state-damaged, state-newer
  */
 export function decodeStored<S extends TSchema>(
+  format: DurableFormat<S>,
+  content: string | Uint8Array,
+  where: string,
+): Static<S>
+export function decodeStored<S extends TSchema>(
+  format: StoredFormat<S>,
+  content: string | Uint8Array | undefined,
+  where: string,
+): Static<S> | undefined
+export function decodeStored<S extends TSchema>(
   format: StoredFormat<S>,
   content: string | Uint8Array | undefined,
   where: string,
@@ -59,6 +74,12 @@ export function decodeStored<S extends TSchema>(
 }
 
 /** Like `decodeStored`, for a value that has been parsed. @throws {StoredDataError} state-damaged, state-newer */
+export function checkStored<S extends TSchema>(format: DurableFormat<S>, stored: unknown, where: string): Static<S>
+export function checkStored<S extends TSchema>(
+  format: StoredFormat<S>,
+  stored: unknown,
+  where: string,
+): Static<S> | undefined
 export function checkStored<S extends TSchema>(
   format: StoredFormat<S>,
   stored: unknown,
@@ -70,8 +91,11 @@ export function checkStored<S extends TSchema>(
   }
   const value = format.convert === undefined ? stored : format.convert(stored)
   if (Value.Check(format.schema, value)) return value
+  if (format.recovery === undefined) return undefined
+  const schema = withoutSizeLimits(format.schema)
+  if (Value.Check(schema, value)) return value
   // The validator's message describes the schema. It never quotes the value, which may be a secret.
-  const [error] = Value.Errors(format.schema, value)
+  const [error] = Value.Errors(schema, value)
   return rejectStored(format, where, `${error?.instancePath || 'its content'} ${error?.message ?? 'is invalid'}`)
 }
 
@@ -81,12 +105,19 @@ export function rejectStored(format: StoredFormat, where: string, problem: strin
   throw damagedData(where, problem, format.recovery)
 }
 
+/** Size limits are for what others send. What Muster itself has stored beyond one is not damaged, and must not be lost. */
+function withoutSizeLimits<S extends TSchema>(schema: S): S {
+  const isLimit = (key: string, value: unknown) =>
+    /^max(?:Length|Items|Properties)$/.test(key) && typeof value === 'number'
+  return JSON.parse(JSON.stringify(schema, (key, value) => (isLimit(key, value) ? undefined : value)))
+}
+
 /** The fields that can hold a format's version: a number, or a text that ends with one, such as `muster-backup/1`. */
 const VERSION_FIELDS = ['version', 'format', 'v']
 
 /** A format whose schema fixes no version is at version 1, so that a later release can still raise it. */
 function isNewer(schema: TSchema, value: unknown): boolean {
-  if (!isRecord(value)) return false
+  if (!isRecord(value) || Type.IsUnknown(schema)) return false
   const properties = 'properties' in schema && isRecord(schema.properties) ? schema.properties : {}
   for (const field of VERSION_FIELDS) {
     const property = properties[field]

@@ -58,6 +58,12 @@ describe('stored data', () => {
     expect(failureOf(backup, '{"format":"access/2"}').code).toBe('state-damaged')
   })
 
+  test('is not damaged for being longer than a message may be', () => {
+    const names = storedFormat('test/names', Type.Array(Type.String({ maxLength: 1 }), { maxItems: 1 }), { recovery })
+    expect(decodeStored(names, '["ada","bob"]', 'file')).toEqual(['ada', 'bob'])
+    expect(failureOf(names, '["ada",7]').message).toBe('/state/file is damaged: /1 must be string')
+  })
+
   test('is converted before it is checked', () => {
     const converted = storedFormat('test/converted', Keys, {
       recovery,

@@ -4,7 +4,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * Why an operation on the user's computer failed.
  * - `usage`: the request cannot be carried out as it is
  * - `bad-file`: a file cannot be read or written
- * - `bad-credentials-file`: a file with secrets is corrupt, or readable by others
+ * - `bad-credentials-file`: a file with secrets is readable by others
  * - `not-found`: a resource or a program is missing
  * - `not-allowed`: this computer lacks access
  * - `not-removed`: a cloud still has something that was to be deleted

@@ -1,7 +1,8 @@
-import { readFile, stat } from 'node:fs/promises'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { stat } from 'node:fs/promises'
+import { rejectStored, type StoredFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { Static, TSchema } from 'typebox'
 import { replaceFile } from '../files/durable-file.ts'
+import { readStoredFile } from '../files/stored-file.ts'
 import { systemCode } from '../files/system-error.ts'
 import { OperationError } from './operation-error.ts'
 
@@ -11,13 +12,11 @@ const MAX_FILE_BYTES = 1024 * 1024
 /**
  * Reads a JSON file that contains secrets, or returns undefined if it does not exist.
  *
- * @param remedy - hint to show if the file is corrupt
- * @throws {OperationError} bad-credentials-file - the file is malformed or readable by other users
+ * @throws {OperationError} bad-credentials-file - other users can read it; {StoredDataError}
  */
 export async function readPrivateFile<S extends TSchema>(
   path: string,
-  schema: S,
-  remedy: string,
+  format: StoredFormat<S>,
 ): Promise<Static<S> | undefined> {
   const info = await stat(path).catch((error: unknown) => {
     if (systemCode(error) === 'ENOENT') return undefined
@@ -29,11 +28,8 @@ export async function readPrivateFile<S extends TSchema>(
       hint: `Run: chmod 600 ${path}`,
     })
   }
-  const value = info.size > MAX_FILE_BYTES ? undefined : decodeJson(schema, await readFile(path, 'utf8'))
-  if (value !== undefined) return value
-  throw new OperationError('bad-credentials-file', `${path} is corrupt or was written by a newer version`, {
-    hint: remedy,
-  })
+  if (info.size > MAX_FILE_BYTES) return rejectStored(format, path, `it has ${info.size} bytes`)
+  return readStoredFile(path, format)
 }
 
 /** Replaces the file atomically and durably, with mode 0600. */

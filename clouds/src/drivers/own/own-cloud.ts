@@ -1,6 +1,7 @@
 import { join } from 'node:path'
-import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { cacheFormat } from '@muster/protocol/stored/stored-format.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { OWN_CLOUD, OWN_FLAVOR, OWN_IMAGE } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { HOST_POLL_MS, MAX_HOSTED_USER_DATA_BYTES } from '@muster/protocol/wire/hosts/hosting.ts'
@@ -8,7 +9,7 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CloudCatalog, Instance } from '../../cloud/cloud.ts'
@@ -29,6 +30,8 @@ import {
 
 /** The hosts by key. */
 const Table = Type.Record(Type.String(), HostRecord)
+/** The hosts' reports rebuild it. */
+const FORMAT = cacheFormat('cloud-agent/own-hosts', Table)
 
 const TABLE_FILE = 'hosts.json'
 /** A host that has not reported for this long is offline. It tolerates one lost poll. */
@@ -74,8 +77,7 @@ export const OWN_CATALOG: CloudCatalog = {
  */
 export async function openOwnCloud(folder: string, clock: Clock): Promise<Cloud & { readonly hosts: CloudHosts }> {
   const path = join(folder, TABLE_FILE)
-  // A damaged table is like a lost one: the hosts' reports rebuild it.
-  const stored = decodeJson(Table, await readIfPresent(path))
+  const stored = await readStoredFile(path, FORMAT)
   let table: ReadonlyMap<string, HostRecord> = new Map(Object.entries(stored ?? {}))
   const openedAt = clock.monotonic()
   const reportedAt = new Map<string, number>()

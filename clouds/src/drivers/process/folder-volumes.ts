@@ -1,8 +1,10 @@
 import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { isInstanceName, isVolumeName } from '../../cloud/instance-name.ts'
 import {
@@ -20,6 +22,14 @@ interface VolumeFile {
   readonly sizeGiB: number
   readonly createdAt: number
 }
+
+const FORMAT = storedFormat(
+  'process-cloud/volume',
+  Type.Unsafe<VolumeFile>(Type.Object({ tags: Type.Object({}), sizeGiB: Type.Number(), createdAt: Type.Number() })),
+  {
+    recovery: 'Restore it from a backup. The volume\'s files are in the folder "data" beside it.',
+  },
+)
 
 /** Folder volumes, and the step that the deletion of a machine needs. */
 export interface FolderVolumes {
@@ -48,7 +58,7 @@ export function createFolderVolumes(
 
   const readVolumeFile = async (id: string) => {
     const text = isVolumeName(id) ? await readFile(fileOf(id), 'utf8').catch(ignoreMissing) : undefined
-    return text === undefined ? undefined : (JSON.parse(text) as VolumeFile)
+    return decodeStored(FORMAT, text, fileOf(id))
   }
   const get = async (id: string): Promise<Volume | undefined> => {
     const file = await readVolumeFile(id)

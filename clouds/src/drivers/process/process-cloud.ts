@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
@@ -13,6 +14,7 @@ import {
   writeMachineRoot,
 } from '@muster/runtime/process/simulated-machine.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
 import type { Cloud, CreateRequest, Instance, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { isInstanceName } from '../../cloud/instance-name.ts'
@@ -47,6 +49,21 @@ interface InstanceFile {
 }
 
 const INSTANCE_FILE = 'instance.json'
+const FORMAT = storedFormat(
+  'process-cloud/instance',
+  Type.Unsafe<InstanceFile>(
+    Type.Object({
+      tags: Type.Object({}),
+      createdAt: Type.Number(),
+      address: Type.String(),
+      keepsDisk: Type.Boolean(),
+      process: Type.Optional(Type.Object({ pid: Type.Integer(), startTicks: Type.String() })),
+    }),
+  ),
+  {
+    recovery: 'Stop the simulated machine, and move its folder away.',
+  },
+)
 const FLAVOR = 'process'
 const IMAGE = 'this-computer'
 /** Default memory of the flavor: about what a VM agent uses as a cluster member. */
@@ -190,7 +207,7 @@ async function readInstanceFile(folder: string): Promise<InstanceFile | undefine
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
     throw error
   })
-  return text === undefined ? undefined : (JSON.parse(text) as InstanceFile)
+  return decodeStored(FORMAT, text, join(folder, INSTANCE_FILE))
 }
 
 /** Deletes `instance.json` first, so that a half-deleted folder no longer counts as a machine. */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat } from '@muster/protocol/stored/stored-format.ts'
 import { retry } from '@muster/protocol/time/retry.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { Type } from 'typebox'
 import { type Host, VmError } from '../hypervisor.ts'
 import { checkImageFile } from './check-image-file.ts'
@@ -29,6 +29,7 @@ interface Source {
 
 /** The checksum of an image's latest build, as of `checkedAt` (epoch milliseconds). */
 const LatestBuild = Type.Object({ hex: Type.String(), checkedAt: Type.Number() })
+const LATEST_FORMAT = cacheFormat('local-vm/latest-image', LatestBuild)
 
 /** How long a cached image is used before checking for a newer build. */
 const MAX_AGE_MS = 28 * 86_400_000
@@ -141,7 +142,7 @@ function buildOf({ folder, image, algorithm }: Source, hex: string): RemoteFile 
 }
 
 async function findCached(host: Host, source: Source, record: string) {
-  const latest = decodeJson(LatestBuild, await readFile(record, 'utf8').catch(() => ''))
+  const latest = await readStoredFile(record, LATEST_FORMAT)
   if (latest === undefined) return undefined
   const path = cachePath(host, buildOf(source, latest.hex))
   return existsSync(path) ? { path, isFresh: Math.abs(host.clock.now() - latest.checkedAt) < MAX_AGE_MS } : undefined

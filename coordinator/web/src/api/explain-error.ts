@@ -16,6 +16,8 @@ export interface ExplainedError {
 const TITLES: Readonly<Record<string, string>> = {
   unreachable: 'Cannot reach the coordinator',
   unavailable: 'The coordinator is not ready',
+  'state-damaged': 'Stored data is damaged',
+  'state-newer': 'Muster must be upgraded',
   'bad-response': 'Unexpected response',
   'invalid-request': 'Some fields are invalid',
   'not-signed-in': 'You are signed out',

@@ -1,12 +1,16 @@
-import { decodeJson, parseJson } from '@muster/protocol/encoding/json.ts'
 import { type ClientKeys, ClientRecord, type ClientStore, generateClientKeys } from '@muster/protocol/orders/client.ts'
+import { cacheFormat, decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Type } from 'typebox'
-import { Value } from 'typebox/value'
 import { browserRandom } from '../api/browser-random.ts'
 
 const KEY_PREFIX = 'muster-client '
 const NEW_KEYS = 'muster-new-client'
 const NewKeys = Type.Pick(ClientRecord, ['party', 'linkSecret'])
+/** Nothing has been signed with these keys yet. */
+const NEW_KEYS_FORMAT = cacheFormat('browser/new-keys', NewKeys)
+const FORMAT = storedFormat('browser/keys', ClientRecord, {
+  recovery: "Use another of your devices, or clear this site's data in the browser and link it again.",
+})
 
 /** Generates the keys that this browser will use after it has signed in. Undefined if it has been a client before. */
 export async function prepareNewKeys(): Promise<ClientKeys | undefined> {
@@ -18,7 +22,7 @@ export async function prepareNewKeys(): Promise<ClientKeys | undefined> {
 
 /** Returns the keys from `prepareNewKeys`, once. */
 export function takeNewKeys(): ClientKeys | undefined {
-  const keys = decodeJson(NewKeys, localStorage.getItem(NEW_KEYS) ?? '')
+  const keys = decodeStored(NEW_KEYS_FORMAT, localStorage.getItem(NEW_KEYS) ?? undefined, NEW_KEYS)
   localStorage.removeItem(NEW_KEYS)
   return keys
 }
@@ -32,11 +36,7 @@ export function createBrowserStore(accountId: string): ClientStore {
   return {
     // Web Locks exist only on https and localhost.
     withLock: async (work) => await ('locks' in navigator ? navigator.locks.request(key, work) : work()),
-    async load() {
-      const text = localStorage.getItem(key)
-      const value: unknown = text === null ? undefined : parseJson(text)
-      return Value.Check(ClientRecord, value) ? value : undefined
-    },
+    load: async () => decodeStored(FORMAT, localStorage.getItem(key) ?? undefined, "This browser's key record"),
     async save(record) {
       localStorage.setItem(key, JSON.stringify(record))
     },
