@@ -12,7 +12,6 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
  * - `foreign-file`: a file not installed by Muster is in the way
  * - `unsafe-path`: a path has a symlink loop or a non-directory component
  * - `not-installed`: the agent is not installed in the tree
- * - `damaged-manifest`: the install manifest is unreadable
  * - `agent-runs`: a running agent is using this state directory
  * - `not-permitted`: the user cannot write to the tree
  * - `disk-full`, `write-failed`: a write failed
@@ -28,7 +27,6 @@ export type ImageErrorCode =
   | 'foreign-file'
   | 'unsafe-path'
   | 'not-installed'
-  | 'damaged-manifest'
   | 'agent-runs'
   | 'not-permitted'
   | 'disk-full'

@@ -52,7 +52,7 @@ export interface InstallReport {
  * Installs the agent and its supporting files into a tree. Files are replaced atomically, and up-to-date files are not
  * touched. An interrupted install is completed by running it again.
  *
- * @throws {ImageError} no-root-tree, foreign-file, unsafe-path, damaged-manifest, not-permitted, disk-full,
+ * @throws {ImageError} no-root-tree, foreign-file, unsafe-path, not-permitted, disk-full,
  * write-failed. After foreign-file, nothing has been changed.
  */
 export async function install(deps: InstallDeps, request: InstallRequest): Promise<InstallReport> {

@@ -1,3 +1,5 @@
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
+import { Type } from 'typebox'
 import { ImageError } from './image-error.ts'
 import type { ImageTree } from './image-tree.ts'
 import { PATHS } from './layout.ts'
@@ -35,18 +37,48 @@ export interface Manifest {
 
 const MAX_BYTES = 1024 * 1024
 
-/** Reads a tree's manifest, or returns undefined if nothing is installed. @throws {ImageError} damaged-manifest */
+const Path = Type.String({ pattern: '^/' })
+const Mode = Type.String({ pattern: '^[0-7]{4}$' })
+const StoredEntry = Type.Union([
+  Type.Object({
+    kind: Type.Literal('file'),
+    path: Path,
+    mode: Mode,
+    sha256: Type.String(),
+    earlier: Type.Optional(Type.String()),
+    isConfig: Type.Boolean(),
+  }),
+  Type.Object({ kind: Type.Literal('link'), path: Path, target: Type.String(), isConfig: Type.Boolean() }),
+  Type.Object({ kind: Type.Literal('directory'), path: Path, mode: Mode }),
+  Type.Object({
+    kind: Type.Literal('text'),
+    path: Path,
+    text: Type.String({ minLength: 1 }),
+    madeFile: Type.Boolean(),
+  }),
+])
+const StoredManifest = Type.Object({
+  format: Type.Literal(1),
+  version: Type.String(),
+  isComplete: Type.Boolean(),
+  entries: Type.Array(StoredEntry),
+  madeDirectories: Type.Array(Path),
+})
+const FORMAT = storedFormat('vm-agent/install-manifest', StoredManifest, {
+  recovery: 'Move it out of the folder, and run "muster-agent install" again; --force overwrites the existing files.',
+})
+
+/** Reads a tree's manifest, or returns undefined if nothing is installed. @throws {StoredDataError} */
 export async function readManifest(tree: ImageTree): Promise<Manifest | undefined> {
   if ((await tree.entry(PATHS.manifest)) === undefined) return undefined
-  const text = new TextDecoder().decode(await tree.read(PATHS.manifest, MAX_BYTES))
-  const manifest = decodeManifest(text)
-  if (manifest !== undefined) return manifest
-  throw new ImageError('damaged-manifest', `${PATHS.manifest} is not a valid install manifest`, {
-    hint: `Delete ${PATHS.manifest} and run "muster-agent install" again; --force overwrites the existing files.`,
-  })
+  const stored = decodeStored(FORMAT, await tree.read(PATHS.manifest, MAX_BYTES), PATHS.manifest)
+  const entries = stored.entries.map((entry) =>
+    'mode' in entry ? { ...entry, mode: Number.parseInt(entry.mode, 8) } : entry,
+  )
+  return { ...stored, entries }
 }
 
-/** Reads a tree's manifest, which must exist. @throws {ImageError} not-installed, damaged-manifest */
+/** Reads a tree's manifest, which must exist. @throws {ImageError} not-installed */
 export async function installedManifest(tree: ImageTree): Promise<Manifest> {
   const manifest = await readManifest(tree)
   if (manifest !== undefined) return manifest
@@ -66,53 +98,4 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
     'mode' in entry ? { ...entry, mode: entry.mode.toString(8).padStart(4, '0') } : entry,
   )
   return new TextEncoder().encode(`${JSON.stringify({ ...manifest, entries }, undefined, 1)}\n`)
-}
-
-/** @returns undefined if the text is not a manifest in this format */
-function decodeManifest(text: string): Manifest | undefined {
-  const value = parse(text)
-  if (!isRecord(value) || value['format'] !== 1 || typeof value['version'] !== 'string') return undefined
-  const { entries, madeDirectories } = value
-  if (!Array.isArray(entries) || !Array.isArray(madeDirectories)) return undefined
-  const decoded = entries.map(decodeEntry)
-  if (decoded.includes(undefined) || !madeDirectories.every(isPath)) return undefined
-  return {
-    format: 1,
-    version: value['version'],
-    isComplete: value['isComplete'] === true,
-    entries: decoded.filter((entry) => entry !== undefined),
-    madeDirectories,
-  }
-}
-
-function decodeEntry(value: unknown): ManifestEntry | undefined {
-  if (!isRecord(value)) return undefined
-  const { kind, path, sha256, earlier, target, text } = value
-  const isConfig = value['isConfig'] === true
-  if (!isPath(path)) return undefined
-  const mode = typeof value['mode'] === 'string' ? Number.parseInt(value['mode'], 8) : Number.NaN
-  if (kind === 'file' && typeof sha256 === 'string' && mode <= 0o7777) {
-    return { kind, path, mode, sha256, isConfig, ...(typeof earlier === 'string' ? { earlier } : {}) }
-  }
-  if (kind === 'link' && typeof target === 'string') return { kind, path, target, isConfig }
-  if (kind === 'directory' && mode <= 0o7777) return { kind, path, mode }
-  if (kind === 'text' && typeof text === 'string' && text !== '')
-    return { kind, path, text, madeFile: value['madeFile'] === true }
-  return undefined
-}
-
-function isPath(value: unknown): value is string {
-  return typeof value === 'string' && value.startsWith('/') && value.length < 4096
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

@@ -23,7 +23,7 @@ export interface UninstallReport {
  * Removes all installed items that are unmodified. The manifest is removed last, so an interrupted uninstall can be
  * completed by running it again.
  *
- * @throws {ImageError} not-installed, damaged-manifest, unsafe-path, not-permitted, write-failed
+ * @throws {ImageError} not-installed, unsafe-path, not-permitted, write-failed
  */
 export async function uninstall({ root, isPurge }: UninstallRequest): Promise<UninstallReport> {
   const tree = openImageTree(root)

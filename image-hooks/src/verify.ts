@@ -33,7 +33,7 @@ export interface VerifyReport {
  * Compares a tree with its manifest, without changing anything.
  *
  * @param options - `isImage`: also report machine-specific data as a difference
- * @throws {ImageError} not-installed, damaged-manifest, unsafe-path, not-permitted
+ * @throws {ImageError} not-installed, unsafe-path, not-permitted
  */
 export async function verify(root: string, options: { readonly isImage: boolean }): Promise<VerifyReport> {
   const tree = openImageTree(root)

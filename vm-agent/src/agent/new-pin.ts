@@ -1,3 +1,4 @@
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import { requireNotLent } from '../host/loan-record.ts'
 import { AgentError } from '../machine/agent-error.ts'
 import { dropPairingRecord, loadPairingRecord } from '../machine/pairing-record.ts'
@@ -70,7 +71,7 @@ async function ownerOf(stateDir: string): Promise<string | undefined> {
   try {
     return (await loadPairingRecord(stateDir))?.owner.login
   } catch (error) {
-    if (error instanceof AgentError && error.code === 'state-damaged')
+    if (error instanceof StoredDataError && error.code === 'state-damaged')
       return 'an unknown owner (the pairing record is damaged)'
     throw error
   }

@@ -17,6 +17,7 @@ import { readOverview } from './read-overview.ts'
 import { allowShutdown } from './scripts/defer-shutdown.ts'
 import { readUndoRequest } from './state/applied-contexts.ts'
 import { takeApplyLock } from './state/apply-lock.ts'
+import { checkReplacedState } from './state/check-state.ts'
 import { recordRefusal } from './state/record-refusal.ts'
 import { prepareStateDirectory } from './state/state-directory.ts'
 import { type UnfinishedApply, writeUnfinishedApply } from './state/unfinished-apply.ts'
@@ -30,8 +31,8 @@ export type ApplyContext = typeof applyContext
  * in plan order, and a failure rolls everything back. A context that cannot be planned is rejected before anything
  * changes.
  * @returns the report, whatever the outcome
- * @throws {ApplyError} locked, not-permitted, disk-full, write-failed - the lock or the state directory is unavailable;
- *   nothing was changed
+ * @throws {ApplyError} locked, not-permitted, disk-full, write-failed, state-damaged, state-missing, state-newer - the
+ *   lock or the state is unavailable; nothing was changed
  */
 export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Promise<ApplyReport> {
   const startedAt = deps.clock.monotonic()
@@ -55,6 +56,7 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
   try {
     const transactionDeps = transactionDepsOf(deps, setting)
     const recovery = await recoverJournal(transactionDeps)
+    await checkReplacedState(deps.stateDirectory)
     if (request.isUndo === true) await refuseStaleUndo(deps, request)
     const work = { ...(await compareWithMachine(deps, plan, setting)), setting, transactionDeps, planned }
     const finish = request.onlyWithdraws === true ? withdrawAndReport : applyAndReport
@@ -74,6 +76,7 @@ export async function previewContext(deps: ApplyDeps, request: PreviewRequest): 
   const planned = { diagnostics, waitingFor, parameters: origins.map(stateOf) }
   if (plan === undefined) return { changes: undefined, prompts: [], ...problemsOf(newExecution()), ...planned }
   const setting = { ...settingOf(deps, request, plan), ...target }
+  await checkReplacedState(deps.stateDirectory)
   const work = { ...(await compareWithMachine(deps, plan, setting)), setting, planned: { diagnostics, waitingFor } }
   const { execution, prompts } = await rehearse(deps, request, work)
   const overview = await readOverview(deps, request.context, { plan, changes: execution.changes, prompts })

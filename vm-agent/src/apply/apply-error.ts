@@ -1,4 +1,5 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { StoredDataError, type StoredDataErrorCode } from '@muster/protocol/stored/stored-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 
@@ -23,6 +24,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
  * - `rollback-failed`: the rollback failed and left the machine partly changed
  * - `nothing-to-undo`: the machine has no previous context
  * - `journal-damaged`: the journal cannot be read
+ * - `state-damaged`, `state-missing`, `state-newer`: a state file cannot be used; see `StoredDataError`
  */
 export type ApplyErrorCode =
   | 'refused'
@@ -44,6 +46,7 @@ export type ApplyErrorCode =
   | 'rollback-failed'
   | 'nothing-to-undo'
   | 'journal-damaged'
+  | StoredDataErrorCode
 
 /** A failed apply or rollback. `EXIT_BY_CODE` maps it to an exit code. */
 export class ApplyError extends CodedError<ApplyErrorCode> {}
@@ -69,6 +72,14 @@ export const EXIT_BY_CODE: Readonly<Record<ApplyErrorCode, ExitCode>> = {
   'rollback-failed': EXIT.internal,
   'nothing-to-undo': EXIT.failed,
   'journal-damaged': EXIT.internal,
+  'state-damaged': EXIT.badConfig,
+  'state-missing': EXIT.badConfig,
+  'state-newer': EXIT.badConfig,
+}
+
+/** Whether an error says that a state file is damaged, missing or from a later version. */
+export function isStateError(error: unknown): error is ApplyError {
+  return error instanceof ApplyError && error.code.startsWith('state-')
 }
 
 /** @throws {ApplyError} aborted - the signal has aborted */
@@ -80,9 +91,13 @@ export function throwIfStopped(signal: AbortSignal): void {
   })
 }
 
-/** Converts a failed system call on `path` into an `ApplyError` with a hint. An `ApplyError` is returned unchanged. */
+/**
+ * Converts a failed system call on `path`, or an unusable state file, into an `ApplyError` with a hint. An `ApplyError`
+ * is returned unchanged.
+ */
 export function toApplyError(error: unknown, path: string, verb: string): ApplyError {
   if (error instanceof ApplyError) return error
+  if (error instanceof StoredDataError) return new ApplyError(error.code, error.message, error)
   const code = systemCode(error)
   const options = { cause: error, details: { path, ...(code === undefined ? {} : { systemCode: code }) } }
   switch (code) {

@@ -48,11 +48,13 @@ export function encodeMachineState(
   machine: TargetMachine,
   context: ContextReference | undefined,
 ): readonly StateText[] {
-  return [
-    { name: INVENTORY_FILE, text: encodeInventory(machine.inventory.finish(context)) },
+  const records = [
     { name: RUN_STATE_FILE, text: machine.runState.size === 0 ? null : encodeRunState(machine.runState) },
     { name: PAST_RUNS_FILE, text: encodePastRuns(machine.pastRuns) },
   ]
+  const stateFiles = records.filter(({ text }) => text !== null).map(({ name }) => name)
+  const inventory = { ...machine.inventory.finish(context), stateFiles }
+  return [...records, { name: INVENTORY_FILE, text: encodeInventory(inventory) }]
 }
 
 async function appliedContextsText(

@@ -1,12 +1,12 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Assignment, AssignmentSummary } from '@muster/protocol/wire/clusters/assignments.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { ApplyError } from '../apply/apply-error.ts'
-import { readStateText, writeStateText } from '../apply/state/state-text.ts'
+import { readState, writeStateText } from '../apply/state/state-text.ts'
 import { type AssignmentRecord, type AssignmentState, PendingMove, restoredState } from './assignment-state.ts'
 import { type AssignmentEffect, type AssignmentEvent, nextAssignment } from './next-assignment.ts'
 
@@ -34,6 +34,8 @@ const Stored = Type.Object({
   hasFailed: Type.Optional(Type.Literal(true)),
   move: Type.Optional(PendingMove),
 })
+/** The cloud agent resends the assignment, and reapplying a context is harmless. */
+const FORMAT = cacheFormat('vm-agent/assignment', Stored)
 
 /** This machine's assignment state, in memory and on disk. */
 export interface AssignmentStore {
@@ -91,12 +93,11 @@ export function createAssignmentStore({
 }
 
 /**
- * Reads this machine's assignment. An invalid file counts as none: the cloud agent resends it, and reapplying a context
- * is harmless.
+ * Reads this machine's assignment.
  * @throws {ApplyError} not-permitted, write-failed - the file cannot be read
  */
 export async function readAssignment(stateDirectory: string): Promise<AssignmentRecord | undefined> {
-  const stored = decodeJson(Stored, await readStateText(join(stateDirectory, ASSIGNMENT_FILE)))
+  const stored = await readState(join(stateDirectory, ASSIGNMENT_FILE), FORMAT)
   if (stored === undefined) return undefined
   const { version: _, ...record } = stored
   return record

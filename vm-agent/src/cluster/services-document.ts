@@ -1,6 +1,6 @@
 import type { ServiceList } from '@muster/mesh/directory/render-environment.ts'
 import type { Endpoint } from '@muster/mesh/mesh.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat, decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { type Static, Type } from 'typebox'
@@ -78,9 +78,12 @@ export function encodeServicesDocument(document: ServicesDocument): string {
   return `${head},"services":[${rows === '' ? '' : `\n${rows}\n`}]}\n`
 }
 
+/** It is rewritten from the service directory. */
+const FORMAT = cacheFormat('vm-agent/services', ServicesDocument)
+
 /** Decodes a document written by an earlier run; undefined if it is invalid. */
 export function decodeServicesDocument(text: string): ServicesDocument | undefined {
-  return decodeJson(ServicesDocument, text)
+  return decodeStored(FORMAT, text, 'services.json')
 }
 
 function isCut(services: ServiceList): boolean {

@@ -51,7 +51,6 @@ const IMAGE_EXIT: Readonly<Record<ImageErrorCode, ExitCode>> = {
   'foreign-file': EXIT.badInput,
   'unsafe-path': EXIT.badInput,
   'not-installed': EXIT.badInput,
-  'damaged-manifest': EXIT.badInput,
   'agent-runs': EXIT.tryAgain,
   'not-permitted': EXIT.notPermitted,
   'disk-full': EXIT.internal,

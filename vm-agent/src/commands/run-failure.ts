@@ -7,7 +7,6 @@ import { AgentError, type AgentErrorCode } from '../machine/agent-error.ts'
 
 /** Exit code of each failure. */
 export const EXIT_BY_AGENT_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
-  'state-damaged': EXIT.badConfig,
   'state-unusable': EXIT.notPermitted,
   'already-paired': EXIT.failed,
   'not-paired': EXIT.failed,

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { HostedInstance, Loan } from '@muster/protocol/wire/hosts/hosting.ts'
 import { type Static, Type } from 'typebox'
 import {
@@ -25,13 +26,16 @@ export type LoanRecord = Static<typeof LoanRecord>
 export type TakeBack = 'paused' | 'left'
 
 const LOAN_FILE = 'loan.json'
+const FORMAT = storedFormat('vm-agent/loan', LoanRecord, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder and repeat "muster pair --cluster" for this machine.',
+})
 /** A file of its own, so that the commands work without the service. */
 const TAKE_BACK_FILE = 'loan-taken-back'
 
 /** Undefined if the machine is not lent. @throws {AgentError} state-damaged, state-unusable */
 export function loadLoan(stateDir: string): Promise<LoanRecord | undefined> {
-  const hint = `Remove ${join(stateDir, LOAN_FILE)}, and repeat "muster pair --cluster" for this machine.`
-  return readStateRecord(join(stateDir, LOAN_FILE), LoanRecord, hint)
+  return readStateRecord(join(stateDir, LOAN_FILE), FORMAT)
 }
 
 /** @throws {AgentError} state-unusable */

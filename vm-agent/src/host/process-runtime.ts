@@ -1,9 +1,10 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { namesIn, readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
 import {
   killProcess,
@@ -13,6 +14,7 @@ import {
   writeMachineRoot,
 } from '@muster/runtime/process/simulated-machine.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
 import { HostError } from './host-error.ts'
 import type { InstanceRuntime, LendingLimits } from './instance-runtime.ts'
 
@@ -28,12 +30,17 @@ export interface ProcessRuntimeOptions {
 const PROGRAM = 'muster-agent'
 /** Has the instance's process, if it was started. It is written last, so its presence means that creation has completed. */
 const INSTANCE_FILE = 'instance.json'
+const Instance = Type.Object({
+  process: Type.Optional(Type.Object({ pid: Type.Integer(), startTicks: Type.String() })),
+})
+const FORMAT = storedFormat('vm-agent/process-instance', Instance, {
+  recovery: 'Stop the simulated worker, and remove its folder.',
+})
 
 /** The runtime of a machine that is only a tree, as in the demo. Its instances are those of the `process` driver. */
 export function createProcessRuntime({ clock, folder, limits }: ProcessRuntimeOptions): InstanceRuntime {
   const fileOf = (name: string) => join(folder, name, INSTANCE_FILE)
-  const read = async (name: string) =>
-    parseJson(await readIfPresent(fileOf(name))) as { readonly process?: ProcessIdentity } | undefined
+  const read = (name: string) => readStoredFile(fileOf(name), FORMAT)
   const findProcess = async (name: string) => {
     const { process } = (await read(name)) ?? {}
     return process !== undefined && (await isRunning(process)) ? process : undefined

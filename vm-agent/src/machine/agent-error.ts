@@ -2,7 +2,6 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why the agent or one of its commands failed.
- * - `state-damaged`: a state file is corrupt
  * - `state-unusable`: the state directory cannot be read or written
  * - `already-paired`: unpairing was not confirmed
  * - `not-paired`: the command requires an owner
@@ -14,7 +13,6 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `already-running`: another agent uses this state directory
  */
 export type AgentErrorCode =
-  | 'state-damaged'
   | 'state-unusable'
   | 'already-paired'
   | 'not-paired'

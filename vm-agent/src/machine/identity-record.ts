@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
@@ -40,11 +41,13 @@ const Stored = Type.Object({
     Type.Null(),
   ]),
 })
+const FORMAT = storedFormat('vm-agent/identity', Stored, {
+  recovery: 'Move it out of the folder. If this machine is a clone, do the same with agent.key, machine.json and mesh.',
+})
 
 /** Reads the record; undefined before the first start. @throws {AgentError} state-damaged, state-unusable */
 export async function loadIdentity(stateDir: string): Promise<IdentityRecord | undefined> {
-  const path = join(stateDir, IDENTITY_FILE)
-  const stored = await readStateRecord(path, Stored, hintFor(path))
+  const stored = await readStateRecord(join(stateDir, IDENTITY_FILE), FORMAT)
   if (stored === undefined) return undefined
   const { productUuid, instanceId, machineId, since, clone } = stored
   return {
@@ -74,8 +77,4 @@ export async function saveIdentity(stateDir: string, { evidence, since, clone }:
 /** Whether two records are equal. */
 export function isSameRecord(left: IdentityRecord, right: IdentityRecord): boolean {
   return isDeepStrictEqual(left, right)
-}
-
-function hintFor(path: string): string {
-  return `Remove ${path}. If this machine is a clone, also remove agent.key, machine.json and mesh from the same directory.`
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { AccountId } from '@muster/protocol/wire/accounts/accounts.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { MachineId } from '@muster/protocol/wire/machines/machines.ts'
@@ -28,6 +29,9 @@ const StoredRecord = Type.Object({
   owner: Type.Object({ accountId: AccountId, login: Type.String({ minLength: 1, maxLength: 100 }) }),
   pairedAt: Timestamp,
 })
+const FORMAT = storedFormat('vm-agent/pairing', StoredRecord, {
+  recovery: 'Restore it from a backup, or move it out of the folder and pair the machine again with the new PIN.',
+})
 
 /**
  * Reads the record; undefined when the machine is not paired.
@@ -35,7 +39,7 @@ const StoredRecord = Type.Object({
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function loadPairingRecord(stateDir: string): Promise<PairingRecord | undefined> {
-  const stored = await readStateRecord(join(stateDir, PAIRING_RECORD_FILE), StoredRecord)
+  const stored = await readStateRecord(join(stateDir, PAIRING_RECORD_FILE), FORMAT)
   if (stored === undefined) return undefined
   const { version: _, pairedAt, ...rest } = stored
   return { ...rest, pairedAt: Date.parse(pairedAt) }

@@ -1,9 +1,9 @@
-import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { damagedData } from '@muster/protocol/stored/stored-error.ts'
+import { decodeStored, type StoredFormat } from '@muster/protocol/stored/stored-format.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { PrivateFileError, readPrivateFile } from '@muster/runtime/files/private-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Static, TSchema } from 'typebox'
-import { Value } from 'typebox/value'
 import { AgentError } from './agent-error.ts'
 
 /** Maximum size of a state file. */
@@ -24,13 +24,13 @@ export async function writeStateFile(path: string, text: string): Promise<void> 
 /**
  * The text of a state file, or undefined when there is none.
  *
- * @throws {AgentError} state-unusable, state-damaged (too large, a link, or another user's)
+ * @throws {AgentError} state-unusable; {StoredDataError} state-damaged (too large, a link, or another user's)
  */
 export async function readStateFile(path: string): Promise<string | undefined> {
   try {
     return (await readPrivateFile(path, MAX_STATE_BYTES))?.toString('utf8')
   } catch (cause) {
-    if (cause instanceof PrivateFileError) throw damagedFile(path, cause.message)
+    if (cause instanceof PrivateFileError) throw damagedData(path, cause.message, 'Restore it from a backup.')
     throw unusableState(path, 'read', cause)
   }
 }
@@ -38,20 +38,13 @@ export async function readStateFile(path: string): Promise<string | undefined> {
 /**
  * The JSON record in a state file, or undefined when there is none.
  *
- * @param hint - what to do when it is damaged
- * @throws {AgentError} state-unusable, state-damaged
+ * @throws {AgentError} state-unusable; {StoredDataError}
  */
 export async function readStateRecord<S extends TSchema>(
   path: string,
-  schema: S,
-  hint?: string,
+  format: StoredFormat<S>,
 ): Promise<Static<S> | undefined> {
-  const text = await readStateFile(path)
-  if (text === undefined) return undefined
-  const value = parseJson(text)
-  if (Value.Check(schema, value)) return value
-  const field = Value.Errors(schema, value)[0]?.instancePath || 'it'
-  throw damagedFile(path, value === undefined ? 'it is not JSON' : `${field} is invalid`, { hint })
+  return decodeStored(format, await readStateFile(path), path)
 }
 
 /** Replaces a state file by a JSON record. @throws {AgentError} state-unusable */
@@ -66,19 +59,6 @@ export async function removeStateFile(path: string): Promise<void> {
   } catch (cause) {
     throw unusableState(path, 'removed', cause)
   }
-}
-
-/** The error for a corrupt state file. */
-export function damagedFile(
-  path: string,
-  problem: string,
-  { cause, hint }: { readonly cause?: unknown; readonly hint?: string | undefined } = {},
-): AgentError {
-  return new AgentError('state-damaged', `${path} is damaged: ${problem}`, {
-    cause,
-    hint: hint ?? `Restore ${path} from a backup, or remove it and pair the machine again with the new PIN.`,
-    details: { path },
-  })
 }
 
 /** The error for a file that cannot be read, written or removed. */

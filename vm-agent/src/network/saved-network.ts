@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat, decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -41,13 +41,16 @@ const SavedNetwork = Type.Object({
 })
 export type SavedNetwork = Static<typeof SavedNetwork>
 
+const FORMAT = cacheFormat('vm-agent/network', SavedNetwork)
+
 function pathIn(stateDirectory: string): string {
   return join(stateDirectory, NETWORK_FILE)
 }
 
 /** Undefined if there is no usable file. The mesh then provides everything again. */
 export async function readSavedNetwork(stateDirectory: string): Promise<SavedNetwork | undefined> {
-  return decodeJson(SavedNetwork, await readPrivateFile(pathIn(stateDirectory), MAX_BYTES).catch(() => undefined))
+  const path = pathIn(stateDirectory)
+  return decodeStored(FORMAT, await readPrivateFile(path, MAX_BYTES).catch(() => undefined), path)
 }
 
 /** Undefined deletes the file. @throws system errors */

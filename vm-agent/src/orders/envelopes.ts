@@ -3,11 +3,12 @@ import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { readStatement, signStatement } from '@muster/protocol/orders/statement.ts'
+import { damagedData } from '@muster/protocol/stored/stored-error.ts'
 import type { PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
 import { type MachineReply, Order, type SignedReply } from '@muster/protocol/wire/orders/order-messages.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { AgentKey } from '../machine/agent-key.ts'
-import { damagedFile, readStateFile, writeStateFile } from '../machine/state-file.ts'
+import { readStateFile, writeStateFile } from '../machine/state-file.ts'
 import { SEALING_KEY_FILE } from './orders-record.ts'
 import { refusal } from './refusals.ts'
 
@@ -48,9 +49,9 @@ export async function openMachineParty(stateDir: string, { privateKey }: AgentKe
   if (stored === undefined) await writeStateFile(path, `${sealing}\n`)
   try {
     return await openParty({ signing: privateKey.export({ format: 'jwk' }).d ?? '', sealing })
-  } catch (cause) {
+  } catch {
     const hint = `Remove ${path}, restart the agent, and add your device again with "muster-agent pair --add".`
-    throw damagedFile(path, 'it does not contain an age key', { cause, hint })
+    throw damagedData(path, 'it does not contain an age key', hint)
   }
 }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
 import { MachineId } from '@muster/protocol/wire/machines/machines.ts'
 import { MachineReply } from '@muster/protocol/wire/orders/order-messages.ts'
@@ -31,6 +32,10 @@ const Stored = Type.Object({
   versions: Type.Array(Followed),
   changes: Type.Array(Change),
 })
+const FORMAT = storedFormat('vm-agent/orders', Stored, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. The machine then accepts no remote commands until you add a device with "muster-agent pair --add".',
+})
 
 /** Encodes the part of the state that survives a restart. Tickets are omitted; clients request new ones. */
 export function encodeOrders(state: OrdersState): string {
@@ -47,17 +52,11 @@ export function encodeOrders(state: OrdersState): string {
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function ordersFor(stateDir: string, { machineId, owner }: OwnedMachine): Promise<OrdersState> {
-  const stored = await readOrders(stateDir)
+  const stored = await readStateRecord(join(stateDir, ORDERS_FILE), FORMAT)
   const state = stored === undefined ? undefined : stateOf(stored)
   const { accountId } = owner
   const isOurs = state?.authority.machineId === machineId && state.authority.accountId === accountId
   return isOurs ? state : ordersWithoutClients({ machineId, accountId })
-}
-
-async function readOrders(stateDir: string): Promise<Static<typeof Stored> | undefined> {
-  const path = join(stateDir, ORDERS_FILE)
-  const hint = `Remove ${path}. The machine then accepts no remote commands until you add a device with "muster-agent pair --add".`
-  return await readStateRecord(path, Stored, hint)
 }
 
 /** @throws {AgentError} state-unusable */

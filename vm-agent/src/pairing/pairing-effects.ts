@@ -1,4 +1,6 @@
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import type { MachineMessage } from '@muster/protocol/wire/machines/pairing-messages.ts'
 import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
@@ -125,11 +127,11 @@ export function createEffects(deps: EffectsDeps): Effects {
   }
 
   /** Shows a failure on the console and returns it. */
-  async function store<T>(what: string, task: () => Promise<T>): Promise<T | AgentError> {
+  async function store<T>(what: string, task: () => Promise<T>): Promise<T | AgentError | StoredDataError> {
     try {
       return await task()
     } catch (error) {
-      if (!(error instanceof AgentError)) throw error
+      if (!(error instanceof AgentError || error instanceof StoredDataError)) throw error
       deps.log.error({ error }, `could not store ${what}`)
       shows.notice(`${error.message}. ${error.hint ?? ''}`.trim())
       return error
@@ -140,7 +142,7 @@ export function createEffects(deps: EffectsDeps): Effects {
   async function remember({ claimId, machine, keyring }: EffectOf<'remember'>): Promise<void> {
     const stored = await store('the pairing', () => deps.remember(machine, keyring))
     const response: MachineMessage =
-      stored instanceof AgentError
+      stored instanceof CodedError
         ? { type: 'closed', code: stored.code, message: stored.message }
         : { type: 'introduced', machineId: machine.machineId, keys: stored }
     claims.send(claimId, response)

@@ -10,8 +10,8 @@ import {
   stateFolderOf,
 } from '@muster/contexts/resources/cluster-setup.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
+import { cacheFormat, decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import type { AttachedVolume } from '@muster/protocol/wire/clusters/volumes.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
@@ -154,9 +154,12 @@ export function serverAddress(mesh: HomeMesh, service: string): string | undefin
   return address !== undefined && isIP(address) !== 0 ? address : undefined
 }
 
+/** The mesh reports every client that is still running. */
+const CLIENTS_FORMAT = cacheFormat('vm-agent/home-clients', SavedClients)
+
 /** Reads the saved clients. The addresses of an earlier cluster with this volume belong to strangers by now. */
 export async function loadClients(path: string, cluster: string, now: number): Promise<HomeClients> {
-  const saved = decodeJson(SavedClients, await readText(path))
+  const saved = decodeStored(CLIENTS_FORMAT, await readText(path), path)
   const clients = saved?.cluster === cluster ? saved.clients.filter(({ address }) => isIP(address) !== 0) : []
   return new Map(clients.map(({ peer, address }) => [peer, { address, seenAt: now, expiresAt: undefined }]))
 }

@@ -1,7 +1,8 @@
-import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { UserAccount } from '@muster/protocol/wire/clusters/users.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { Type } from 'typebox'
 import type { Space } from '../apply/filesystem/mounts.ts'
 
@@ -21,6 +22,10 @@ const ADMIN_SHARE = 0.9
 /** Limits are written as setquota takes them: soft and hard KiB, then soft and hard inodes. */
 const NO_LIMITS = '0 0 0 0'
 const LimitsByUid = Type.Record(Type.String(), Type.String())
+const FORMAT = storedFormat('vm-agent/home-quotas', LimitsByUid, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. The existing quotas then stay as they are, as if an administrator had set them.',
+})
 /** quotaon fails if quotas are on already, and with `--print-state` its exit code is a count. */
 const ENFORCE = 'quotaon --user "$1"; quotaon --user --print-state --verbose "$1"; true'
 
@@ -29,7 +34,7 @@ const ENFORCE = 'quotaon --user "$1"; quotaon --user --print-state --verbose "$1
  *
  * @param run - runs a program, and returns its output; undefined if it failed
  * @returns whether quotas are enforced
- * @throws system errors
+ * @throws {StoredDataError}, system errors
  */
 export async function enforceQuotas(
   { mount, space, users, file }: QuotaTarget,
@@ -39,7 +44,7 @@ export async function enforceQuotas(
   const report = await run(['repquota', '--user', '--no-names', '--verbose', '--output=csv', mount])
   if (!report?.includes('HardLimit')) return false
   const current = parseLimits(report)
-  const ours = decodeJson(LimitsByUid, Buffer.from(await readIfPresent(file))) ?? {}
+  const ours = (await readStoredFile(file, FORMAT)) ?? {}
   for (const { uid, admin } of users) {
     const shareOf = (total: number) => Math.floor(total * (admin ? ADMIN_SHARE : USER_SHARE))
     const desired = `0 ${shareOf(space.bytes / 1024)} 0 ${shareOf(space.inodes)}`

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat } from '@muster/protocol/stored/stored-format.ts'
 import { type Static, Type } from 'typebox'
-import { readStateFile, writeStateRecord } from '../machine/state-file.ts'
+import { readStateRecord, writeStateRecord } from '../machine/state-file.ts'
 
 /** Name of the update history file in the state directory. */
 export const UPDATE_HISTORY_FILE = 'update.json'
@@ -35,6 +35,8 @@ const Stored = Type.Object({
   failed: Type.Array(Failed, { maxItems: 64 }),
   trial: Type.Union([Trial, Type.Null()]),
 })
+/** An agent that was rolled back must start whatever its successor wrote. At worst, a failed version is tried again. */
+const FORMAT = cacheFormat('vm-agent/update-history', Stored)
 
 /** The latest release that was seen on a channel. */
 export type SeenRelease = Static<typeof Seen>
@@ -52,13 +54,9 @@ export interface UpdateHistory {
 
 export const EMPTY_UPDATE_HISTORY: UpdateHistory = { seen: [], failed: [], trial: undefined }
 
-/**
- * Loads the update history. A damaged file or one from a newer version counts as empty, so that a rolled-back agent can
- * still run. At worst, a failed version is tried again.
- * @throws {AgentError} state-unusable
- */
+/** Loads the update history. @throws {AgentError} state-unusable */
 export async function loadUpdateHistory(stateDir: string): Promise<UpdateHistory> {
-  const stored = decodeJson(Stored, await readStateFile(join(stateDir, UPDATE_HISTORY_FILE)))
+  const stored = await readStateRecord(join(stateDir, UPDATE_HISTORY_FILE), FORMAT)
   if (stored === undefined) return EMPTY_UPDATE_HISTORY
   return { seen: stored.seen, failed: stored.failed, trial: stored.trial ?? undefined }
 }

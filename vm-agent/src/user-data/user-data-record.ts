@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
-import { readStateText, writeStateText } from '../apply/state/state-text.ts'
+import { readState, writeStateText } from '../apply/state/state-text.ts'
 
 /** Name of the record in the state directory, mode 0600. */
 export const USER_DATA_FILE = 'user-data.json'
@@ -25,17 +25,20 @@ const Entry = Type.Object({
   problem: Type.Union([Type.Object({ message: Message, hint: Type.Union([Message, Type.Null()]) }), Type.Null()]),
 })
 const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(Entry, { maxItems: 1000 }) })
+const FORMAT = storedFormat('vm-agent/user-data', Stored, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. The next start then applies the user-data again, in place of the current context.',
+})
 
 /** The outcome of one context of the user-data on one instance. */
 export type UserDataEntry = Type.Static<typeof Entry>
 
 /**
- * Reads all entries, newest last. An invalid file counts as empty: the context is then reapplied, which changes nothing
- * and runs no script twice.
- * @throws {ApplyError} not-permitted, write-failed - the file cannot be read
+ * Reads all entries, newest last.
+ * @throws {ApplyError} state-damaged, state-newer, not-permitted
  */
 export async function readUserDataEntries(stateDirectory: string): Promise<readonly UserDataEntry[]> {
-  return decodeJson(Stored, await readStateText(join(stateDirectory, USER_DATA_FILE)))?.entries ?? []
+  return (await readState(join(stateDirectory, USER_DATA_FILE), FORMAT))?.entries ?? []
 }
 
 /** The entry of this context on this instance. */

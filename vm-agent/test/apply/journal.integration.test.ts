@@ -62,9 +62,13 @@ describe('the journal', () => {
 
   test('reads back what it writes, and rejects modified lines', () => {
     const line = encodeRecord({ type: 'commit', finishedAt: 12 })
-    expect(decodeLog(line)).toEqual({ records: [{ type: 'commit', finishedAt: 12 }], isTorn: false, isDamaged: false })
-    expect(decodeLog(line.replace('12', '13'))).toMatchObject({ records: [], isTorn: true })
-    expect(decodeLog(`${line}${line.slice(0, 20)}`)).toMatchObject({ isTorn: true, isDamaged: false })
+    expect(decodeLog(line, 'log')).toEqual({
+      records: [{ type: 'commit', finishedAt: 12 }],
+      isTorn: false,
+      isDamaged: false,
+    })
+    expect(decodeLog(line.replace('12', '13'), 'log')).toMatchObject({ records: [], isTorn: true })
+    expect(decodeLog(`${line}${line.slice(0, 20)}`, 'log')).toMatchObject({ isTorn: true, isDamaged: false })
   })
 
   test('is deleted once an apply has finished', async () => {

@@ -35,7 +35,8 @@ export function shellTreeSource(): () => string {
   }
 }
 
-function makeSource(): string {
+/** Builds such a tree in a new temporary folder, which the caller removes. */
+export function makeSource(): string {
   const root = mkdtempSync(join(tmpdir(), 'muster-shell-tree-'))
   fillTree(root, { ...MINIMAL, proc: { directory: 0o555 }, dev: { directory: 0o755 }, tmp: { directory: 0o1777 } })
   for (const program of PROGRAMS) {

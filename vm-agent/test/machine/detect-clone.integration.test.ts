@@ -130,7 +130,7 @@ describe('the state directory of a machine', () => {
     expect((await loadAgentKey(stateDir)).publicKey).toBe(key)
   })
 
-  test.each(['', '{', '{"version":1}', '{"version":2}'])('is rejected if its record is corrupt: %j', async (text) => {
+  test.each(['', '{', '{"version":1}'])('is rejected if its record is corrupt: %j', async (text) => {
     await usedMachine()
     writeFileSync(join(stateDir, IDENTITY_FILE), text)
     await expect(settle()).rejects.toMatchObject({ code: 'state-damaged', hint: expect.stringContaining('clone') })

@@ -53,8 +53,15 @@ test.each([
   await writeFile(join(state, 'agent.key'), text)
   await expect(loadAgentKey(state)).rejects.toMatchObject({
     code: 'state-damaged',
-    hint: expect.stringContaining('agent.key'),
+    message: expect.stringContaining('agent.key'),
+    hint: expect.stringContaining('pair the machine again'),
   })
+})
+
+test('a paired machine whose key is lost does not get a new one', async () => {
+  await savePairingRecord(state, record)
+  await expect(loadAgentKey(state)).rejects.toMatchObject({ code: 'state-missing' })
+  expect(await readdir(state)).toEqual(['machine.json'])
 })
 
 test('the pairing record is stored, replaced atomically and deleted', async () => {
@@ -70,10 +77,10 @@ test('the pairing record is stored, replaced atomically and deleted', async () =
 })
 
 test.each([
-  ['not JSON', (text: string) => text.slice(0, -20)],
-  ['not JSON', () => ''],
+  ['not valid JSON', (text: string) => text.slice(0, -20)],
+  ['empty', () => ''],
   ['/machineId', (text: string) => text.replace('mch_', 'other_')],
-  ['is invalid', () => '[]'],
+  ['must be object', () => '[]'],
   ['1100', () => undefined],
 ])('a corrupt record is rejected: %s', async (problem, damage) => {
   await savePairingRecord(state, record)

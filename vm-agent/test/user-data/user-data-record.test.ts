@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ApplyReport } from '@muster/vm-agent/apply/apply-report.ts'
 import {
@@ -38,13 +38,14 @@ describe('the user-data record', () => {
   })
 
   test.each(['', '{', '[]', '{"version":1,"entries":[{}]}', '{"version":9}'])(
-    'counts as empty if it is corrupt: %j',
+    'is neither taken for empty nor overwritten if it is unreadable: %j',
     async (text) => {
       const folder = temporaryDirectory()
       writeFileSync(join(folder, USER_DATA_FILE), text)
-      expect(await readUserDataEntries(folder)).toEqual([])
-      await writeUserDataEntry(folder, entry)
-      expect(await readUserDataEntries(folder)).toEqual([entry])
+      const code = text.includes('9') ? 'state-newer' : 'state-damaged'
+      await expect(readUserDataEntries(folder)).rejects.toMatchObject({ code })
+      await expect(writeUserDataEntry(folder, entry)).rejects.toMatchObject({ code })
+      expect(readFileSync(join(folder, USER_DATA_FILE), 'utf8')).toBe(text)
     },
   )
 })

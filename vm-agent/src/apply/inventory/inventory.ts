@@ -1,5 +1,5 @@
 import { type ResourceKind, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
 import { UnitOpening } from '../openings/opening.ts'
@@ -192,14 +192,16 @@ const Inventory = Type.Object({
   /** Parent directories, and files for edited lines, that were created implicitly. They are removed once empty. */
   parents: Type.Array(Type.String()),
   packages: Type.Optional(Type.Record(Type.String(), AddedPackage)),
+  /** The records of scripts that were committed with it, so that a lost one is not taken for an empty one. */
+  stateFiles: Type.Optional(Type.Array(Type.String())),
 })
 /** The inventory of resources that contexts manage on this machine, comparable to Terraform state. */
 export type Inventory = Static<typeof Inventory>
 
-/** Decodes an inventory; undefined if it is missing or invalid. */
-export function decodeInventory(text: string | null): Inventory | undefined {
-  return decodeJson(Inventory, text)
-}
+export const INVENTORY_FORMAT = storedFormat('vm-agent/inventory', Inventory, {
+  recovery:
+    'Restore it from a backup, or move it and applied-contexts.json out of the folder. The agent then cannot withdraw what earlier contexts have set up, so check their users, keys and sudo rules by hand.',
+})
 
 /** Encodes an inventory deterministically. */
 export function encodeInventory(inventory: Inventory): string {

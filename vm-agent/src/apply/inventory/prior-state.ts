@@ -1,13 +1,15 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { Account } from '../accounts/account-files.ts'
 import type { ApplyDeps } from '../apply-report.ts'
 import type { PastRun } from '../scripts/past-run.ts'
-import { readPastRuns } from '../scripts/past-runs.ts'
+import { PAST_RUNS_FILE, PAST_RUNS_FORMAT, readPastRuns } from '../scripts/past-runs.ts'
 import { unitName } from '../services/unit-files.ts'
-import { type RunState, readRunState } from '../state/run-state.ts'
-import { readStateText, writeStateText } from '../state/state-text.ts'
-import { decodeInventory, encodeInventory, INVENTORY_FILE, type Inventory } from './inventory.ts'
+import { APPLIED_CONTEXTS_FILE } from '../state/applied-contexts.ts'
+import { RUN_STATE_FILE, RUN_STATE_FORMAT, type RunState, readRunState } from '../state/run-state.ts'
+import { missingState, readState, readStateText, writeStateText } from '../state/state-text.ts'
+import { encodeInventory, INVENTORY_FILE, INVENTORY_FORMAT, type Inventory } from './inventory.ts'
 import { addLockedAccount, createInventoryDraft, type InventoryDraft } from './inventory-draft.ts'
 import { createOriginalsStore, createPreviewOriginals, removeUnnamedContents } from './originals-store.ts'
 
@@ -24,7 +26,9 @@ export async function loadPriorState(
   { isPreview }: { readonly isPreview: boolean },
 ): Promise<PriorState> {
   const contents = isPreview ? createPreviewOriginals(stateDirectory) : createOriginalsStore(stateDirectory)
-  const inventory = createInventoryDraft(await readInventory(stateDirectory), contents, random)
+  const stored = await readInventory(stateDirectory)
+  requireScriptRecords(stateDirectory, stored)
+  const inventory = createInventoryDraft(stored, contents, random)
   return { runState: await readRunState(stateDirectory), pastRuns: await readPastRuns(stateDirectory), inventory }
 }
 
@@ -55,5 +59,24 @@ export async function removeUnneededContents(stateDirectory: string): Promise<vo
 }
 
 async function readInventory(stateDirectory: string): Promise<Inventory | undefined> {
-  return decodeInventory(await readStateText(join(stateDirectory, INVENTORY_FILE)))
+  const path = join(stateDirectory, INVENTORY_FILE)
+  // A commit writes the inventory first, so this order holds without the lock too.
+  const wasWritten = hasApplied(stateDirectory)
+  const inventory = await readState(path, INVENTORY_FORMAT)
+  if (inventory === undefined && wasWritten) throw missingState(path, INVENTORY_FORMAT, APPLIED_CONTEXTS_FILE)
+  return inventory
+}
+
+/** Refuses to take lost records of scripts for empty ones. A clone drops them on purpose, with its applied contexts. */
+function requireScriptRecords(stateDirectory: string, inventory: Inventory | undefined): void {
+  const formats = { [RUN_STATE_FILE]: RUN_STATE_FORMAT, [PAST_RUNS_FILE]: PAST_RUNS_FORMAT }
+  for (const [name, format] of Object.entries(formats)) {
+    const path = join(stateDirectory, name)
+    if (inventory?.stateFiles?.includes(name) && !existsSync(path) && hasApplied(stateDirectory))
+      throw missingState(path, format, INVENTORY_FILE)
+  }
+}
+
+function hasApplied(stateDirectory: string): boolean {
+  return existsSync(join(stateDirectory, APPLIED_CONTEXTS_FILE))
 }

@@ -1,93 +1,112 @@
-import type { PackageManager } from '@muster/contexts/distributions/distribution.ts'
+import type { Immutable } from '@muster/protocol/stored/immutable.ts'
+import { checkStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { decodeLines, encodeLine } from '@muster/runtime/files/checked-lines.ts'
-import type { Entry } from '../filesystem/entry.ts'
+import { type Static, type TSchema, Type } from 'typebox'
 
-/**
- * One line of the journal. A transaction consists of `begin`, an `intent` (synced before the change) and a `done` for
- * each change, and `commit`.
- */
-export type JournalRecord =
-  | { readonly type: 'begin'; readonly contextDigest: string; readonly contextName: string; readonly startedAt: number }
-  | IntentRecord
-  | EffectRecord
-  | PackagesRecord
-  | ScratchRecord
-  | StateRecord
-  | { readonly type: 'done'; readonly index: number; readonly after: string }
-  | { readonly type: 'commit'; readonly finishedAt: number }
+const Names = Type.Array(Type.String())
+const Nullable = <S extends TSchema>(schema: S) => Type.Union([schema, Type.Null()])
+const Owned = { uid: Type.Integer(), gid: Type.Integer() }
 
-/** The state of a path before its change, with enough information to restore it. */
-export interface IntentRecord {
-  readonly type: 'intent'
+/** An `Entry`. */
+const StoredEntry = Type.Union([
+  Type.Object({
+    type: Type.Literal('file'),
+    mode: Type.Integer(),
+    size: Type.Integer(),
+    mtimeMs: Type.Number(),
+    isForeign: Type.Optional(Type.Boolean()),
+    ...Owned,
+  }),
+  Type.Object({ type: Type.Literal('directory'), mode: Type.Integer(), mtimeMs: Type.Number(), ...Owned }),
+  Type.Object({ type: Type.Literal('link'), target: Type.String(), ...Owned }),
+  Type.Object({ type: Type.Literal('other'), mode: Type.Integer(), ...Owned }),
+])
+
+const IntentRecord = Type.Object({
+  type: Type.Literal('intent'),
   /** Number of the intent in its transaction, from 0. */
-  readonly index: number
-  readonly path: string
-  readonly before: Entry | null
+  index: Type.Integer(),
+  path: Type.String(),
+  before: Nullable(StoredEntry),
   /** File in the transaction's directory that holds the previous content (a hard link where possible). */
-  readonly blob: string | null
+  blob: Nullable(Type.String()),
   /** Temporary name of the new file, to be removed after a crash. */
-  readonly temporary: string
+  temporary: Type.String(),
   /** Previous modification time of the parent directory, restored on undo. */
-  readonly parentMtimeMs: number | null
+  parentMtimeMs: Nullable(Type.Number()),
   /**
    * Whether everything under the path is new too (such as a home created by a tool), so that undo removes it
    * recursively unless it has been used since.
    */
-  readonly isRecursive: boolean
-}
+  isRecursive: Type.Boolean(),
+})
+/** The state of a path before its change, with enough information to restore it. */
+export type IntentRecord = Immutable<Static<typeof IntentRecord>>
 
-/** A change to the running system, with the commands that undo it on a best-effort basis. */
-export interface EffectRecord {
-  readonly type: 'effect'
-  readonly index: number
+const AccountNames = Type.Object({ users: Names, groups: Names })
+/** Names of a machine's accounts. */
+export type AccountNames = Immutable<Static<typeof AccountNames>>
+
+const EffectRecord = Type.Object({
+  type: Type.Literal('effect'),
+  index: Type.Integer(),
   /** Human-readable description. Must not contain secrets. */
-  readonly what: string
+  what: Type.String(),
   /**
    * Commands to run in order; empty if the effect cannot be undone. Must not contain secrets, as they appear in the
    * process list.
    */
-  readonly undo: readonly (readonly string[])[]
+  undo: Type.Array(Names),
   /** The accounts before an effect that cannot be undone. A script may install packages, whose accounts must stay. */
-  readonly accounts?: AccountNames
-}
+  accounts: Type.Optional(AccountNames),
+})
+/** A change to the running system, with the commands that undo it on a best-effort basis. */
+export type EffectRecord = Immutable<Static<typeof EffectRecord>>
+
+const PackagesRecord = Type.Object({
+  type: Type.Literal('packages'),
+  index: Type.Integer(),
+  manager: Type.Enum(['apt', 'dnf']),
+  /** Names to install, as the context has them. */
+  requested: Names,
+  /** Packages that will be new on the machine, including dependencies. */
+  added: Names,
+  /** The accounts before the change. */
+  accounts: AccountNames,
+})
+/** A change to the installed packages. Its `done` record is written once the package manager has finished. */
+export type PackagesRecord = Immutable<Static<typeof PackagesRecord>>
 
 /** One run of a package manager that installs packages. */
-export interface PackageChange {
-  readonly manager: PackageManager
-  /** Names to install, as the context has them. */
-  readonly requested: readonly string[]
-  /** Packages that will be new on the machine, including dependencies. */
-  readonly added: readonly string[]
-}
+export type PackageChange = Pick<PackagesRecord, 'manager' | 'requested' | 'added'>
 
-/** Names of a machine's accounts. */
-export interface AccountNames {
-  readonly users: readonly string[]
-  readonly groups: readonly string[]
-}
+const JournalRecord = Type.Union([
+  Type.Object({
+    type: Type.Literal('begin'),
+    contextDigest: Type.String(),
+    contextName: Type.String(),
+    startedAt: Type.Number(),
+  }),
+  IntentRecord,
+  EffectRecord,
+  PackagesRecord,
+  // A host directory outside the tree that must be removed when the transaction ends.
+  Type.Object({ type: Type.Literal('scratch'), path: Type.String() }),
+  // A file of the state directory that the transaction replaces. `before` is null if it did not exist.
+  Type.Object({ type: Type.Literal('state'), name: Type.String(), before: Nullable(Type.String()) }),
+  Type.Object({ type: Type.Literal('done'), index: Type.Integer(), after: Type.String() }),
+  Type.Object({ type: Type.Literal('commit'), finishedAt: Type.Number() }),
+])
+/**
+ * One line of the journal. A transaction consists of `begin`, an `intent` (synced before the change) and a `done` for
+ * each change, and `commit`.
+ */
+export type JournalRecord = Immutable<Static<typeof JournalRecord>>
 
-/** A change to the installed packages. Its `done` record is written once the package manager has finished. */
-export interface PackagesRecord extends PackageChange {
-  readonly type: 'packages'
-  readonly index: number
-  /** The accounts before the change. */
-  readonly accounts: AccountNames
-}
-
-/** A host directory outside the tree that must be removed when the transaction ends. */
-export interface ScratchRecord {
-  readonly type: 'scratch'
-  readonly path: string
-}
-
-/** A state file that describes the machine and is therefore replaced as part of the transaction. */
-export interface StateRecord {
-  readonly type: 'state'
-  /** File of the state directory. */
-  readonly name: string
-  /** Previous content; null if the file did not exist. */
-  readonly before: string | null
-}
+const FORMAT = storedFormat('vm-agent/journal-record', JournalRecord, {
+  recovery:
+    'Roll back with the version of the agent that wrote it. Or move its folder away, and check by hand what the interrupted apply has changed.',
+})
 
 /** Encodes a record as one line. */
 export function encodeRecord(record: JournalRecord): string {
@@ -103,9 +122,8 @@ export interface DecodedLog {
   readonly isDamaged: boolean
 }
 
-/** Decodes a journal file. Damaged lines are skipped and flagged. */
-export function decodeLog(text: string): DecodedLog {
+/** Decodes a journal file. Damaged lines are skipped and flagged. @throws {StoredDataError} */
+export function decodeLog(text: string, path: string): DecodedLog {
   const { values, ...rest } = decodeLines(text)
-  // The checksums guarantee that `encodeRecord` wrote these lines.
-  return { records: values as JournalRecord[], ...rest }
+  return { records: values.map((value) => checkStored(FORMAT, value, path)), ...rest }
 }

@@ -110,12 +110,16 @@ export function createJournal(stateDirectory: string): Journal {
 }
 
 async function readTransaction(directory: string): Promise<StoredTransaction> {
-  const { records, isDamaged } = decodeLog(await readLog(directory))
-  return { directory, records, isDamaged, state: records.at(-1)?.type === 'commit' ? 'committed' : 'open' }
+  const path = join(directory, 'log')
+  try {
+    const { records, isDamaged } = decodeLog(await readLog(path), path)
+    return { directory, records, isDamaged, state: records.at(-1)?.type === 'commit' ? 'committed' : 'open' }
+  } catch (error) {
+    throw toApplyError(error, path, 'read')
+  }
 }
 
-async function readLog(directory: string): Promise<string> {
-  const path = join(directory, 'log')
+async function readLog(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch (error) {

@@ -20,7 +20,7 @@ export async function recoverJournal(deps: TransactionDeps): Promise<Recovery | 
 
 async function rollBack(deps: TransactionDeps, transaction: StoredTransaction): Promise<Recovery | undefined> {
   const { directory, records, isDamaged } = transaction
-  const result = await undoTransaction({ ...deps, undoPackages: deps.recoverPackages }, directory, records)
+  const result = await undoTransaction({ ...deps, undoPackages: deps.recoverPackages }, directory, records, isDamaged)
   const begin = records.find((record) => record.type === 'begin')
   if (begin === undefined && !isDamaged) return undefined
   const damage = isDamaged ? ['the journal is damaged; any changes that it does not record were not rolled back'] : []
@@ -30,7 +30,7 @@ async function rollBack(deps: TransactionDeps, transaction: StoredTransaction): 
     startedAt: begin?.startedAt ?? 0,
     changesMade: changesMade(records),
     isComplete: result.problems.length === 0 && !isDamaged,
-    problems: [...result.problems, ...result.irreversible, ...damage],
+    problems: [...damage, ...result.problems, ...result.irreversible],
   }
 }
 

@@ -7,7 +7,7 @@ import { readStateText, writeStateText } from '../state/state-text.ts'
 import { captureBefore } from './before-state.ts'
 import { fingerprint } from './fingerprint.ts'
 import type { Journal, JournalStep, OnJournalStep, TransactionLog } from './journal.ts'
-import type { EffectRecord, IntentRecord, JournalRecord, PackageChange, StateRecord } from './journal-record.ts'
+import type { EffectRecord, IntentRecord, JournalRecord, PackageChange } from './journal-record.ts'
 import { readAccountNames } from './keep-accounts.ts'
 import { type UndoDeps, type UndoPackages, type UndoResult, undoRecords } from './undo.ts'
 
@@ -34,7 +34,9 @@ export interface TransactionTitle {
 }
 
 /** A state file that describes the machine and is committed together with the changes. */
-export interface StateText extends Omit<StateRecord, 'type' | 'before'> {
+export interface StateText {
+  /** File of the state directory. */
+  readonly name: string
   /** Null deletes the file. */
   readonly text: string | null
 }
@@ -178,14 +180,15 @@ export function createTransaction(deps: TransactionDeps, title: TransactionTitle
   }
 }
 
-/** Undoes a transaction and deletes it. One that could not be fully undone is moved aside instead. */
+/** Undoes a transaction and deletes it. One that is damaged, or could not be fully undone, is moved aside instead. */
 export async function undoTransaction(
   deps: TransactionDeps,
   directory: string,
   records: readonly JournalRecord[],
+  isDamaged = false,
 ): Promise<UndoResult> {
   const result = await undoRecords(undoDepsOf(deps, directory), records)
-  if (result.problems.length === 0) {
+  if (result.problems.length === 0 && !isDamaged) {
     await removeTransaction(deps, directory)
     return result
   }

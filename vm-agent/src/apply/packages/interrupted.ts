@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { type Static, Type } from 'typebox'
 import type { PackagesRecord } from '../journal/journal-record.ts'
 import type { UndoResult } from '../journal/undo.ts'
-import { readStateText, writeStateText } from '../state/state-text.ts'
+import { readState, writeStateText } from '../state/state-text.ts'
 import { DRIVERS } from './drivers.ts'
 import { formatNames, type PackageHost } from './package-manager.ts'
 import { waitForLocks } from './wait.ts'
@@ -23,9 +23,13 @@ const Interrupted = Type.Object({
 /** The packages of applies that were interrupted or rolled back, until the inventory has adopted them. */
 export type InterruptedPackages = Static<typeof Interrupted>
 
+const FORMAT = storedFormat('vm-agent/interrupted-packages', Interrupted, {
+  recovery: 'Move it out of the folder, and let the package manager finish any interrupted installation.',
+})
+
 /** Returns undefined if no apply was interrupted after it had changed packages. @throws {ApplyError} */
 export async function readInterrupted(stateDirectory: string): Promise<InterruptedPackages | undefined> {
-  return decodeJson(Interrupted, await readStateText(join(stateDirectory, INTERRUPTED_FILE)))
+  return readState(join(stateDirectory, INTERRUPTED_FILE), FORMAT)
 }
 
 /** Saves the record. @throws {ApplyError} */

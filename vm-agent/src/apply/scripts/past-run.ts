@@ -48,3 +48,6 @@ export const PastRun = Type.Object({
 
 /** The latest run of one version of a script. */
 export type PastRun = Static<typeof PastRun>
+
+/** Matches no digest, so that such a run never stands in for another version of its script. */
+export const UNKNOWN_DECLARATIONS: PastRun['declared'] = { context: '', text: '', files: {} }

@@ -1,24 +1,25 @@
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { isRecord } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Type } from 'typebox'
-import { ApplyError } from '../apply-error.ts'
 import type { TargetMachine } from '../machine.ts'
-import { readStateText, writeStateText } from '../state/state-text.ts'
+import { readState, writeStateText } from '../state/state-text.ts'
 import type { OwnerScript } from './owner-script.ts'
-import { PastRun } from './past-run.ts'
+import { PastRun, UNKNOWN_DECLARATIONS } from './past-run.ts'
 
 /** State file (0600) with the runs of owners' scripts. Neither a switch nor an undo removes anything from it. */
 export const PAST_RUNS_FILE = 'past-runs.json'
 
-/** Reads the past runs, oldest first. @throws {ApplyError} refused - the file is damaged */
+export const PAST_RUNS_FORMAT = storedFormat('vm-agent/past-runs', Type.Array(PastRun), {
+  recovery: 'Restore it from a backup, or write [] into it. Scripts may then run again, so check the plan first.',
+  // 0.4.0 did not record what a run's context declared.
+  convert: (runs) =>
+    Array.isArray(runs) ? runs.map((run) => (isRecord(run) ? { declared: UNKNOWN_DECLARATIONS, ...run } : run)) : runs,
+})
+
+/** Reads the past runs, oldest first. @throws {ApplyError} */
 export async function readPastRuns(stateDirectory: string): Promise<readonly PastRun[]> {
-  const path = join(stateDirectory, PAST_RUNS_FILE)
-  const runs = decodeJson(Type.Array(PastRun), (await readStateText(path)) ?? (existsSync(path) ? '' : '[]'))
-  if (runs !== undefined) return runs
-  throw new ApplyError('refused', `${path} is damaged, so it is unknown which scripts have run`, {
-    hint: 'Remove the file. Then check in the plan which scripts would run.',
-  })
+  return (await readState(join(stateDirectory, PAST_RUNS_FILE), PAST_RUNS_FORMAT)) ?? []
 }
 
 /** Encodes the past runs for saving; null if there are none. */

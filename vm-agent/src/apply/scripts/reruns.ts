@@ -6,7 +6,7 @@ import type { TargetMachine } from '../machine.ts'
 import { openingKey } from '../openings/opening.ts'
 import { formatNames } from '../packages/package-manager.ts'
 import { hasRun, type OwnerScript, ownerScriptOf, type ProgramResource } from './owner-script.ts'
-import type { PastRun } from './past-run.ts'
+import { type PastRun, UNKNOWN_DECLARATIONS } from './past-run.ts'
 import { findPredecessor, runsOf } from './past-runs.ts'
 import { compareInputs } from './script-inputs.ts'
 
@@ -72,6 +72,7 @@ export function findRerun(
 
 function formatChange({ address, text }: OwnerScript, last: PastRun, files: readonly string[]): string {
   const own = address.startsWith('cloud-init:') ? 'its settings' : 'its commands'
+  if (last.declared.text === UNKNOWN_DECLARATIONS.text) return `${own} or the context's files have changed`
   if (last.declared.text !== digestText(text)) return `${own} have changed`
   if (files.length === 0) return 'the values that it reads have changed'
   return `${formatNames(files)} ${files.length === 1 ? 'has' : 'have'} changed`

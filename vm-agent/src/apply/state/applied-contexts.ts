@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
 import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { Static } from 'typebox'
 import { Type } from 'typebox'
 import { ApplyError } from '../apply-error.ts'
-import { readStateText } from './state-text.ts'
+import { readState } from './state-text.ts'
 
 /** State file (0600) with the texts and parameter values of the machine's current and previous context. */
 export const APPLIED_CONTEXTS_FILE = 'applied-contexts.json'
@@ -17,6 +17,10 @@ const AppliedContext = Type.Object({ context: ContextReference, text: Type.Strin
 export type AppliedContext = Static<typeof AppliedContext>
 
 const Stored = Type.Object({ current: AppliedContext, previous: Type.Optional(AppliedContext) })
+const FORMAT = storedFormat('vm-agent/applied-contexts', Stored, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. There is then nothing to undo, and the next apply needs its parameters again.',
+})
 
 /** What a machine has before its first apply. The digest is that of the empty text, which is not a valid context. */
 export const NO_CONTEXT: AppliedContext = {
@@ -71,5 +75,5 @@ export async function encodeAppliedContexts(
 }
 
 async function readStored(stateDirectory: string): Promise<Static<typeof Stored> | undefined> {
-  return decodeJson(Stored, await readStateText(join(stateDirectory, APPLIED_CONTEXTS_FILE)))
+  return readState(join(stateDirectory, APPLIED_CONTEXTS_FILE), FORMAT)
 }

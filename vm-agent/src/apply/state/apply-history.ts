@@ -3,16 +3,16 @@ import { join } from 'node:path'
 import { isChange } from '@muster/contexts/resources/change.ts'
 import { formatResourceAddress } from '@muster/contexts/resources/describe.ts'
 import { renderChange } from '@muster/contexts/resources/render-change.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { INTERRUPTED, NOT_DONE_PREFIX, needsDecision } from '@muster/protocol/format/apply-result.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { HistoryEntry, type ProgramEnd } from '@muster/protocol/wire/orders/order-messages.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
 import type { ApplyReport, NotDone, ProgramRun, Recovery } from '../apply-report.ts'
 import { formatWarning, leftOutLines, notDoneLine } from '../format-report.ts'
-import { readStateText, writeStateText } from './state-text.ts'
+import { readState, writeStateText } from './state-text.ts'
 
 const FILE = 'history.json'
 const MAX_ENTRIES = 20
@@ -26,6 +26,9 @@ const MAX_LINE_CHARS = 200
 const TAIL_BYTES = MAX_OUTPUT_LINES * MAX_LINE_CHARS * 4
 
 const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(HistoryEntry) })
+const FORMAT = storedFormat('vm-agent/history', Stored, {
+  recovery: 'Restore it from a backup, or move it out of the folder. It only lists the latest applies.',
+})
 
 /**
  * Reads the most recent applies and undos, newest first. Secrets are masked, but script output may contain some, so
@@ -33,7 +36,7 @@ const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(Histo
  * @throws {ApplyError} not-permitted
  */
 export async function readApplyHistory(stateDirectory: string): Promise<readonly HistoryEntry[]> {
-  return decodeJson(Stored, await readStateText(join(stateDirectory, FILE)))?.entries ?? []
+  return (await readState(join(stateDirectory, FILE), FORMAT))?.entries ?? []
 }
 
 /** Adds a finished apply to the history. @throws {ApplyError} */

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { Type } from 'typebox'
-import { readStateText } from './state-text.ts'
+import { readState } from './state-text.ts'
 
 /**
  * Scripts and run-once commands that have run. Maps each address in the current context to the context or script digest
@@ -13,17 +13,16 @@ export type RunState = ReadonlyMap<string, string>
 export const FAILED = 'failed'
 
 const Stored = Type.Record(Type.String(), Type.String())
+export const RUN_STATE_FORMAT = storedFormat('vm-agent/runs', Stored, {
+  recovery: 'Restore it from a backup, or write {} into it. Scripts may then run again, so check the plan first.',
+})
 
 /** Name of the run state file in the state directory. */
 export const RUN_STATE_FILE = 'runs.json'
 
-/** Reads the run state. An invalid file counts as empty. */
+/** Reads the run state. @throws {ApplyError} */
 export async function readRunState(stateDirectory: string): Promise<RunState> {
-  return decodeRunState(await readStateText(join(stateDirectory, RUN_STATE_FILE)))
-}
-
-function decodeRunState(text: string | null): RunState {
-  return new Map(Object.entries(decodeJson(Stored, text) ?? {}))
+  return new Map(Object.entries((await readState(join(stateDirectory, RUN_STATE_FILE), RUN_STATE_FORMAT)) ?? {}))
 }
 
 /** Encodes the run state for saving. */

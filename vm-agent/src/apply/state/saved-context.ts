@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { Type } from 'typebox'
-import { readStateText } from './state-text.ts'
+import { readState } from './state-text.ts'
 
 /** The machine's current or pending context with placeholders, saved so that it can be replanned. */
 export interface SavedContext {
@@ -20,13 +20,16 @@ const Stored = Type.Object({
   isStrict: Type.Boolean(),
   values: Type.Union([Type.Record(Type.String(), Type.String()), Type.Null()]),
 })
+const FORMAT = storedFormat('vm-agent/saved-context', Stored, {
+  recovery: 'Restore it from a backup, or move it out of the folder and apply the context again.',
+})
 
 /** Name of the standing context's file in the state directory. */
 export const SAVED_CONTEXT_FILE = 'context.json'
 
-/** Reads the context to replan when cluster values change; undefined if there is none or the file is invalid. */
+/** Reads the context to replan when cluster values change; undefined if there is none. @throws {ApplyError} */
 export async function readSavedContext(stateDirectory: string): Promise<SavedContext | undefined> {
-  const stored = decodeJson(Stored, await readStateText(join(stateDirectory, SAVED_CONTEXT_FILE)))
+  const stored = await readState(join(stateDirectory, SAVED_CONTEXT_FILE), FORMAT)
   if (stored === undefined) return undefined
   const { version: _, values, ...rest } = stored
   return { ...rest, values: values ?? undefined }

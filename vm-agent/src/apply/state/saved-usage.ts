@@ -1,11 +1,13 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat } from '@muster/protocol/stored/stored-format.ts'
 import { throughForwardedPort, Usage, type UsageEntry, withAddress } from '@muster/protocol/wire/machines/usage.ts'
 import type { ApplyDeps } from '../apply-report.ts'
-import { readStateText } from './state-text.ts'
+import { readState } from './state-text.ts'
 
 /** Name of the file in the state directory that says how the current context is used. */
 export const USAGE_FILE = 'usage.json'
+/** Each apply derives it from its plan. */
+const FORMAT = cacheFormat('vm-agent/usage', Usage)
 
 /** A guest's address in the default network of VirtualBox and QEMU. Their host cannot reach it. */
 const NAT_ADDRESS = '10.0.2.15'
@@ -21,7 +23,7 @@ export async function readUsage({
   stateDirectory,
   readFacts,
 }: Pick<ApplyDeps, 'root' | 'stateDirectory' | 'readFacts'>): Promise<UsageEntry[]> {
-  const usage = decodeJson(Usage, await readStateText(join(stateDirectory, USAGE_FILE)))
+  const usage = await readState(join(stateDirectory, USAGE_FILE), FORMAT)
   if (usage === undefined) return []
   const { address, metadata } = await readFacts({ root })
   // A cloud may hand out the same address, and "muster vm run" forwards the ports itself. Both set an instance ID.

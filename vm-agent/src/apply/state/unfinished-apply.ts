@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
-import { readStateText, writeStateText } from './state-text.ts'
+import { readState, readStateText, writeStateText } from './state-text.ts'
 
 const FILE = 'unfinished-apply.json'
 
@@ -19,9 +19,13 @@ const UnfinishedApply = Type.Object({
 /** The request of an apply that installs packages. It is saved while the apply runs, and so outlives only a crash. */
 export type UnfinishedApply = Static<typeof UnfinishedApply>
 
+const FORMAT = storedFormat('vm-agent/unfinished-apply', UnfinishedApply, {
+  recovery: 'Move it out of the folder, and apply the context again.',
+})
+
 /** Returns undefined if there is none. @throws {ApplyError} */
 export async function readUnfinishedApply(stateDirectory: string): Promise<UnfinishedApply | undefined> {
-  return decodeJson(UnfinishedApply, await readStateText(join(stateDirectory, FILE)))
+  return readState(join(stateDirectory, FILE), FORMAT)
 }
 
 /** Saves the request (0600), or deletes it for `undefined`. @throws {ApplyError} */

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { DEFAULT_WIREGUARD_PORT } from '@muster/protocol/wire/clusters/network.ts'
 import { removeFile, replaceFile, syncPath } from '@muster/runtime/files/durable-file.ts'
@@ -57,6 +58,10 @@ const InstanceRecord = Type.Object({
   /** Whether its last boot had another number. */
   hasOtherGpus: Type.Boolean(),
 })
+const RECORD_FORMAT = storedFormat('vm-agent/container', InstanceRecord, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. The container is then replaced, with all that is on its disk.',
+})
 
 /** A gateway's or a head's container. What the machine lends to its worker does not apply to it. */
 export interface FixedContainer extends Pick<ContainerSpec, 'memoryMiB' | 'ports' | 'mounts'> {
@@ -92,7 +97,7 @@ export function createContainerRuntime(deps: ContainerRuntimeDeps): InstanceRunt
     throw new HostError('host-failed', `${JSON.stringify(name)} is not the name of an instance`)
   }
   const listFolders = async () => (await namesIn(instances)).filter((name) => INSTANCE_NAME.test(name))
-  const readRecord = (name: string) => readStateRecord(join(folderOf(name), RECORD_FILE), InstanceRecord)
+  const readRecord = (name: string) => readStateRecord(join(folderOf(name), RECORD_FILE), RECORD_FORMAT)
   const readRecords = async () => {
     const entries = await Promise.all(
       (await listFolders()).map(async (name) => ({ name, record: await readRecord(name) })),

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { SERVER_FOLDER, ServerInstance, ServerSetup, ServerVolume } from '@muster/protocol/wire/hosts/server.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { type Static, Type } from 'typebox'
@@ -17,6 +18,10 @@ const ServerRecord = Type.Object({
 /** The desired state of a server. */
 export type ServerRecord = Static<typeof ServerRecord>
 
+const FORMAT = storedFormat('vm-agent/server', ServerRecord, {
+  recovery: 'Restore it from a backup. The volumes\' files are in the folder "volumes" beside it.',
+})
+
 /** The server's state on disk. The service and the CLI's session are two processes, and both change it. */
 export interface ServerStore {
   /** The folder that a gateway, or any other container, has as its volumes' parent. */
@@ -33,9 +38,7 @@ export interface ServerStore {
 export function openServerStore(root = '/'): ServerStore {
   const folder = join(root, SERVER_FOLDER)
   const path = join(folder, 'server.json')
-  const hint = `Restore it from a backup. The volumes' files are in ${join(folder, 'volumes')}.`
-  const read = async () =>
-    (await readStateRecord(path, ServerRecord, hint)) ?? { tokens: [], instances: [], volumes: [] }
+  const read = async () => (await readStateRecord(path, FORMAT)) ?? { tokens: [], instances: [], volumes: [] }
   return {
     volumesFolder: (isGateway) => join(folder, isGateway ? 'gateway-volumes' : 'volumes'),
     socketFolder: join(folder, 'socket'),
