@@ -42,7 +42,7 @@ test('no instance record remains in the journal; if the journal is corrupt, the 
   writeFileSync(path, whole.fill('X', 4096))
   const ended = await here.command('run')
   expect(ended.code).not.toBe(0)
-  expect(ended.stderr).toContain('The journal is damaged')
+  expect(ended.stderr).toContain('journal.db is damaged')
   expect(ended.stderr).toContain('Restore it from a backup')
 })
 

@@ -30,9 +30,9 @@ export interface MachineStatuses {
   prune(records: { readonly size: number; has(name: string): boolean }): void
 }
 
-const HEALTH = defineEntries('health', MachineHealth)
+const HEALTH = defineEntries('health', MachineHealth, { isCache: true })
 const Context = MachineReport.properties.context
-const CONTEXTS = defineEntries('context', Context)
+const CONTEXTS = defineEntries('context', Context, { isCache: true })
 
 /** Loads the machine statuses from the journal. */
 export function openMachineStatuses(

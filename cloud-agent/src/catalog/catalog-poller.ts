@@ -12,6 +12,7 @@ import { type Clock, intervalSignal, timeoutSignal } from '@muster/runtime/time/
 import { Type } from 'typebox'
 import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
+import { StoredSize } from '../journal/state-formats.ts'
 import type { Allowance } from '../lifecycle/cloud-limits.ts'
 import type { InstanceRecord, MachineSize } from '../lifecycle/instance-record.ts'
 import { remainingQuota } from '../lifecycle/quota.ts'
@@ -81,7 +82,7 @@ const MIN_INTERVAL_MS = 30_000
 /** Replaces `MIN_INTERVAL_MS` when deletions have freed quota. */
 const MIN_INTERVAL_AFTER_DELETION_MS = 3000
 const READ_TIMEOUT_MS = 120_000
-const FLAVORS = defineEntry('flavors', Type.Unsafe<readonly MachineSize[]>(Type.Array(Type.Object({}))))
+const FLAVORS = defineEntry('flavors', Type.Unsafe<readonly MachineSize[]>(Type.Array(StoredSize)), { isCache: true })
 
 /** Creates the poller. It polls every minute, and sooner after errors and refresh requests. */
 export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {

@@ -8,6 +8,7 @@ import type { Command } from 'commander'
 import { type AgentFlags, cloudFolder, loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
 import { requireAgentKeys } from '../enrollment/agent-keys.ts'
 import { requireEnrollment } from '../enrollment/enrollment.ts'
+import { checkEntries } from '../journal/entries.ts'
 import { JOURNAL_FILE, openJournal } from '../journal/journal.ts'
 import { type HostHooks, openHost } from '../mesh/open-host.ts'
 import type { AgentIo } from './agent-io.ts'
@@ -45,6 +46,7 @@ async function run(io: AgentIo, flags: AgentFlags): Promise<ExitCode> {
   try {
     // Imported lazily: the mesh dominates startup time, and the other commands do not need it.
     const { runAgent } = await import('../agent/run-agent.ts')
+    checkEntries(journal)
     const deps = {
       clock: systemClock,
       random: systemRandom,

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { openPrivateFolder, readPrivateFile, writePrivateFile } from '@muster/mesh/storage/private-file.ts'
-import { StorageError } from '@muster/mesh/storage/storage-error.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { EnrolledAgent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { type Static, Type } from 'typebox'
 import { AgentError } from './agent-error.ts'
@@ -23,19 +22,18 @@ export type Enrollment = Static<typeof Enrollment>
 /** Name of the enrollment file in the state folder (mode 0600). */
 export const ENROLLMENT_FILE = 'enrollment.json'
 const MAX_BYTES = 64 * 1024
+export const ENROLLMENT_FORMAT = storedFormat('cloud-agent/enrollment', Enrollment, {
+  recovery: 'Restore it from a backup, or move it out of the folder and enroll again with a new token.',
+})
 
 /**
  * Reads the enrollment, or returns undefined if the agent has never enrolled.
  *
- * @throws {StorageError} damaged, unsafe, unusable
+ * @throws {StorageError}, {StoredDataError}
  */
 export async function readEnrollment(stateFolder: string): Promise<Enrollment | undefined> {
   const path = join(stateFolder, ENROLLMENT_FILE)
-  const bytes = await readPrivateFile(path, MAX_BYTES)
-  if (bytes === undefined) return undefined
-  const enrollment = decodeJson(Enrollment, bytes)
-  if (enrollment !== undefined) return enrollment
-  throw new StorageError('damaged', `${path} is damaged`, { hint: 'Enroll again with a new token.' })
+  return decodeStored(ENROLLMENT_FORMAT, await readPrivateFile(path, MAX_BYTES), path)
 }
 
 /** @throws {StorageError} unsafe, unusable */

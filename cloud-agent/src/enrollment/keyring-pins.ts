@@ -1,25 +1,17 @@
 import { join } from 'node:path'
 import { openPrivateFolder, readPrivateFile, writePrivateFile } from '@muster/mesh/storage/private-file.ts'
-import { StorageError } from '@muster/mesh/storage/storage-error.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { type KeyringPin, parseKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
-import { Type } from 'typebox'
+import { KEYRING_PINS_FORMAT, type KeyringPin, parseKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
+import { decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import { AgentError } from './agent-error.ts'
 
 /** The keyrings that were pinned on this host with `enroll` and `trust`, one per account (mode 0600). */
 const PINS_FILE = 'keyring-pins.json'
 const MAX_BYTES = 256 * 1024
-const Pins = Type.Array(Type.Object({ accountId: Type.String(), version: Type.Integer(), fingerprint: Type.String() }))
 
-/** @throws {StorageError} damaged, unsafe, unusable */
+/** @throws {StorageError}, {StoredDataError} */
 export async function readKeyringPins(stateFolder: string): Promise<readonly KeyringPin[]> {
   const path = join(stateFolder, PINS_FILE)
-  const bytes = await readPrivateFile(path, MAX_BYTES)
-  const pins = bytes === undefined ? [] : decodeJson(Pins, bytes)
-  if (pins !== undefined) return pins
-  throw new StorageError('damaged', `${path} is damaged`, {
-    hint: 'Delete it, and run "muster-cloud-agent trust" again.',
-  })
+  return decodeStored(KEYRING_PINS_FORMAT, await readPrivateFile(path, MAX_BYTES), path) ?? []
 }
 
 /** Replaces an account's pin. @throws {StorageError} damaged, unsafe, unusable */

@@ -1,6 +1,7 @@
+import { isRecord } from '@muster/protocol/encoding/json.ts'
+import { checkStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
-import { Value } from 'typebox/value'
 import type { EventStore } from '../journal/journal.ts'
 
 /** User-facing cluster events, persisted until the coordinator acknowledges them. */
@@ -17,6 +18,10 @@ const MAX_RETAINED = 1000
 const MAX_EVENTS_PER_REQUEST = 100
 const MAX_DETAILS_LENGTH = 8000
 
+const FORMAT = storedFormat('cloud-agent/journal/event', AgentEvent, {
+  recovery: 'It is not delivered. The other events are not affected.',
+})
+
 /**
  * Loads the event log from the journal. An event that cannot be persisted is still delivered, as long as the agent
  * keeps running.
@@ -27,8 +32,13 @@ const MAX_DETAILS_LENGTH = 8000
 export function openEventLog(store: EventStore, onFault: (error: unknown) => void, now = 0): EventLog {
   let lastNumber = store.last() === 0 ? now : store.last()
   let events = store.all().flatMap(({ number, value }): AgentEvent[] => {
-    const event = { ...(value as Omit<AgentEvent, 'number'>), number }
-    return Value.Check(AgentEvent, event) ? [event] : []
+    try {
+      return [checkStored(FORMAT, isRecord(value) ? { ...value, number } : value, `event ${number}`)]
+    } catch (error) {
+      // One lost notification must not keep the agent from running its clusters.
+      onFault(error)
+      return []
+    }
   })
   const write = (change: () => void) => {
     try {

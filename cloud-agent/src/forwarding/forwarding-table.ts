@@ -1,4 +1,4 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat, decodeStored } from '@muster/protocol/stored/stored-format.ts'
 import { Port } from '@muster/protocol/wire/clusters/network.ts'
 import { Ipv4Address } from '@muster/protocol/wire/clusters/network-report.ts'
 import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
@@ -19,13 +19,16 @@ export const Forward = Type.Object({
 })
 export type Forward = Static<typeof Forward>
 
+/** The agent rewrites its table from its state, and the forwarder its status. */
+const FORMAT = cacheFormat('cloud-agent/forwarding', Type.Array(Forward))
+
 /** Reads a table. Undefined if the file is missing, malformed, too large or not a regular file. @throws system errors */
 export async function readTable(path: string): Promise<readonly Forward[] | undefined> {
   const file = await openRegular(path)
   if (file === undefined) return undefined
   try {
     const bytes = await readUpTo(file.handle, MAX_BYTES)
-    return bytes.length > MAX_BYTES ? undefined : decodeJson(Type.Array(Forward), bytes)
+    return bytes.length > MAX_BYTES ? undefined : decodeStored(FORMAT, bytes, path)
   } finally {
     await file.handle.close()
   }

@@ -10,7 +10,7 @@ import {
   type GatewayAgent,
   GatewayFailure,
   type GatewayProgram,
-  GatewaySetup,
+  type GatewaySetup,
   gatewayUserCommand,
   type InstallRequest,
   type InstallResult,
@@ -19,10 +19,12 @@ import {
 import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { BASTION_USER } from '@muster/protocol/wire/clusters/bastion.ts'
 import { removeFile, replaceFile, syncPath } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { BASTION_FOLDER, BASTION_LOCKS, RELAY_SCRIPT } from '../bastion/bastion-account.ts'
@@ -38,9 +40,10 @@ import {
   servicesOf,
 } from './gateway-files.ts'
 import { isActive, readAgentEnrollment, readGatewayStatus } from './gateway-status.ts'
-import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
+import { installError, lastLines, runTool, tryTool, writePublicFile } from './host.ts'
 import { AGENT_PATHS, EXPIRING_FILE, INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
 import { publishVmAgents } from './publish-vm-agents.ts'
+import { SETUP_FORMAT } from './setup-format.ts'
 import { configureSshd, readHostKey } from './ssh-keys.ts'
 import { removeUpgradeSnapshot, withDatabaseSnapshot } from './state-backup.ts'
 import { isStateMounted } from './state-volume.ts'
@@ -66,7 +69,7 @@ const CREDENTIAL_CODES = new Set(['auth', 'denied', 'unreadable', 'missing'])
 export async function installGateway(request: InstallRequest): Promise<InstallResult> {
   if (!(await isStateMounted())) throw installError('The state volume is not mounted', 'Run "muster up" again.')
   const { setup } = request
-  const { programs } = decodeJson(GatewaySetup, (await readText(WORKING_SETUP)) ?? '') ?? setup
+  const { programs } = (await readStoredFile(WORKING_SETUP, SETUP_FORMAT)) ?? setup
   if (programs[AGENT] === setup.programs[AGENT] && programs[COORDINATOR] === setup.programs[COORDINATOR])
     return await install(request, false)
   try {
@@ -85,8 +88,12 @@ export async function installGateway(request: InstallRequest): Promise<InstallRe
   }
 }
 
+const CREDENTIAL_USE_FORMAT = storedFormat('gateway/credential-use', CredentialUse, {
+  recovery: 'Move it out of the folder on the gateway, and run "muster up", which copies the credential again.',
+})
+
 async function install({ setup, credential }: InstallRequest, isUpgrade: boolean): Promise<InstallResult> {
-  const stored = decodeJson(CredentialUse, (await readText(ON_VOLUME.credentialUse)) ?? '')
+  const stored = await readStoredFile(ON_VOLUME.credentialUse, CREDENTIAL_USE_FORMAT)
   const use = credential ? { settings: credential.settings, isFromMetadata: credential.isFromMetadata } : stored
   if (use === undefined) return { needsCredential: true }
   for (const agent of agentsOf(setup)) await ensureUser(agent, AGENT_PATHS[agent].state)

@@ -1,18 +1,14 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import {
-  agentsOf,
-  type GatewayResponse,
-  GatewaySetup,
-  gatewayCoordinatorCommand,
-} from '@muster/clouds/cloud/gateway-setup.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { agentsOf, type GatewayResponse, gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { servicesOf } from './gateway-files.ts'
 import { readGatewayStatus } from './gateway-status.ts'
 import { agentCommand, installError, readText, runTool, tryTool } from './host.ts'
 import { installGateway } from './install-gateway.ts'
 import { INSTALLED_SETUP, ON_VOLUME, WORKING_SETUP } from './layout.ts'
+import { SETUP_FORMAT } from './setup-format.ts'
 import { AUTHORIZED_KEYS, changeLoginKeys, replaceHostKey, withOnly } from './ssh-keys.ts'
 
 /* A computer that was linked is root here, and has a backup of all keys. These are the gateway's steps in its removal. */
@@ -48,7 +44,7 @@ async function listAncestors(pid: number): Promise<readonly number[]> {
  * @throws {AgentError} install-failed
  */
 export async function replaceKeys(removal: string): Promise<GatewayResponse<'replaceKeys'>> {
-  const setup = decodeJson(GatewaySetup, (await readText(WORKING_SETUP)) ?? '')
+  const setup = await readStoredFile(WORKING_SETUP, SETUP_FORMAT)
   if (setup === undefined) throw installError('The gateway is not installed', 'Run "muster up", and then try again.')
   if ((await readText(ON_VOLUME.removal)) !== removal) {
     await rm(INSTALLED_SETUP, { force: true })

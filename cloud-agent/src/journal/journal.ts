@@ -1,14 +1,15 @@
 import { chmodSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { damagedData, newerData } from '@muster/protocol/stored/stored-error.ts'
+import { type DurableFormat, decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
+import { type TSchema, Type } from 'typebox'
 import { EMPTY_STATE } from '../lifecycle/agent-state.ts'
-import type { Backoff, BackoffScope } from '../lifecycle/backoffs.ts'
-import type { InstanceRecord } from '../lifecycle/instance-record.ts'
-import type { Spending } from '../lifecycle/monthly-spending.ts'
-import type { AgentState, ClusterOrphans } from '../lifecycle/state-types.ts'
-import { JournalError } from './journal-error.ts'
+import type { AgentState } from '../lifecycle/state-types.ts'
+import { JOURNAL_RECOVERY, JournalError } from './journal-error.ts'
+import { restoreRecord, STATE_FORMATS } from './state-formats.ts'
 
 /** Name of the journal in a cloud's folder. */
 export const JOURNAL_FILE = 'journal.db'
@@ -31,7 +32,7 @@ CREATE TABLE IF NOT EXISTS fact (name TEXT PRIMARY KEY, value TEXT NOT NULL) STR
 
 /** The agent's crash-safe state store. Every write is durable by the time the call returns. */
 export interface Journal {
-  /** Loads the last saved state. @throws {JournalError} damaged */
+  /** Loads the last saved state. @throws {StoredDataError} */
   load(): AgentState
   /**
    * Writes the difference between two states in one transaction.
@@ -71,13 +72,13 @@ export interface EventStore {
  * Opens the journal, a SQLite file readable only by its owner, and locks it exclusively.
  *
  * @param busyTimeoutMs - how long to wait for another process to release the lock
- * @throws {JournalError} damaged, in-use, newer, unusable
+ * @throws {JournalError} in-use, unusable; {StoredDataError}
  */
 export function openJournal(path: string, busyTimeoutMs = BUSY_TIMEOUT_MS): Journal {
   const database = openDatabase(path, busyTimeoutMs)
   try {
     prepareDatabase(database, path)
-    return createJournal(database)
+    return createJournal(database, path)
   } catch (error) {
     database.close()
     throw error
@@ -108,17 +109,22 @@ function prepareDatabase(database: DatabaseSync, path: string): void {
         hint: 'Stop the other agent. Two agents sharing one journal would launch duplicate machines.',
       })
     }
-    throw damaged(path, cause)
+    throw damagedData(path, messageOf(cause), JOURNAL_RECOVERY)
   }
   const version = Number(database.prepare('PRAGMA user_version').get()?.['user_version'])
-  if (version > VERSION) {
-    const hint = 'Reinstall the newer version. This version cannot read the journal.'
-    throw new JournalError('newer', `The journal ${path} was written by a newer version`, { hint })
-  }
+  if (version > VERSION) throw newerData(path)
   database.exec(`BEGIN; ${TABLES} PRAGMA user_version = ${VERSION}; COMMIT`)
 }
 
-function createJournal(database: DatabaseSync): Journal {
+/** Whoever has declared an entry checks its content: see `entries.ts`. */
+const ANY_ENTRY = storedFormat('cloud-agent/journal/entry', Type.Unknown(), { recovery: JOURNAL_RECOVERY })
+
+/** Names a row in messages. */
+function locate(name: unknown, path: string): string {
+  return `"${name}" in ${path}`
+}
+
+function createJournal(database: DatabaseSync, path: string): Journal {
   const write = (table: string, key: string) =>
     database.prepare(
       `INSERT INTO ${table} (${key}, value) VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`,
@@ -141,9 +147,9 @@ function createJournal(database: DatabaseSync): Journal {
   const entries = { write: write('fact', 'name'), read: database.prepare('SELECT value FROM fact WHERE name = ?') }
   const entryKeys = database.prepare('SELECT name FROM fact WHERE substr(name, 1, length(?1)) = ?1 ORDER BY name')
   const deleteEntry = database.prepare('DELETE FROM fact WHERE name = ?')
-  const getEntry = (name: string): unknown => parse(entries.read.get(name)?.['value'], name)
+  const readEntry = (name: string) => entries.read.get(name)?.['value']?.toString()
   return {
-    load: () => readState(database, getEntry),
+    load: () => readState(database, path, readEntry),
     save(before, after) {
       if (before === after) return
       inTransaction(database, () => {
@@ -172,7 +178,7 @@ function createJournal(database: DatabaseSync): Journal {
     saveRequest: (record, request) => void requests.write.run(record, request),
     requestOf: (record) => requestOf.get(record)?.['value'] as string | undefined,
     setEntry: (name, value) => void entries.write.run(name, JSON.stringify(value ?? null)),
-    getEntry,
+    getEntry: (name) => decodeStored(ANY_ENTRY, readEntry(name), locate(name, path)),
     entryKeys: (prefix) => entryKeys.all(prefix).map(({ name }) => String(name)),
     deleteEntry: (name) => void deleteEntry.run(name),
     events: createEventStore(database),
@@ -187,8 +193,7 @@ function createEventStore(database: DatabaseSync): EventStore {
   const remove = database.prepare('DELETE FROM event WHERE number = ?')
   const removeTo = database.prepare('DELETE FROM event WHERE number <= ?')
   return {
-    all: () =>
-      all.all().map(({ number, value }) => ({ number: Number(number), value: parse(value, `event ${number}`) })),
+    all: () => all.all().map(({ number, value }) => ({ number: Number(number), value: parseJson(String(value)) })),
     last: () => Number(last.get()?.['seq'] ?? 0),
     add: (number, value) => void add.run(number, JSON.stringify(value)),
     remove: (number) => void remove.run(number),
@@ -219,56 +224,37 @@ function saveStateEntries(write: StatementSync, before: AgentState, after: Agent
   if (before.alarm !== after.alarm) write.run('alarm', JSON.stringify(after.alarm ?? null))
 }
 
-function readState(database: DatabaseSync, getEntry: (name: string) => unknown): AgentState {
-  const recordRows = database.prepare('SELECT name, value FROM instance_record ORDER BY name').all()
+function readState(database: DatabaseSync, path: string, readEntry: (name: string) => string | undefined): AgentState {
+  const getEntry = <S extends TSchema>(name: string, format: DurableFormat<S>) =>
+    decodeStored(format, readEntry(name), locate(name, path))
+  const rowsOf = <S extends TSchema>(query: string, format: DurableFormat<S>) =>
+    database
+      .prepare(query)
+      .all()
+      .map(({ name, value }) => [String(name), decodeStored(format, String(value), locate(name, path))] as const)
+  const records = rowsOf('SELECT name, value FROM instance_record ORDER BY name', STATE_FORMATS.record)
   const generationRows = database.prepare('SELECT slot, value FROM generation').all()
   const discardedRows = database.prepare('SELECT name, value FROM discarded ORDER BY value').all()
-  const costRows = database.prepare('SELECT cluster, value FROM costs').all()
-  const orphans = (getEntry('orphans') ?? null) as readonly (readonly [string, ClusterOrphans])[] | null
-  const backoffs = (getEntry('backoffs') ?? []) as readonly (readonly [
-    BackoffScope,
-    Backoff & { until: number | null },
-  ])[]
+  const orphans = getEntry('orphans', STATE_FORMATS.orphans)?.map(([cluster, found]) => {
+    const machines = found.machines.map((machine) => ({ createdAt: undefined, ...machine }))
+    return [cluster, { ...found, machines }] as const
+  })
+  const backoffs = getEntry('backoffs', STATE_FORMATS.backoffs) ?? []
+  const account = getEntry('account', STATE_FORMATS.account) ?? undefined
   return {
     ...EMPTY_STATE,
-    records: new Map(recordRows.map(({ name, value }) => [String(name), decodeRecord(parse(value, String(name)))])),
+    records: new Map(records.map(([name, record]) => [name, restoreRecord(record)])),
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
     discarded: new Map(discardedRows.map(({ name, value }) => [String(name), Number(value)])),
-    managedClusterTags: new Set((getEntry('deployed') ?? []) as readonly string[]),
-    orphans: orphans === null ? undefined : new Map(orphans),
+    managedClusterTags: new Set(getEntry('deployed', STATE_FORMATS.deployed)),
+    orphans: orphans && new Map(orphans),
     backoffs: new Map(backoffs.map(([scope, backoff]) => [scope, { ...backoff, until: backoff.until ?? Infinity }])),
-    spending: new Map((getEntry('spending') ?? []) as readonly (readonly [string, Spending])[]),
-    costs: new Map(
-      costRows.map(({ cluster, value }) => [String(cluster), parse(value, `costs of ${cluster}`) as DayCosts[]]),
-    ),
-    account: (getEntry('account') ?? undefined) as AgentState['account'],
-    alarm: (getEntry('alarm') ?? undefined) as AgentState['alarm'],
+    spending: new Map(getEntry('spending', STATE_FORMATS.spending)),
+    costs: new Map(rowsOf('SELECT cluster AS name, value FROM costs', STATE_FORMATS.costs)),
+    account: account && { region: undefined, ...account },
+    alarm: getEntry('alarm', STATE_FORMATS.alarm) ?? undefined,
   }
 }
-
-/** Restores what JSON cannot represent: Infinity is stored as null, and undefined as a missing key. */
-function decodeRecord(value: unknown): InstanceRecord {
-  const record = value as InstanceRecord & { readonly dueAt: number | null }
-  return { ...RECORD_DEFAULTS, ...record, dueAt: record.dueAt ?? Infinity }
-}
-
-const RECORD_DEFAULTS = {
-  capacityType: 'on-demand',
-  requestedAt: undefined,
-  instance: undefined,
-  reservation: undefined,
-  peer: undefined,
-  address: undefined,
-  termination: undefined,
-  maintenance: undefined,
-  stoppedSince: undefined,
-  stop: undefined,
-  power: undefined,
-  restartedAt: undefined,
-  restartRequestedAt: undefined,
-  dataSince: undefined,
-  failure: undefined,
-} as const
 
 function inTransaction(database: DatabaseSync, write: () => void): void {
   database.exec('BEGIN IMMEDIATE')
@@ -279,20 +265,4 @@ function inTransaction(database: DatabaseSync, write: () => void): void {
     if (database.isTransaction) database.exec('ROLLBACK')
     throw error
   }
-}
-
-function parse(text: unknown, name: string): unknown {
-  if (text === undefined) return undefined
-  try {
-    return JSON.parse(String(text))
-  } catch (cause) {
-    throw damaged(name, cause)
-  }
-}
-
-function damaged(what: string, cause: unknown): JournalError {
-  return new JournalError('damaged', `The journal is damaged at ${what}: ${messageOf(cause)}`, {
-    cause,
-    hint: "Restore it from a backup, or review this agent's machines in the cloud and start with a new state folder.",
-  })
 }

@@ -22,7 +22,7 @@ export interface CoordinatorMesh {
 }
 
 const StoredMesh = Type.Object({ peer: Type.Optional(Type.String()), addresses: Type.Array(Type.String()) })
-const COORDINATOR_MESH = defineEntry('coordinator', StoredMesh)
+const COORDINATOR_MESH = defineEntry('coordinator', StoredMesh, { isCache: true })
 
 /** Loads the stored addresses from the journal. `refresh` fetches the current ones from the coordinator. */
 export function createCoordinatorMesh(

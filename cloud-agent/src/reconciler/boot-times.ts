@@ -4,7 +4,7 @@ import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/state-types.ts'
 
-const BOOT_TIMES = defineEntry('boot-times', Type.Array(Type.Unknown()))
+const BOOT_TIMES = defineEntry('boot-times', Type.Array(Type.Unknown()), { isCache: true })
 
 /** Derives the boot timeout from how long recent machines took from request to join. */
 export interface BootTimes {

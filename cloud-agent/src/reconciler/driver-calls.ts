@@ -1,8 +1,11 @@
 import type { Cloud, CreateRequest, Reservation } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import { Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
+import { JOURNAL_RECOVERY } from '../journal/journal-error.ts'
 import { chooseInstance } from '../lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { RecordEffect } from '../lifecycle/next-record.ts'
@@ -119,12 +122,24 @@ async function createRequestFor(deps: CallDeps, record: InstanceRecord): Promise
   }
 }
 
+const REQUEST_FORMAT = storedFormat(
+  'cloud-agent/journal/request',
+  Type.Object({
+    flavor: Type.String(),
+    image: Type.String(),
+    userData: Type.String(),
+    isPublic: Type.Boolean(),
+    isSpot: Type.Boolean(),
+  }),
+  { recovery: JOURNAL_RECOVERY },
+)
+
 function encodeRequest({ userData, ...rest }: LaunchSpec): string {
   return JSON.stringify({ ...rest, userData: userData.reveal() })
 }
 
 function decodeRequest(text: string): LaunchSpec {
-  const { userData, ...rest } = JSON.parse(text) as Omit<LaunchSpec, 'userData'> & { readonly userData: string }
+  const { userData, ...rest } = decodeStored(REQUEST_FORMAT, text, 'A create request in the journal')
   return { ...rest, userData: new Secret(userData) }
 }
 

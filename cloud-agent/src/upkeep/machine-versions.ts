@@ -30,7 +30,7 @@ export interface MachineVersions {
   prune(records: { has(name: string): boolean }): void
 }
 
-const REPORTS = defineEntries('upkeep', Upkeep)
+const REPORTS = defineEntries('upkeep', Upkeep, { isCache: true })
 const PROVEN = defineEntries('proven agent', Type.Array(Type.Pick(ReleaseFile, ['arch', 'sha256', 'bytes'])))
 
 /** @param isUpgradedByUp - whether the command that upgrades this agent also signs the cluster's upgrade */

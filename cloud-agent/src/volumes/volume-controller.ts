@@ -22,7 +22,6 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, intervalSignal, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { Type } from 'typebox'
 import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type InstanceRecord, machineNameOf } from '../lifecycle/instance-record.ts'
@@ -39,6 +38,7 @@ import {
   type VolumeEvent,
   type VolumeInputs,
 } from './next-volumes.ts'
+import { StoredVolumeRecord } from './stored-volume-record.ts'
 import type { CallError, CallResult, VolumeCall } from './volume-calls.ts'
 import { storageByUser, type VolumeLimits } from './volume-limits.ts'
 import { countedGiB, type VolumeRecord } from './volume-record.ts'
@@ -87,7 +87,7 @@ export interface VolumeControllerDeps {
   limits(): Omit<VolumeLimits, 'price'>
 }
 
-const VOLUMES = defineEntries('volume', Type.Unsafe<VolumeRecord>(Type.Object({})))
+const VOLUMES = defineEntries('volume', StoredVolumeRecord)
 /** Timeout for one driver call, including all of its HTTP requests. */
 const CALL_TIMEOUT_MS = 3 * MINUTE_MS
 const RESYNC_INTERVAL_MS = 10_000

@@ -10,5 +10,5 @@ test('a pin ends only with the next one for its account, and not with damage to 
   for (const pin of pins) await writeKeyringPin(folder.path, pin)
   expect(await readKeyringPins(folder.path)).toEqual(pins.slice(1))
   writeFileSync(join(folder.path, 'keyring-pins.json'), '[{')
-  await expect(readKeyringPins(folder.path)).rejects.toMatchObject({ code: 'damaged' })
+  await expect(readKeyringPins(folder.path)).rejects.toMatchObject({ code: 'state-damaged' })
 })

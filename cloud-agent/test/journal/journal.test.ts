@@ -1,11 +1,22 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import '../../src/provisioning/launch-policy.ts'
+import {
+  mkdtempDisposableSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { checkEntries } from '../../src/journal/entries.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import { newRecord } from '../../src/lifecycle/instance-record.ts'
 import type { AgentState } from '../../src/lifecycle/state-types.ts'
+import { createBootTimes } from '../../src/reconciler/boot-times.ts'
 
 let folder: string
 let path: string
@@ -92,7 +103,21 @@ test('recovers from a truncated write, and rejects corruption in the middle', ()
   const whole = readFileSync(path)
   whole.fill(0x58, 4096, 16_384)
   writeFileSync(path, whole)
-  expect(() => openJournal(path).load()).toThrow(expect.objectContaining({ code: 'damaged' }))
+  expect(() => openJournal(path).load()).toThrow(expect.objectContaining({ code: 'state-damaged' }))
   truncateSync(path, 5000)
-  expect(() => openJournal(path).load()).toThrow(expect.objectContaining({ code: 'damaged' }))
+  expect(() => openJournal(path).load()).toThrow(expect.objectContaining({ code: 'state-damaged' }))
+})
+
+test('refuses an entry that does not match its schema, unless it is a cache', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'muster-journal-'))
+  const journal = openJournal(join(folder.path, 'journal.db'))
+  onTestFinished(() => journal.close())
+  journal.setEntry('boot-times', 'many')
+  expect(createBootTimes(journal).timeoutMs()).toBeGreaterThan(0)
+  checkEntries(journal)
+
+  journal.setEntry('launches enabled', 'no')
+  expect(() => checkEntries(journal)).toThrow('"launches enabled" in the journal is damaged')
+  journal.setEntry('alarm', { reason: 'unheard-of', since: 1 })
+  expect(() => journal.load()).toThrow(expect.objectContaining({ code: 'state-damaged' }))
 })

@@ -1,11 +1,11 @@
 import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
+import { checkStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { decodeLines, encodeLine } from '@muster/runtime/files/checked-lines.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import { Value } from 'typebox/value'
 import { compactEntries, type TokenEntry, tokenTableOf } from '../trust/join-token.ts'
 import { ClusterId, Counter, Label, PeerIdText, ROLES } from '../trust/schemas.ts'
 import type { IssuerJournal } from '../trust/token-registry.ts'
@@ -18,6 +18,8 @@ const MAX_JOURNAL_BYTES = 64 * 1024 * 1024
 export const MIN_LINES_TO_COMPACT = 1000
 /** Retention of expired tokens, so that a clock that is temporarily ahead does not invalidate valid ones. */
 const KEEP_EXPIRED_MS = 24 * 60 * 60_000
+const RECOVERY =
+  'Stop any other program that writes to it, then restore it from a backup; otherwise used join tokens would become valid again. If you have no backup, delete the file and all machines that are still booting.'
 
 /** Dependencies of `createIssuerJournal`. */
 export interface IssuerJournalDeps {
@@ -103,12 +105,7 @@ async function readJournal(path: string): Promise<ReadJournal> {
   const bytes = await readPrivateFile(path, MAX_JOURNAL_BYTES)
   const found = Buffer.from(bytes ?? []).toString('utf8')
   const { values, isDamaged } = decodeLines(found)
-  const entries: TokenEntry[] = []
-  for (const value of values) {
-    const entry = decodeTokenEntry(value)
-    if (entry === undefined) throw damagedJournal(path, 'a line has an unsupported format')
-    entries.push(entry)
-  }
+  const entries = values.map((value) => decodeTokenEntry(value, path))
   if (isDamaged) throw damagedJournal(path, 'a line has the wrong checksum')
   const text = encodeAll(entries)
   return { entries, text, isWhole: bytes !== undefined && text === found }
@@ -140,11 +137,7 @@ async function assertLength(file: FileHandle, path: string, expectedBytes: numbe
 }
 
 function damagedJournal(path: string, problem: string): StorageError {
-  return damaged(
-    path,
-    problem,
-    'Stop any other program that writes to it, then restore it from a backup; otherwise used join tokens would become valid again. If you have no backup, delete the file and all machines that are still booting.',
-  )
+  return damaged(path, problem, RECOVERY)
 }
 
 const Hash = Type.String({ pattern: '^[0-9a-f]{64}$' })
@@ -162,7 +155,9 @@ const Entry = Type.Union([
   Type.Object({ type: Type.Literal('used'), hash: Hash, peer: PeerIdText, usedAt: Time }),
 ])
 
-/** Parses one line of the journal; undefined if it is invalid. */
-export function decodeTokenEntry(value: unknown): TokenEntry | undefined {
-  return Value.Check(Entry, value) ? value : undefined
+const FORMAT = storedFormat('mesh/issuer-journal', Entry, { recovery: RECOVERY })
+
+/** Validates one line of the journal. @throws {StoredDataError} */
+export function decodeTokenEntry(value: unknown, path: string): TokenEntry {
+  return checkStored(FORMAT, value, path)
 }

@@ -65,8 +65,8 @@ interface Content {
 /**
  * Opens the folder of a node for one cluster; creates it if it is missing. Only one process may use it at a time.
  *
- * @throws {StorageError} unusable, unsafe; damaged - the certificate or definition has changed. Other damaged files are
- * renamed to `NAME.damaged`, and the node continues without them.
+ * @throws {StorageError} unusable, unsafe; damaged - the certificate or definition has changed. The other files are
+ * caches, which the mesh refills: a damaged one is renamed to `NAME.damaged`, and the node continues without it.
  */
 export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Promise<MeshStorage> {
   await openPrivateFolder(folder)

@@ -1,4 +1,5 @@
-import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat, decodeStored } from '@muster/protocol/stored/stored-format.ts'
+import { Type } from 'typebox'
 import { MAX_ADDRESSES, type RememberedPeer } from '../membership/dialing/dialing-state.ts'
 import { isPeerId } from '../trust/peer-id.ts'
 
@@ -32,6 +33,22 @@ export const MAX_USED_TOKENS = 16
 const MAX_ADDRESS_CHARS = 256
 const SEED_BYTES = 32
 const REMEMBERED_VERSION = 1
+
+/** Gossip and the cloud agents supply the peers again. */
+const REMEMBERED_FORMAT = cacheFormat(
+  'mesh/remembered-peers',
+  Type.Object({
+    v: Type.Literal(REMEMBERED_VERSION),
+    peers: Type.Array(
+      Type.Object({
+        peer: Type.Refine(Type.String(), isPeerId),
+        addresses: Type.Array(Type.String({ maxLength: MAX_ADDRESS_CHARS }), { maxItems: MAX_ADDRESSES }),
+        lastSeenAt: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }),
+      }),
+      { maxItems: MAX_REMEMBERED },
+    ),
+  }),
+)
 
 const JWS = /^[\w-]+\.[\w-]+\.[\w-]+$/
 const STATEMENT = /^[\w-]+$/
@@ -93,29 +110,7 @@ export function encodeRemembered(peers: readonly RememberedPeer[]): string {
 }
 
 export function decodeRemembered(text: string): readonly RememberedPeer[] | undefined {
-  const value = parseJson(text)
-  if (!isRecord(value) || value['v'] !== REMEMBERED_VERSION || !Array.isArray(value['peers'])) return undefined
-  const peers: readonly unknown[] = value['peers']
-  return peers.length <= MAX_REMEMBERED && peers.every(isRememberedPeer) ? peers : undefined
-}
-
-function isRememberedPeer(value: unknown): value is RememberedPeer {
-  if (!isRecord(value)) return false
-  const { peer, addresses, lastSeenAt } = value
-  const isAddress = (each: unknown) => typeof each === 'string' && each.length <= MAX_ADDRESS_CHARS
-  return (
-    typeof peer === 'string' &&
-    isPeerId(peer) &&
-    Array.isArray(addresses) &&
-    addresses.length <= MAX_ADDRESSES &&
-    addresses.every(isAddress) &&
-    Number.isSafeInteger(lastSeenAt) &&
-    Number(lastSeenAt) >= 0
-  )
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null
+  return decodeStored(REMEMBERED_FORMAT, text, FILES.remembered)?.peers
 }
 
 function lineOf(text: string): string | undefined {

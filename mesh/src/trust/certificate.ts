@@ -11,7 +11,7 @@ const CERTIFICATE_VERSION = 1
 /** Maximum size of a certificate. A typical one has about 600 characters. */
 export const MAX_CERTIFICATE_BYTES = 2048
 
-const Claims = Type.Object({
+export const Claims = Type.Object({
   v: Type.Literal(CERTIFICATE_VERSION),
   iss: PeerIdText,
   sub: PeerIdText,

@@ -11,7 +11,7 @@ const LIST_VERSION = 1
 export const MAX_REVOKED = 5000
 const MAX_LIST_BYTES = 512 * 1024
 
-const Claims = Type.Object({
+export const Claims = Type.Object({
   v: Type.Literal(LIST_VERSION),
   iss: PeerIdText,
   aud: ClusterId,

@@ -1,3 +1,4 @@
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { MeshError } from '../../src/mesh-error.ts'
@@ -223,12 +224,15 @@ describe('All other untrusted input', () => {
       type: 'issued',
       token: { hash: 'a'.repeat(64), cluster: CLUSTER, role: 'worker', slot: SLOT, expiresAt: START },
     }
-    expect(decodeTokenEntry(issued)).toEqual(issued)
+    expect(decodeTokenEntry(issued, 'journal')).toEqual(issued)
     await fc.assert(
       fc.property(fc.nat(), fc.jsonValue({ maxDepth: 3 }), (at, value) => {
         const entry = replaced(issued, at, value)
-        const decoded = decodeTokenEntry(entry)
-        if (decoded !== undefined) expect(decoded).toBe(entry)
+        try {
+          expect(decodeTokenEntry(entry, 'journal')).toBe(entry)
+        } catch (error) {
+          expect(error).toBeInstanceOf(StoredDataError)
+        }
       }),
     )
   })
