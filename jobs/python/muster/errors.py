@@ -8,6 +8,10 @@ class Failure(Exception):
     """A failure whose message is meant for the user."""
 
 
+class UnreadableData(Failure):
+    """A stored file is damaged, or comes from a later version of Muster."""
+
+
 class ProgramFailure(Failure):
     """Another program has failed. `code` is its exit code as a shell reports it, and `hint` the next step, if known."""
 

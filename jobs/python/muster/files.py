@@ -10,6 +10,10 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List, Tuple, Union
 
 from muster.encoding import format_json
+from muster.errors import UnreadableData
+
+# The version of a stored file that names none.
+STORED_VERSION = 1
 
 
 def read_text(path: Path) -> str:
@@ -29,8 +33,25 @@ def read_tail(path: Path, size: int) -> str:
 
 
 def read_json(path: Path, default: Any = None) -> Any:
-    text = read_text(path)
-    return json.loads(text) if text else default
+    """Returns `default` for a missing file. Raises UnreadableData, as `decodeStored` does on the laptop."""
+    try:
+        value = json.loads(os.fsdecode(path.read_bytes()))
+    except (FileNotFoundError, NotADirectoryError):
+        return default
+    except ValueError:
+        raise UnreadableData(f"{path} is damaged. Copy what you need from its folder, and then delete that.") from None
+    version = value.get("version") if isinstance(value, dict) else None
+    if isinstance(version, int) and version > STORED_VERSION:
+        raise UnreadableData(f"{path} was written by a newer version of Muster. Upgrade Muster, and try again.")
+    return value
+
+
+def read_cached_json(path: Path, default: Any = None) -> Any:
+    """Like `read_json`, for what can be rebuilt without any loss."""
+    try:
+        return read_json(path, default)
+    except UnreadableData:
+        return default
 
 
 def draft_of(path: Path) -> Path:

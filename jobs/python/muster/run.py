@@ -58,7 +58,7 @@ class Run:
     def settings(self) -> Settings:
         if self._settings is None:
             fields = snake_case(read_json(self.folder / "settings.json", {}))
-            # The run may come from a newer CLI.
+            # A newer CLI may have added fields.
             self._settings = Settings(**{name: fields[name] for name in Settings._fields if name in fields})
         return self._settings
 

@@ -1,3 +1,7 @@
+import { isRecord } from '@muster/protocol/encoding/json.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { checkStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
@@ -40,16 +44,41 @@ const ListedRun = Type.Object({
 })
 export type ListedRun = Static<typeof ListedRun>
 
-/** Lists the user's runs on a cluster, newest first. @param only - a job ID */
+const FORMAT = storedFormat('jobs/listed-run', ListedRun, {
+  recovery: "Copy what you need from the run's folder on the cluster, and then delete that folder.",
+})
+
+/** A run whose files the cluster cannot read. */
+const UnreadableRun = Type.Object({ problem: Type.String() })
+
+/**
+ * Lists the user's runs on a cluster, newest first. One that cannot be read is reported, and does not hide the others.
+ * @param only - a job ID
+ * @throws {CliError}, {StoredDataError} that job cannot be read
+ */
 export async function listRuns(
-  { signal }: ComputerDeps,
+  { signal, terminal }: ComputerDeps,
   connection: Connection,
   only?: string,
 ): Promise<readonly ListedRun[]> {
-  const runs = await connection.call('list_runs', { job: only }, signal)
-  return runs
-    .filter((run) => Value.Check(ListedRun, run))
-    .map((run) => ({ ...run, status: sanitizeStatus(run.status) }))
+  const listed = await connection.call('list_runs', { job: only }, signal)
+  return listed.flatMap((run, index) => {
+    try {
+      return decodeRun(run, connection.host)
+    } catch (error) {
+      // A site reuses job IDs, and the newest run is the one that is meant.
+      if (!(error instanceof CodedError) || (only !== undefined && index === 0)) throw error
+      terminal.warn([error.message, error.hint].filter(Boolean).join('. '))
+      return []
+    }
+  })
+}
+
+function decodeRun(listed: unknown, host: string): ListedRun {
+  if (Value.Check(UnreadableRun, listed)) throw new CliError('job-failed', printable(`On ${host}, ${listed.problem}`))
+  const name = isRecord(listed) ? printable(String(listed['name'])).slice(0, 64) : ''
+  const run = checkStored(FORMAT, listed, `The run ${name} on ${host}`)
+  return { ...run, status: sanitizeStatus(run.status) }
 }
 
 /** Finds a job by its ID, or else the latest one from this folder, or else the latest. @throws {CliError} */

@@ -1,6 +1,7 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { requirePosix } from '@muster/runtime/workstation/platform.ts'
 import { type Static, Type } from 'typebox'
@@ -18,6 +19,13 @@ type SiteOptions = Readonly<Static<typeof SiteOptions>>
 /** The cluster that a folder last ran on. A foreign one is a host that Muster has not set up. */
 const LastCluster = Type.Object({ host: Type.String(), isForeign: Type.Boolean() })
 
+const SITE_OPTIONS_FORMAT = storedFormat('jobs/site-options', SiteOptions, {
+  recovery: 'Move it out of the folder, and pass --account and --install-on again.',
+})
+const LAST_CLUSTER_FORMAT = storedFormat('jobs/last-cluster', LastCluster, {
+  recovery: 'Move it out of the folder, and choose the cluster with --cluster.',
+})
+
 const lastClusterFile = (deps: ComputerDeps) =>
   statePath(deps, `${projectOf(deps, findProjectRoot(deps.environment))}.cluster`)
 
@@ -30,7 +38,7 @@ const lastClusterFile = (deps: ComputerDeps) =>
 export async function connectToCluster(deps: ComputerDeps, named: string | undefined): Promise<Connection> {
   requirePosix(deps.environment, 'Running jobs')
   const hosts = await listHosts(deps)
-  const last = decodeJson(LastCluster, await readIfPresent(lastClusterFile(deps)))
+  const last = await readStoredFile(lastClusterFile(deps), LAST_CLUSTER_FORMAT)
   const remembered = last?.isForeign ? last.host : hosts.find((one) => one === last?.host)
   const host = named ?? deps.environment.cluster ?? remembered ?? (hosts.length === 1 ? hosts[0] : undefined)
   if (host !== undefined) {
@@ -60,7 +68,7 @@ export async function rememberCluster(deps: ComputerDeps, host: string, used: Si
 
 /** Returns the options that were last used on a cluster. */
 export async function readSiteOptions(deps: ComputerDeps, host: string): Promise<SiteOptions> {
-  return decodeJson(SiteOptions, await readIfPresent(statePath(deps, `${host}.site.json`))) ?? {}
+  return (await readStoredFile(statePath(deps, `${host}.site.json`), SITE_OPTIONS_FORMAT)) ?? {}
 }
 
 /** Formats a command for one job, with `--cluster` if it could be needed. */

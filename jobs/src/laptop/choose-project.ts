@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { Type } from 'typebox'
@@ -24,6 +24,9 @@ const Choice = Type.Object({
   identity: Type.Optional(Type.String()),
   /** False for a default, which holds only until she can be asked. */
   isChosen: Type.Boolean(),
+})
+const FORMAT = storedFormat('jobs/project-choice', Choice, {
+  recovery: 'Move it out of the folder. Muster then asks again.',
 })
 
 const fileOf = (deps: JobsDeps, nearest: string) => statePath(deps, `${identifyFolder(nearest)}.root`)
@@ -104,7 +107,7 @@ function isAllowed(deps: JobsDeps, root: string): boolean {
 }
 
 async function recall(deps: JobsDeps, nearest: string) {
-  const choice = decodeJson(Choice, await readIfPresent(fileOf(deps, nearest)))
+  const choice = await readStoredFile(fileOf(deps, nearest), FORMAT)
   const root = resolve(nearest, choice?.path ?? '')
   return choice && choice.identity === identify(root) && isAllowed(deps, root)
     ? { root, isChosen: choice.isChosen }

@@ -1,10 +1,10 @@
 import { existsSync, lstatSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import { Type } from 'typebox'
@@ -53,11 +53,16 @@ export function identifyFolder(root: string): string {
   return shortHash([root, join(root, '.git')].map((path) => identify(path)))
 }
 
+/** The real paths that the user has allowed. */
+const FORMAT = storedFormat('jobs/consent', Type.Array(Type.String()), {
+  recovery: 'Move it out of the folder. Muster then asks again.',
+})
+
 /** Loads a project's consent. @param allow - the values of --allow, which are added @throws {CliError} usage */
 export async function openConsent(deps: JobsDeps, root: string, allow: readonly string[]): Promise<Consent> {
   const { terminal, signal } = deps
   const file = statePath(deps, `${identifyFolder(root)}.allowed`)
-  const allowed = new Set(decodeJson(Type.Array(Type.String()), await readIfPresent(file)))
+  const allowed = new Set(await readStoredFile(file, FORMAT))
   const covers = (real: string) => withParents(real).some((path) => allowed.has(path))
   async function add(paths: readonly string[]): Promise<void> {
     if (paths.every((path) => allowed.has(path))) return
@@ -101,7 +106,7 @@ export interface WriteConsent {
 /** Loads that consent. @param allow - the values of --allow-write, which are added @throws {CliError} usage */
 export async function openWriteConsent(deps: JobsDeps, root: string, allow: readonly string[]): Promise<WriteConsent> {
   const file = statePath(deps, `${identifyFolder(root)}.writable`)
-  const allowed = new Set(decodeJson(Type.Array(Type.String()), await readIfPresent(file)))
+  const allowed = new Set(await readStoredFile(file, FORMAT))
   async function add(reals: readonly string[]): Promise<void> {
     if (reals.every((real) => allowed.has(real))) return
     for (const real of reals) allowed.add(real)

@@ -1,10 +1,10 @@
 import { lstatSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { followLinks, pathBelow, readStart } from '@muster/runtime/workstation/inspect-file.ts'
 import { Type } from 'typebox'
 import type { JobsDeps } from '../deps.ts'
@@ -23,6 +23,9 @@ export interface EnvFiles {
 }
 
 const Decisions = Type.Array(Type.Tuple([Type.String(), Type.Boolean()]))
+const FORMAT = storedFormat('jobs/env-files', Decisions, {
+  recovery: 'Move it out of the folder. Muster then asks again.',
+})
 
 /** Loads the answers for a project. @param allow - the absolute paths of --allow, each of which is a yes */
 export async function openEnvFiles(
@@ -33,7 +36,7 @@ export async function openEnvFiles(
 ): Promise<EnvFiles> {
   const { terminal, environment, signal } = deps
   const file = statePath(deps, `${identifyFolder(root)}.env-files`)
-  const decisions = new Map(decodeJson(Decisions, await readIfPresent(file)))
+  const decisions = new Map(await readStoredFile(file, FORMAT))
   async function remember(paths: readonly string[], isAllowed: boolean): Promise<void> {
     for (const path of paths) decisions.set(path, isAllowed)
     if (paths.length > 0) await replaceFile(file, JSON.stringify([...decisions]))

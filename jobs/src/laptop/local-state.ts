@@ -2,11 +2,13 @@ import { createHash } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { cacheFormat, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { type Static, Type } from 'typebox'
+import { Value } from 'typebox/value'
 import type { ComputerDeps } from '../deps.ts'
 
 const Pairs = Type.Array(Type.Tuple([Type.String(), Type.String()]))
@@ -55,6 +57,25 @@ const Upload = Type.Object({
 /** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
 export type Upload = Static<typeof Upload>
 
+const UPLOAD_FORMAT = storedFormat('jobs/upload', Upload, {
+  recovery: 'Move it out of the folder, and fetch the results with "muster logs JOB --out FOLDER".',
+  convert: convertFlatUpload,
+})
+/** Without it, the next upload compares every file. */
+const SYNCED_FORMAT = cacheFormat('jobs/synced', Pairs)
+
+/** What 0.4.0 wrote, whose jobs had no destination but the project. */
+const FlatUpload = Type.Object({ folder: Type.String(), stamps: Pairs, listedAt: Type.Number() })
+
+function convertFlatUpload(stored: unknown): unknown {
+  if (!Value.Check(FlatUpload, stored)) return stored
+  const { folder, stamps, listedAt } = stored
+  // A stamp never equals a version, so these say which files the job was given, but never allow a deletion.
+  const versions = stamps.filter(([, stamp]) => stamp !== '')
+  const project = { name: '', folder, file: '', stamps, versions }
+  return { project, outside: [], readOnly: [], accept: [], hasTaskFolders: false, listedAt } satisfies Upload
+}
+
 type Deps = Pick<ComputerDeps, 'environment'>
 
 /** Returns the path of a file in the state folder for jobs. */
@@ -91,12 +112,12 @@ export async function saveUpload(deps: Deps, run: string, upload: Upload): Promi
 
 /** Returns a run's upload, or undefined if it came from another computer or its results were fetched. */
 export async function readUpload(deps: Deps, run: string): Promise<Upload | undefined> {
-  return decodeJson(Upload, await readIfPresent(statePath(deps, `${run}.json`)))
+  return readStoredFile(statePath(deps, `${run}.json`), UPLOAD_FORMAT)
 }
 
 /** Returns the versions of a folder's files when they were last uploaded to a cluster. @param id - see {@link projectOnCluster} */
 export async function readSynced(deps: Deps, id: string): Promise<ReadonlyMap<string, string>> {
-  return new Map(decodeJson(Pairs, await readIfPresent(statePath(deps, `${id}.synced`))))
+  return new Map(await readStoredFile(statePath(deps, `${id}.synced`), SYNCED_FORMAT))
 }
 
 /** Records the versions for {@link readSynced}. */

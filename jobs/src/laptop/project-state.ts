@@ -1,8 +1,8 @@
 import { type BigIntStats, lstatSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { ifAccessible } from '@muster/runtime/workstation/inspect-file.ts'
 import { type Static, Type } from 'typebox'
 import type { ComputerDeps } from '../deps.ts'
@@ -28,6 +28,11 @@ const ProjectState = Type.Object({
 /** What this computer remembers about the results in one folder. It holds no content. Paths are relative to the folder. */
 export type ProjectState = Static<typeof ProjectState>
 
+const FORMAT = storedFormat('jobs/project', ProjectState, {
+  recovery:
+    'Restore it from a backup, or move it out of the folder. Muster then asks again which results to accept, and the next job deletes the environments and repositories that the project has on the cluster.',
+})
+
 type Deps = Pick<ComputerDeps, 'environment'>
 
 const EMPTY: ProjectState = { jobFolders: [], formerlyOwn: [], accepted: [], ignoredResults: [], kept: [], edits: [] }
@@ -52,7 +57,7 @@ const fileOf = (deps: Deps, folder: string) => statePath(deps, `${shortHash([ide
 
 /** Reads a folder's state. Another folder at the same path, such as a new clone, has its own. */
 export async function readProjectState(deps: Deps, folder: string): Promise<ProjectState> {
-  return decodeJson(ProjectState, await readIfPresent(fileOf(deps, folder))) ?? EMPTY
+  return (await readStoredFile(fileOf(deps, folder), FORMAT)) ?? EMPTY
 }
 
 /** Changes a folder's state. The caller must hold the folder's lock. */

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
 import { type Static, Type } from 'typebox'
@@ -26,6 +26,10 @@ const Unfetched = Type.Object({
 /** A submitted run whose results have not all arrived. */
 export type Unfetched = Static<typeof Unfetched>
 
+const FORMAT = storedFormat('jobs/unfetched', Unfetched, {
+  recovery: 'Move it out of the folder. "muster jobs" shows which results are still on the cluster.',
+})
+
 type Deps = Pick<ComputerDeps, 'environment'>
 
 const fileOf = (deps: Deps, run: string) => statePath(deps, `unfetched/${run}.json`)
@@ -37,7 +41,7 @@ export async function saveUnfetched(deps: Deps, unfetched: Unfetched): Promise<v
 
 /** Returns undefined if a run came from another computer, or its results were fetched. */
 export async function readUnfetched(deps: Deps, run: string): Promise<Unfetched | undefined> {
-  return decodeJson(Unfetched, await readIfPresent(fileOf(deps, run)))
+  return readStoredFile(fileOf(deps, run), FORMAT)
 }
 
 /** Changes a run's record, if it has one. */
@@ -55,7 +59,7 @@ export async function removeUnfetched(deps: Deps, run: string): Promise<void> {
 export async function listUnfetched(deps: Deps): Promise<readonly Unfetched[]> {
   const records: Unfetched[] = []
   for (const path of pathsIn(statePath(deps, 'unfetched')).toSorted()) {
-    const record = path.endsWith('.json') ? decodeJson(Unfetched, await readIfPresent(path)) : undefined
+    const record = path.endsWith('.json') ? await readStoredFile(path, FORMAT) : undefined
     if (record !== undefined) records.push(record)
   }
   return records

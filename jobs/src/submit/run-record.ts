@@ -1,6 +1,7 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { isRecord } from '@muster/protocol/encoding/json.ts'
+import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
-import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { type Static, Type } from 'typebox'
 import type { JobsDeps } from '../deps.ts'
 import { statePath } from '../laptop/local-state.ts'
@@ -60,6 +61,12 @@ const RunRecord = Type.Object({
  */
 export type RunRecord = Static<typeof RunRecord>
 
+const FORMAT = storedFormat('jobs/run-record', RunRecord, {
+  recovery: "Move it out of the folder. You can still fetch the job's results, but not repeat it with --retry.",
+  // 0.4.0 recorded the value of every variable.
+  convert: (record) => (isRecord(record) ? { unrecorded: [], ...record } : record),
+})
+
 /** Stores a run's record on this computer. */
 export async function saveRecord(deps: JobsDeps, run: string, record: RunRecord): Promise<void> {
   await replaceFile(statePath(deps, `${run}.record.json`), JSON.stringify(record))
@@ -67,5 +74,5 @@ export async function saveRecord(deps: JobsDeps, run: string, record: RunRecord)
 
 /** Returns a run's record, or undefined if it came from another computer. */
 export async function readRecord(deps: JobsDeps, run: string): Promise<RunRecord | undefined> {
-  return decodeJson(RunRecord, await readIfPresent(statePath(deps, `${run}.record.json`)))
+  return readStoredFile(statePath(deps, `${run}.record.json`), FORMAT)
 }

@@ -13,7 +13,18 @@ from trees import set_age, write_tree
 from worker import start, wait
 
 from muster import locks
-from muster.files import age_in_days, copy_tree, is_below, remove, set_tree_writable, walk, write_file
+from muster.errors import UnreadableData
+from muster.files import (
+    age_in_days,
+    copy_tree,
+    is_below,
+    read_cached_json,
+    read_json,
+    remove,
+    set_tree_writable,
+    walk,
+    write_file,
+)
 from muster.locks import if_unused, locked
 
 PROGRAM = Path(__file__).parents[2] / "python"
@@ -148,3 +159,15 @@ def test_without_flock_only_an_abandoned_lease_is_broken(tmp_path, monkeypatch, 
     assert not lease.exists()
     with if_unused(tmp_path / "lock") as is_unused:
         assert not is_unused
+
+
+@pytest.mark.parametrize(
+    ("text", "problem"), [("", "is damaged"), ('{"a": ', "is damaged"), ('{"version": 2}', "Upgrade Muster")]
+)
+def test_unreadable_json_is_absent_only_for_a_cache(tmp_path, text, problem):
+    path = tmp_path / "record"
+    assert read_json(path, {}) == {}
+    path.write_text(text)
+    with pytest.raises(UnreadableData, match=problem):
+        read_json(path, {})
+    assert read_cached_json(path, {}) == {}

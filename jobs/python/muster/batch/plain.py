@@ -8,7 +8,7 @@ from typing import Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from muster.batch.system import Allocation, BatchSystem, JobState, OwnJob, Runners
 from muster.errors import ProgramFailure
-from muster.files import list_folder, read_json, read_text, write_file, write_json
+from muster.files import list_folder, read_cached_json, read_json, read_text, write_file, write_json
 from muster.locks import locked
 from muster.machine.hardware import list_cpus, list_gpus, total_memory_mib
 from muster.machine.logout import LOGOUT_WARNING, find_launcher
@@ -182,7 +182,7 @@ def _next_job_id(run: Run) -> str:
 
 
 def _read_progress(run: Run) -> Progress:
-    return Progress(**read_json(run.folder / "progress.json", {}))
+    return Progress(**read_cached_json(run.folder / "progress.json", {}))
 
 
 def _reason_of(progress: Progress) -> str:

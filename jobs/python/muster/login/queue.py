@@ -4,9 +4,11 @@ from collections import Counter
 from typing import Dict, List, Tuple
 
 from muster.encoding import Json
+from muster.errors import UnreadableData
 from muster.files import read_json
 from muster.login.site import Request
 from muster.login.status import read_status
+from muster.run import Run
 
 MAX_LISTED_RUNS = 500
 
@@ -16,16 +18,20 @@ def list_runs(request: Request, job: str = "") -> List[Json]:
     site = request.site
     runs = [run for run in site.runs() if run.job and job in ("", run.job) and site.is_ours(run)]
     runs.sort(key=lambda run: (run.folder / "job").stat().st_mtime_ns, reverse=True)
-    return [
-        {
+    return [_describe_run(run) for run in runs[:MAX_LISTED_RUNS]]
+
+
+def _describe_run(run: Run) -> Json:
+    try:
+        return {
             **read_json(run.folder / "info", {}),
             "name": run.name,
             "job": run.job,
             "status": read_status(run),
             "hasFiles": run.has("files"),
         }
-        for run in runs[:MAX_LISTED_RUNS]
-    ]
+    except UnreadableData as error:
+        return {"problem": str(error)}
 
 
 def list_queue(request: Request, limit: int) -> Json:

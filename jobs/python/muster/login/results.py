@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Dict, List, Optional, Tuple, Union
 
 from muster.encoding import Json, escape_path
-from muster.files import copy_entry, copy_tree, is_below, read_json, real_path, remove, write_json
+from muster.files import copy_entry, copy_tree, is_below, read_cached_json, read_json, real_path, remove, write_json
 from muster.locks import locked
 from muster.login.changes import REPOSITORIES, Changes
 from muster.login.kept import cache_results, keep_folders, project_of
@@ -151,7 +151,7 @@ def release(request: Request, name: str, cached: List[Json], kept: List[str], is
         changes = None
         if has_own_tree(run):
             current = scan(run)
-            if not has_ended(run) or without_ctime(current) != read_json(run.folder / "collected"):
+            if not has_ended(run) or without_ctime(current) != read_cached_json(run.folder / "collected"):
                 return {"isReleased": False, "repositories": []}
             changes = Changes(run, current, has_ended=True)
         for upload in cached:

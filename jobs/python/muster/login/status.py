@@ -8,7 +8,7 @@ from muster.batch.plain import LOST
 from muster.batch.system import FINAL_STATES, OwnJob
 from muster.encoding import Json
 from muster.errors import ProgramFailure
-from muster.files import is_below, list_folder, read_json, remove, revalidate, write_json
+from muster.files import is_below, list_folder, read_cached_json, remove, revalidate, write_json
 from muster.run import Run
 from muster.sweep import claimed_tasks, find_owners, started_runners
 
@@ -24,11 +24,12 @@ def has_ended(run: Run) -> bool:
 
 def read_status(run: Run) -> Json:
     """A run ends when its own job and all that it has submitted have. Only then is its status final."""
-    status: Json = read_json(run.folder / "end")
+    # Both records only spare a query: the status follows from the exit code and the batch system.
+    status: Json = read_cached_json(run.folder / "end")
     if status:
         return status
     try:
-        status = read_json(run.folder / "own-end") or (_sweep_status(run) if run.is_sweep else _job_status(run))
+        status = read_cached_json(run.folder / "own-end") or (_sweep_status(run) if run.is_sweep else _job_status(run))
         children = find_children(run) if is_final(status) or run.has("children") else []
     except ProgramFailure:
         return {"state": "UNAVAILABLE", "node": "", "reason": ""}

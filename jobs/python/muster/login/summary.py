@@ -6,7 +6,7 @@ from typing import List, Optional
 from muster.batch.detect import batch_of
 from muster.encoding import Json
 from muster.errors import ProgramFailure
-from muster.files import list_folder, read_json, read_tail, read_text
+from muster.files import list_folder, read_cached_json, read_tail, read_text
 from muster.login.recorded_paths import find_recorded_path
 from muster.login.site import Request
 from muster.login.status import recorded_children
@@ -22,7 +22,7 @@ MAX_EXPLAINED_TASKS = 20
 def summarize(request: Request, name: str) -> Json:
     run = request.site.run(name)
     batch = batch_of(run)
-    has_failed = read_json(run.folder / "end", {}).get("state") != "COMPLETED"
+    has_failed = read_cached_json(run.folder / "end", {}).get("state") != "COMPLETED"
     failed_tasks = _list_failed_tasks(run) if has_failed and run.is_sweep else []
     failed_children = []
     if run.has("children"):

@@ -15,7 +15,7 @@ from muster.files import (
     copy_tree,
     is_folder,
     list_folder,
-    read_json,
+    read_cached_json,
     remove,
     set_tree_writable,
     walk,
@@ -35,7 +35,7 @@ def mark_used(folder: Path) -> None:
 
 def read_listing(folder: Path) -> Dict[str, List[int]]:
     """Returns the size, mode, and time in seconds and nanoseconds of each uploaded file, as it is on the laptop."""
-    return dict(read_json(folder / "listing", {}))
+    return dict(read_cached_json(folder / "listing", {}))
 
 
 def apply_listing(path: Path, entry: List[int]) -> None:
@@ -92,7 +92,7 @@ def find_data(request: Request, target: str, version: str, formerly: str = "") -
     store = request.site.store
     folder = store / target
     mark_used(folder)
-    frozen = read_json(folder / "frozen" / version)
+    frozen = read_cached_json(folder / "frozen" / version)
     if frozen is not None and is_folder(folder / version):
         current = _describe(folder / version)
         if current == frozen:
