@@ -14,6 +14,7 @@ import {
   type SampleUsers,
   SEALED_TEXT,
 } from '../coordinator-sample.ts'
+import { saveSnapshot } from '../snapshot.ts'
 
 /*
  * Uses a release's real programs as a small team would, and saves what its coordinator has stored. `recordCoordinator`
@@ -28,6 +29,18 @@ const STORE = ['--data', `${WORK}/coordinator`]
 const MESH_KEY = `${WORK}/coordinator/mesh.key`
 /** The agent of `meadow` keeps its state where a gateway's does, so that it can make a gateway's backup. */
 const AGENT_STATES = { meadow: `${GATEWAY_STATE_FOLDER}/agent`, harbor: `${WORK}/harbor` }
+
+/** What the snapshot of the CLI's and the agents' state leaves out. */
+const NOT_STATE = [
+  'coordinator',
+  'backup*',
+  '*.token',
+  'section',
+  'muster-agent',
+  '**/*.log',
+  '**/console',
+  '**/{etc,usr}',
+]
 
 const NODE = '#cloud-config\nwrite_files:\n  - { path: /etc/motd, content: Welcome }\n'
 const clusterFile = (name: string, worker: string, clouds: string) => `apiVersion: muster/v1
@@ -234,4 +247,7 @@ await save('users.json', {
   machineToken,
   cloudToken,
 } satisfies SampleUsers)
-if (DATABASE_URL === undefined) await save('gateway.json', await backUpGateway(client))
+if (DATABASE_URL === undefined) {
+  await save('gateway.json', await backUpGateway(client))
+  saveSnapshot(WORK, join(output, 'programs.json.gz'), { omit: NOT_STATE })
+}
