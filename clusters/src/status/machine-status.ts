@@ -313,14 +313,16 @@ function assessStorage(machine: MachineReport, { service, steps }: MachineInputs
 }
 
 /** A machine that keeps an older definition neither follows the cluster's changes nor gets its upgrade. */
-function assessDefinition(machine: MachineReport, { steps }: MachineInputs): Assessment | undefined {
+function assessDefinition(machine: MachineReport, { deployment, steps }: MachineInputs): Assessment | undefined {
   const refusal = machine.conditions?.find(({ refusesDefinition }) => refusesDefinition)
   if (refusal === undefined) return undefined
   const upgrade = {
     text: 'Deploy the cluster with the latest Muster, which also upgrades its agents.',
     command: 'muster up',
   }
-  return assess('degraded', 'fault', refusal.message, refusal.since, upgrade, steps.inspect(machine))
+  // A new revision may be the fix, so the machine gets its time to recover again.
+  const since = Date.parse(deployment.changedAt) > Date.parse(refusal.since) ? deployment.changedAt : refusal.since
+  return assess('degraded', 'fault', refusal.message, since, upgrade, steps.inspect(machine))
 }
 
 function assessContext(machine: MachineReport, { service, cloud, steps }: MachineInputs): Assessment | undefined {

@@ -110,6 +110,8 @@ test('neither a machine that refuses its definition nor its cluster is ready', (
   expect(status.machines[0]).toMatchObject({ state: 'degraded', reason: message })
   expect(status).toMatchObject({ state: 'degraded', reason: expect.stringContaining(message) })
   expect(status.nextSteps[0]?.command).toBe('muster up')
+  // It counts from the latest revision, which may be the fix.
+  expect(Date.parse(status.since)).toBeGreaterThan(Date.parse(since))
 })
 
 test('only a stored context is shown with a version', () => {
