@@ -100,6 +100,9 @@ export const STEPS: Steps<ClusterRig> = {
       await vi.waitFor(() => expectVersions(rig, { gateway: BROKEN_VERSION, machines: version }), SLOWLY)
       expect(await listNames(rig)).toHaveLength(4)
       expect(await laptop.run('ssh lab cat /run/motd.d/muster')).toContain(`still runs Muster ${version}`)
+      // The new worker has a trial of its own.
+      const allRolledBack = /head-0 and 2 more: it still runs .*rolled back/
+      await vi.waitFor(async () => expect(await laptop.run('muster status || :')).toMatch(allRolledBack), SLOWLY)
       await addUser(rig, laptop, 'grace')
       expect(await listJobs(rig)).toContain(jobs)
     },
