@@ -4,6 +4,7 @@ import { findCloudstackAccounts } from '@muster/clouds/drivers/cloudstack/find-a
 import { findEc2Accounts } from '@muster/clouds/drivers/ec2/aws-profiles.ts'
 import { findOpennebulaAccounts } from '@muster/clouds/drivers/opennebula/find-accounts.ts'
 import { findOpenstackAccounts } from '@muster/clouds/drivers/openstack/find-accounts.ts'
+import { parseProfiles } from '@muster/clouds/drivers/settings/credentials-file.ts'
 import { expect, test } from 'vitest'
 import { laptopWith } from './laptop.ts'
 
@@ -35,4 +36,9 @@ test.each([
   expect((await find(laptop)).accounts).toMatchObject([
     { problem: { message: expect.stringContaining(`${name} is not UTF-8`) } },
   ])
+})
+
+test('a key in a profile loses its quotes and its comment', () => {
+  const keys = parseProfiles(`[lab]\nkey = "a#1" # mine\nsecret\u00a0= 'b;2'\nurl = c#3 ; old\n`).get('lab')
+  expect(Object.fromEntries(keys ?? [])).toEqual({ key: 'a#1', secret: 'b;2', url: 'c#3' })
 })

@@ -75,7 +75,10 @@ export function selectKeys<const K extends string>(
   })
 }
 
-/** Parses `[NAME]` and `[profile NAME]` sections. Keys before the first section belong to the empty name. */
+/**
+ * Parses `[NAME]` and `[profile NAME]` sections. Keys before the first section belong to the empty name.
+ * A value may have quotes and a comment.
+ */
 export function parseProfiles(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
   let keys = new Map<string, string>()
   const profiles = new Map([['', keys]])
@@ -88,7 +91,7 @@ export function parseProfiles(text: string): ReadonlyMap<string, ReadonlyMap<str
       keys = profiles.get(section) ?? new Map()
       profiles.set(section, keys)
     }
-    const [, name, value] = /^(\w+)[ \t]*=[ \t]*(\S+)$/.exec(line) ?? []
+    const [, name, , value] = /^(\w+)\s*=\s*(["']?)(\S+?)\2(?:\s+[#;].*)?$/.exec(line) ?? []
     if (name !== undefined && value !== undefined) keys.set(name.toLowerCase(), value)
   }
   return profiles
