@@ -32,7 +32,7 @@ test('a list of values is read as Windows and Macs save it, and no letter is gue
     writeFileSync(join(root, 'local/list'), text, encoding)
     return (await plan({ valuesFrom: 'list' })).sweep?.tasks.map(({ value }) => value)
   }
-  expect(await read('Zürich\rGenève\r', 'utf8')).toEqual(['Zürich', 'Genève'])
+  expect(await read('Zürich \rGenève\t\r', 'utf8')).toEqual(['Zürich', 'Genève'])
   expect(await read('\ufeffZürich\r\nGenève\r\n', 'utf16le')).toEqual(['Zürich', 'Genève'])
   await expect(read('Bern\r\nZürich\r\n', 'latin1')).rejects.toThrow('list is not UTF-8: line 2')
 })

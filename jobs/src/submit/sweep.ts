@@ -84,7 +84,8 @@ function readLines(start: Admitted, name: string): readonly string[] {
     if (statSync(file).size > MAX_LIST_BYTES) throw new Error('it is too large')
     const bytes = readAdmitted(start, name)
     if (bytes === undefined) throw new Error(`it leads to ${followLinks(file)}, which is not among the uploaded files`)
-    return decodeText(bytes, printable(name)).split('\n')
+    const lines = decodeText(bytes, printable(name)).split('\n')
+    return lines.map((line) => line.trimEnd())
   } catch (cause) {
     if (cause instanceof TextError) throw cause
     const hint =
