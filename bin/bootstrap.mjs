@@ -31,6 +31,8 @@ const TASKS = {
     needsPages: process.argv.includes('muster-coordinator'),
     script: 'packaging/src/print-program.ts',
   },
+  // npm runs this when it installs Muster from a git URL.
+  prepare: { needsPages: true, script: 'packaging/src/build-for-git.ts' },
   start: {
     needsPages: true,
     script: 'demo/start.ts',
@@ -66,6 +68,7 @@ async function main() {
   const [name, ...rest] = process.argv.slice(2)
   const task = Object.hasOwn(TASKS, name ?? '') ? TASKS[name] : undefined
   if (task === undefined) fail(64, `usage: node bin/bootstrap.mjs ${Object.keys(TASKS).join('|')} [options]`)
+  if (name === 'prepare' && !beginGitInstall()) return
   if (Number.parseInt(process.versions.node, 10) < OLDEST_NODE)
     fail(
       78,
@@ -91,6 +94,24 @@ async function main() {
   endWithCaller(child)
   child.once('error', (error) => fail(70, error.message))
   child.once('exit', (code) => process.exit(code ?? 128 + 15))
+}
+
+/**
+ * Whether this run of `prepare` must build the package. For a git URL, npm first starts another npm in the clone, with
+ * the user's options, and then packs the clone. Only that last step builds, and `npm install` in a checkout never does.
+ */
+function beginGitInstall() {
+  const { env } = process
+  const isNestedNpm = env._PACOTE_NO_PREPARE_ !== undefined
+  const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global'
+  // The nested npm has just linked its temporary clone in place of the package, which would leave no command.
+  if (isNestedNpm && isGlobal && env.npm_config_install_links !== 'true')
+    fail(64, 'npm needs one more option to install Muster from git: npm install --global --install-links GIT_URL')
+  if (isNestedNpm || env.npm_package_resolved === undefined) return false
+  // The user's options say where the command goes, and must not apply to the packages that build it.
+  for (const option of ['global', 'location', 'prefix', 'install_links']) delete env[`npm_config_${option}`]
+  env.npm_config_include = 'dev\n\noptional'
+  return true
 }
 
 /** Forwards termination signals to the task. A terminal already sends Ctrl-C to both processes. */

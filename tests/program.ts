@@ -30,7 +30,7 @@ export interface RunningProgram {
 
 /** Options for starting a program. */
 export interface ProgramOptions {
-  readonly env?: Readonly<Record<string, string>>
+  readonly env?: Readonly<Record<string, string | undefined>>
   /** Directories to put at the front of its PATH. */
   readonly path?: readonly string[]
   readonly cwd?: string

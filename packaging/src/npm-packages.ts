@@ -52,12 +52,21 @@ export async function makeCliPackage(
   built: readonly Pick<BuiltProgram, 'program' | 'file'>[],
 ): Promise<string> {
   using work = mkdtempDisposableSync(join(tmpdir(), 'muster-npm-'))
-  await layCliPackage(input, work.path)
+  await writeCliPackage(input, built, work.path)
+  return pack(work.path, input.out)
+}
+
+/** Writes the files of the npm package into a folder. */
+export async function writeCliPackage(
+  input: CliInput,
+  built: readonly Pick<BuiltProgram, 'program' | 'file'>[],
+  folder: string,
+): Promise<void> {
+  await layCliPackage(input, folder)
   const packed = built.filter(({ program }) => PACKED_PROGRAMS.some((name) => name === program.name))
-  return await pack(
-    work.path,
+  await addDeltas(
+    folder,
     packed.map(({ file }) => file),
-    input.out,
   )
 }
 
@@ -81,8 +90,11 @@ async function layCliPackage(input: CliInput, folder: string): Promise<string> {
   return version
 }
 
-async function pack(folder: string, executables: readonly string[], out: string): Promise<string> {
+async function addDeltas(folder: string, executables: readonly string[]): Promise<void> {
   for (const file of executables) await writeDelta(file, join(folder, 'programs', architectureOf(file)))
+}
+
+function pack(folder: string, out: string): string {
   const name = runTool('npm', ['pack', '--offline', '--silent', '--pack-destination', out], { cwd: folder }).trim()
   return join(out, name)
 }
@@ -104,7 +116,11 @@ async function findOrPack() {
   const inputs = filesOf(work.path, '.').flatMap(([key, file]) => [key, readFileSync(file)])
   // The path of a cached executable includes its digest.
   const executables = await Promise.all(PACKED_PROGRAMS.map(async (name) => (await cachedBuild({ name })).file))
-  return { file: await cached([...inputs, ...executables], (out) => pack(work.path, executables, out)), version }
+  const file = await cached([...inputs, ...executables], async (out) => {
+    await addDeltas(work.path, executables)
+    return pack(work.path, out)
+  })
+  return { file, version }
 }
 
 /** Concurrent callers may both build the file. It gets its final name only once it is complete. */

@@ -116,7 +116,7 @@ Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Section: admin
 Priority: optional
-Depends: libc6 (>= ${OLDEST_GLIBC}), libstdc++6
+Depends: ${[`libc6 (>= ${OLDEST_GLIBC})`, 'libstdc++6', ...(program.depends?.debian ?? [])].join(', ')}
 Description: ${program.summary}
 `
 }

@@ -62,7 +62,7 @@ Release: 1
 Summary: ${program.summary}
 License: Apache-2.0
 AutoReqProv: no
-Requires: glibc >= ${OLDEST_GLIBC}, libstdc++
+Requires: ${[`glibc >= ${OLDEST_GLIBC}`, 'libstdc++', ...(program.depends?.rpm ?? [])].join(', ')}
 Provides: ${program.name} = ${packageVersion(version)}
 %description
 ${program.summary}

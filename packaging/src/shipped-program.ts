@@ -15,6 +15,8 @@ export interface ShippedProgram {
   readonly carriesAgent?: true
   /** Dynamic imports that a normal start needs. They are inlined, and all others become chunks; see `split-bundle.ts`. */
   readonly startsWith: readonly string[]
+  /** Other programs that it runs, as Debian and RPM distributions name their packages. */
+  readonly depends?: { readonly debian: readonly string[]; readonly rpm: readonly string[] }
   /** Embedded V8 flags. */
   readonly flags: readonly string[]
   /** Maximum size of the executable, in bytes. */
@@ -78,6 +80,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     unpacksAssets: false,
     // Inlining the commands would start them faster, but cost `vm listen` 9 MB all day.
     startsWith: [],
+    depends: { debian: ['openssh-client', 'rsync'], rpm: ['openssh-clients', 'rsync'] },
     flags: [],
     maxBytes: 128 * MB,
     summary: 'CLI for managing contexts, machines and clusters',

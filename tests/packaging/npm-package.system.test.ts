@@ -1,11 +1,24 @@
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedCliPackage } from '@muster/packaging/npm-packages.ts'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { outputOf, startProgram } from '../program.ts'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
+import { uuid } from '../clouds/fakes/openstack-world.ts'
+import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'muster-npm-test-'))
 const env = { HOME: folder, XDG_CONFIG_HOME: '', MUSTER_SERVER: '', MUSTER_PROGRAMS: '' }
@@ -80,4 +93,69 @@ test('up explains a misspelled setting, and refuses a misspelled limit', async (
   const template = readFileSync(join(folder, 'slurm.yaml'), 'utf8')
   writeFileSync(join(folder, 'typo.yaml'), template.replace(' max:', ' maxx:'))
   expect((await muster(['up', 'typo.yaml'], OPENRC).ended).stderr).toContain('has an unknown key')
+})
+
+describe('from a git URL', { tags: ['git', 'rsync', 'ssh'], timeout: 1_800_000 }, () => {
+  const home = join(folder, 'user')
+  const [repository, prefix, tools] = [join(home, 'muster'), join(home, 'npm'), join(home, 'tools')]
+  const NOBODY = '65534'
+  const isRoot = process.getuid?.() === 0
+  /** `npm run` passes on its own settings, such as its cache and `ignore-scripts`. */
+  const npmSettings = Object.keys(process.env).filter((name) => /^npm_(?!config_registry$)/.test(name))
+  const userEnv = {
+    ...env,
+    ...Object.fromEntries(npmSettings.map((name) => [name, undefined])),
+    ...{ HOME: home, TMPDIR: home, USER: 'ada', XDG_CACHE_HOME: '', XDG_STATE_HOME: '' },
+  }
+
+  function asUser(command: string, variables = {}) {
+    const user = isRoot ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : []
+    return startProgram('setpriv', [...user, '--', 'sh', '-ec', command], {
+      cwd: home,
+      path: [join(prefix, 'bin')],
+      env: { ...userEnv, ...variables },
+    })
+  }
+  // Users have no compiler and no Python.
+  const install = (options: string) =>
+    asUser(`PATH=${tools} npm install --global ${options} --prefix ${prefix} git+file://${repository}`)
+
+  beforeAll(async () => {
+    const files = await outputOf(startProgram('git', ['ls-files', '--cached', '--others', '--exclude-standard']))
+    for (const file of files.split('\n').filter((one) => one !== '' && existsSync(join(PROJECT_ROOT, one))))
+      cpSync(join(PROJECT_ROOT, file), join(repository, file), { verbatimSymlinks: true })
+    chmodSync(folder, 0o755)
+    if (isRoot) await outputOf(startProgram('chown', ['-R', `${NOBODY}:${NOBODY}`, home]))
+    await outputOf(
+      asUser(`mkdir tools; for name in node npm git sh; do ln -s "$(command -v $name)" tools; done
+        cd muster; git init --quiet; git add --force .; git -c user.name=a -c user.email=a@example.org commit -qm all`),
+    )
+  }, 300_000)
+
+  test('npm fails without --install-links, and names it', async () => {
+    const { code, stderr } = await install('').ended
+    expect(stderr).toContain('npm install --global --install-links')
+    expect(code).not.toBe(0)
+    expect(existsSync(join(prefix, 'bin/muster'))).toBe(false)
+  })
+
+  test("the README's line installs a muster that runs a job and plans a cluster", async () => {
+    expect(readFileSync(join(PROJECT_ROOT, 'README.md'), 'utf8')).toContain('npm install --global --install-links git+')
+    await outputOf(install('--install-links'))
+    rmSync(repository, { recursive: true })
+    const installed = readdirSync(join(prefix, 'lib/node_modules/muster-cli'), { recursive: true, encoding: 'utf8' })
+    expect(installed.filter((path) => path.includes('node_modules') || path.endsWith('.ts'))).toEqual([])
+    expect(installed.filter((path) => path.endsWith('.delta'))).toHaveLength(6)
+    expect(installed).toContain('examples/sweep/fit.py')
+
+    const job = "muster run --cluster localhost --allow-direct --software none -- sh -c 'rev < in > out'"
+    await outputOf(asUser(`mkdir project; cd project; echo retsum > in; ${job}`))
+    expect(readFileSync(join(home, 'project/out'), 'utf8')).toBe('muster\n')
+
+    const server = await startOpenstackServer()
+    onTestFinished(() => server.close())
+    server.images.push({ id: uuid('b', 2), name: 'Debian 13', visibility: 'public' })
+    const { stdout, stderr } = await asUser('muster up --dry-run', openstackUserVariables(server)).ended
+    expect(stdout + stderr).toMatch(/head .*Debian 13.*Nothing was changed/s)
+  })
 })

@@ -72,6 +72,13 @@ describe('packages of the agent', { tags: ['trees', 'dpkg-deb', 'rpmbuild'], tim
   })
 })
 
+test("the CLI's packages depend on ssh and rsync", { tags: ['dpkg-deb', 'rpmbuild'], timeout: 600_000 }, async () => {
+  const built = { ...(await cachedBuild({ name: 'muster' })), program: shippedProgram('muster'), version: '1.0.0' }
+  expect(run('dpkg-deb', '--field', debian(built), 'Depends')).toContain('openssh-client, rsync')
+  const rpm = makeRpmPackage({ out: folder, epoch: 1, compression: 'fast' }, built)
+  expect(run('rpm', '-qp', '--requires', rpm).split('\n')).toEqual(expect.arrayContaining(['openssh-clients', 'rsync']))
+})
+
 async function agent(executable?: string): Promise<BuiltProgram> {
   const file = executable ?? (await cachedBuild()).file
   const version = run(file, '--version').trim()
