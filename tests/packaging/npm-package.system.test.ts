@@ -127,7 +127,8 @@ describe('from a git URL', { tags: ['git', 'rsync', 'ssh'], timeout: 1_800_000 }
     chmodSync(folder, 0o755)
     if (isRoot) await outputOf(startProgram('chown', ['-R', `${NOBODY}:${NOBODY}`, home]))
     await outputOf(
-      asUser(`mkdir tools; for name in node npm git sh; do ln -s "$(command -v $name)" tools; done
+      asUser(`mkdir tools; ln -s /usr/bin/* tools; for name in node npm npx; do ln -sf "$(command -v $name)" tools; done
+        rm -f tools/cc tools/c++ tools/*gcc* tools/*g++* tools/clang* tools/make tools/python*
         cd muster; git init --quiet; git add --force .; git -c user.name=a -c user.email=a@example.org commit -qm all`),
     )
   }, 300_000)
