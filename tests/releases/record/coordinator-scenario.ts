@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { GATEWAY_HOST_KEY, GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -14,7 +14,7 @@ import {
   type SampleUsers,
   SEALED_TEXT,
 } from '../coordinator-sample.ts'
-import { saveSnapshot } from '../snapshot.ts'
+import { saveSnapshot, snapshotPath } from '../snapshot.ts'
 
 /*
  * Uses a release's real programs as a small team would, and saves what its coordinator has stored. `recordCoordinator`
@@ -31,16 +31,7 @@ const MESH_KEY = `${WORK}/coordinator/mesh.key`
 const AGENT_STATES = { meadow: `${GATEWAY_STATE_FOLDER}/agent`, harbor: `${WORK}/harbor` }
 
 /** What the snapshot of the CLI's and the agents' state leaves out. */
-const NOT_STATE = [
-  'coordinator',
-  'backup*',
-  '*.token',
-  'section',
-  'muster-agent',
-  '**/*.log',
-  '**/console',
-  '**/{etc,usr}',
-]
+const NOT_STATE = ['sample/{coordinator,harbor,backup*,*.token,section,muster-agent}', '*/ssh', '**/*.log', '**/console', '**/{etc,usr}']
 
 const NODE = '#cloud-config\nwrite_files:\n  - { path: /etc/motd, content: Welcome }\n'
 const clusterFile = (name: string, worker: string, clouds: string) => `apiVersion: muster/v1
@@ -249,5 +240,5 @@ await save('users.json', {
 } satisfies SampleUsers)
 if (DATABASE_URL === undefined) {
   await save('gateway.json', await backUpGateway(client))
-  saveSnapshot(WORK, join(output, 'programs.json.gz'), { omit: NOT_STATE })
+  saveSnapshot(dirname(WORK), snapshotPath(version, 'programs'), { omit: NOT_STATE })
 }
