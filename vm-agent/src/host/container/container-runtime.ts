@@ -60,7 +60,7 @@ const InstanceRecord = Type.Object({
 })
 const RECORD_FORMAT = storedFormat('vm-agent/container', InstanceRecord, {
   recovery:
-    'Restore it from a backup, or move it out of the folder. The container is then replaced, with all that is on its disk.',
+    'Restore it from a backup, or move it out of the folder. The container and its disk are then deleted.',
 })
 
 /** A gateway's or a head's container. What the machine lends to its worker does not apply to it. */
