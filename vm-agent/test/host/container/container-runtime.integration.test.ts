@@ -1,10 +1,12 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { Secret } from '@muster/protocol/secret.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { createContainerRuntime } from '../../../src/host/container/container-runtime.ts'
+import type { InstanceRuntime } from '../../../src/host/instance-runtime.ts'
 
 const NAME = 'muster-aaaaaaabbbbccccccccc'
 const STAMP = 'base/etc/muster-base-image'
@@ -55,4 +57,36 @@ test("the base image stays as long as a server's gateway or head needs it", asyn
   write(`fixed/${NAME}/disk.raw`, '')
   await runtime.release(signal)
   expect(existsSync(pathOf(STAMP))).toBe(true)
+})
+
+describe('another instance and its disk stay as they are', () => {
+  const OTHER = 'muster-aaaaaaabbbbeeeeeeeee'
+  const LEFTOVER = 'muster-aaaaaaabbbbddddddddd'
+  /** `prepare` reports before it installs or downloads anything, so this ends it after its cleanup. */
+  const stopHere = () => {
+    throw new Error('stopped')
+  }
+  const calls: Record<string, (runtime: InstanceRuntime) => Promise<unknown>> = {
+    prepare: (runtime) => expect(runtime.prepare(stopHere, signal)).rejects.toThrow('stopped'),
+    create: (runtime) =>
+      expect(runtime.create({ name: OTHER, userData: new Secret('') }, signal)).rejects.toThrow('base image'),
+    start: (runtime) => expect(runtime.start(OTHER, signal)).rejects.toThrow('does not exist'),
+    stop: (runtime) => runtime.stop(LEFTOVER, signal),
+    delete: (runtime) => runtime.delete(LEFTOVER, signal),
+    console: (runtime) => runtime.console(OTHER),
+    list: (runtime) => runtime.list(),
+    release: (runtime) => runtime.release(signal),
+  }
+
+  test.each(Object.entries(calls))('after %s', async (method, call) => {
+    const { runtime, pathOf, write } = openMachine()
+    // Without a base image, `create` too ends after its cleanup.
+    rmSync(pathOf(STAMP))
+    const disks = [`instances/${NAME}/disk.raw`, `fixed/${LEFTOVER}/disk.raw`]
+    for (const disk of [...disks, `instances/${LEFTOVER}/disk.raw`]) write(disk, 'data')
+    await call(runtime)
+    for (const disk of disks) expect(readFileSync(pathOf(disk), 'utf8')).toBe('data')
+    expect(await runtime.list()).toMatchObject([{ name: NAME }])
+    expect(existsSync(pathOf(`instances/${LEFTOVER}`))).toBe(!['prepare', 'create', 'delete'].includes(method))
+  })
 })
