@@ -1,12 +1,13 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { encodeLine } from '@muster/runtime/files/checked-lines.ts'
 import { describe, expect, test } from 'vitest'
 import { readAgentHistory } from '../../src/agent/agent-history.ts'
 import { previewContext } from '../../src/apply/apply-context.ts'
+import { stateCheck } from '../../src/commands/doctor/checks.ts'
 import { applyText, depsFor, requestFor } from './apply-fixture.ts'
 import { shellTreeSource } from './shell-tree.ts'
-import { makeTree } from './tree-fixture.ts'
+import { MINIMAL, makeTree } from './tree-fixture.ts'
 
 const makeShellTree = shellTreeSource()
 const RULE = '/etc/sudoers.d/deploy'
@@ -73,6 +74,20 @@ describe('an apply on a machine whose state is unusable', () => {
     },
   )
 
+  test('never restores a damaged original, and says so once that is gone', async () => {
+    const { deps, root, stateFile } = await machineWith(WITHOUT_RULE, makeTree({ ...MINIMAL, 'etc/motd': 'original' }))
+    const [saved = ''] = globSync(stateFile('originals/*'))
+    writeFileSync(saved, 'orig')
+    const failure = await applyText(deps, WITH_RULE).then(
+      ({ error }) => error,
+      (error: unknown) => error,
+    )
+    expect(failure).toMatchObject({ code: 'state-damaged', message: expect.stringContaining(saved) })
+    expect([readFileSync(join(root, 'etc/motd'), 'utf8'), readFileSync(saved, 'utf8')]).toEqual(['Welcome', 'orig'])
+    rmSync(saved)
+    expect((await applyText(deps, WITH_RULE)).lines.join()).toContain('is no longer in the state directory')
+  })
+
   test('keeps a journal with a record that it does not know', async () => {
     const { deps, stateFile } = await machineWith(WITH_RULE)
     mkdirSync(stateFile('journal/t00000009'), { recursive: true })
@@ -82,9 +97,10 @@ describe('an apply on a machine whose state is unusable', () => {
   })
 })
 
-test('the agent starts with an unusable inventory, and shows the way to recover', async () => {
+test('the agent starts with an unusable inventory, and it and its doctor show the way to recover', async () => {
   const { deps, stateFile } = await machineWith(WITH_RULE)
   writeFileSync(stateFile('memory.json'), '{')
   const { notices } = await readAgentHistory(deps, signal)
   expect(notices).toEqual([expect.stringMatching(/memory\.json is damaged.*Restore it from a backup/)])
+  expect(await stateCheck.run(deps as never)).toMatchObject({ status: 'fail', hint: expect.stringContaining('backup') })
 })

@@ -79,7 +79,7 @@ export function createInventoryDraft(
       await contents.keep(name, content)
       return name
     },
-    kept: (name) => contents.read(name),
+    kept: (name) => contents.read(name, digestBytes),
     finish: (context) => ({
       version: 1,
       context: context ?? null,

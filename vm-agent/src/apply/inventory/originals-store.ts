@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { damagedData } from '@muster/protocol/stored/stored-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { toApplyError } from '../apply-error.ts'
 import { syncPath } from '../filesystem/fsync.ts'
@@ -14,11 +15,17 @@ export interface OriginalsStore {
    * @throws {ApplyError}
    */
   keep(name: string, bytes: Uint8Array): Promise<void>
-  /** Returns undefined if the content no longer exists. @throws {ApplyError} */
-  read(name: string): Uint8Array | undefined
+  /**
+   * Returns undefined if the content no longer exists.
+   * @param nameOf - derives a name from content, which shows whether that has changed
+   * @throws {ApplyError}
+   */
+  read(name: string, nameOf: (bytes: Uint8Array) => string): Uint8Array | undefined
 }
 
 const NAME = /^[0-9a-f]{64}$/
+const RECOVERY =
+  'Restore it from a backup, or move it out of the folder. What it was saved for then stays as the context left it.'
 
 function directoryIn(stateDirectory: string): string {
   return join(stateDirectory, 'originals')
@@ -38,10 +45,12 @@ export function createOriginalsStore(stateDirectory: string): OriginalsStore {
       }
       await writeStateText(join(directory, name), bytes)
     },
-    read(name) {
+    read(name, nameOf) {
       if (!NAME.test(name)) return undefined
       try {
-        return readFileSync(join(directory, name))
+        const bytes = readFileSync(join(directory, name))
+        if (nameOf(bytes) === name) return bytes
+        throw damagedData(join(directory, name), 'it differs from the original that was saved there', RECOVERY)
       } catch (error) {
         if (systemCode(error) === 'ENOENT') return undefined
         throw toApplyError(error, join(directory, name), 'read')

@@ -42,7 +42,8 @@ export async function releaseEntry(
   if (trace.before === null && isFull) return { stays: `${path} contains other files` }
   const packaged = trace.before === null && isFile ? await findPackagedVersion(path, machine) : undefined
   const mutation = packaged ?? restoreMutation(trace, trace.before, machine)
-  if (mutation === undefined) return { stays: `the original ${path} was too large to save` }
+  const lost = trace.content === 'too-large' ? 'was too large to save' : 'is no longer in the state directory'
+  if (mutation === undefined) return { stays: `the original ${path} ${lost}` }
   if (!isFile || kind === 'swap' || now === trace.written) return { perform: (target) => change(target, mutation) }
   return saveAndChange(machine, mutation, now === trace.after ? 'current' : 'edited')
 }

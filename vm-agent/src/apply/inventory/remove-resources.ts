@@ -17,7 +17,7 @@ const MAX_NAMED = 5
 const PATH = /^(?:path|append):/
 
 /** Errors that stop the whole apply. */
-const FATAL = new Set<ApplyErrorCode>(['aborted', 'disk-full'])
+const FATAL = new Set<ApplyErrorCode>(['aborted', 'disk-full', 'state-damaged'])
 
 /** Returns the resources that may be removed now, and reports why the others stay. */
 export function chooseRemovals(

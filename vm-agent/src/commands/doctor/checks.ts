@@ -3,6 +3,10 @@ import { access, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import { isStateError } from '../../apply/apply-error.ts'
+import { loadPriorState } from '../../apply/inventory/prior-state.ts'
+import { checkReplacedState } from '../../apply/state/check-state.ts'
 import type { ListenAddress } from '../../cluster/listen-address.ts'
 
 /** The result of one check: `ok`, `warn` (some feature will not work) or `fail` (the agent will not work). */
@@ -102,7 +106,7 @@ export const rightsCheck: DoctorCheck = {
   },
 }
 
-/** Checks that the state directory is private, writable and owned by this user. */
+/** Checks that the state directory is private, writable and owned by this user, and that an apply can use it. */
 export const stateCheck: DoctorCheck = {
   name: 'state',
   async run({ stateDirectory }): Promise<DoctorResult> {
@@ -118,8 +122,11 @@ export const stateCheck: DoctorCheck = {
         return { status: 'fail', message: `${stateDirectory} belongs to user ${uid}`, hint }
       }
       await access(stateDirectory, constants.W_OK)
+      await checkReplacedState(stateDirectory)
+      await loadPriorState({ stateDirectory, random: systemRandom }, { isPreview: true })
       return { status: 'ok', message: `${stateDirectory} (${octal})` }
     } catch (error) {
+      if (isStateError(error)) return { status: 'fail', message: error.message, hint: error.hint ?? '' }
       const code = systemCode(error)
       if (code === 'ENOENT') return { status: 'ok', message: `${stateDirectory} will be created by the first apply` }
       const hint = 'Run as root, or choose another directory with --state.'

@@ -59,8 +59,7 @@ const InstanceRecord = Type.Object({
   hasOtherGpus: Type.Boolean(),
 })
 const RECORD_FORMAT = storedFormat('vm-agent/container', InstanceRecord, {
-  recovery:
-    'Restore it from a backup, or move it out of the folder. The container and its disk are then deleted.',
+  recovery: 'Restore it from a backup, or move it out of the folder. The container and its disk are then deleted.',
 })
 
 /** A gateway's or a head's container. What the machine lends to its worker does not apply to it. */
