@@ -1,8 +1,8 @@
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { createCluster } from '@muster/cli/test/jobs/cluster.ts'
 import { identify } from '@muster/jobs/laptop/project-state.ts'
 import { describe, expect, test } from 'vitest'
-import { createCluster } from '../../cli/test/jobs/cluster.ts'
 import { RELEASES } from './releases.ts'
 import { restoreSnapshot, snapshotPath } from './snapshot.ts'
 
@@ -55,17 +55,19 @@ describe('a job with a damaged file', { tags: ['rsync', 'python3'] }, () => {
   })
 
   test.each([
-    ['', 'is damaged'],
-    ['{"folder":7}', 'is damaged'],
-    ['{"version":2}', 'Upgrade Muster'],
-  ])('on the cluster is named, and hides no other job: %j', async (text, problem) => {
-    const { muster, find } = restoreJobs(version)
-    writeFileSync(find('cluster/muster-runs/2*/info')[0] ?? '', text)
+    ['info', '', 'info is damaged. Save the results'],
+    ['job', '', 'job is damaged'],
+    ['info', '{"folder":7}', 'is damaged'],
+    ['info', '{"version":2}', 'Upgrade Muster'],
+  ])('on the cluster is named, and hides no other job: %s %j', async (name, text, problem) => {
+    const { muster, find, run } = restoreJobs(version)
+    writeFileSync(find(`cluster/muster-runs/2*/${name}`)[0] ?? '', text)
     const listed = await muster(['jobs', '--json'])
     expect(listed.stderr).toContain(problem)
     expect(JSON.parse(listed.stdout).jobs).toMatchObject([{ job: '2' }])
     const { code, stderr } = await muster(['logs', '1'])
     expect(code).not.toBe(0)
     expect(stderr).toContain(problem)
+    await run('true')
   })
 })

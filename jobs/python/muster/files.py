@@ -32,6 +32,16 @@ def read_tail(path: Path, size: int) -> str:
     return ""
 
 
+def damaged(path: Path) -> UnreadableData:
+    """The error for a stored file that has changed. A run's folder has only links to its results."""
+    folder = path.parent
+    recovery = "Restore it from a backup, or move it away."
+    if os.path.lexists(folder / "files"):
+        tasks = f" {folder}/tasks" if (folder / "tasks").exists() else ""
+        recovery = f'Save the results with "cp -RL {folder}/files/{tasks} FOLDER", and then delete {folder}.'
+    return UnreadableData(f"{path} is damaged. {recovery}")
+
+
 def read_json(path: Path, default: Any = None) -> Any:
     """Returns `default` for a missing file. Raises UnreadableData, as `decodeStored` does on the laptop."""
     try:
@@ -39,7 +49,7 @@ def read_json(path: Path, default: Any = None) -> Any:
     except (FileNotFoundError, NotADirectoryError):
         return default
     except ValueError:
-        raise UnreadableData(f"{path} is damaged. Copy what you need from its folder, and then delete that.") from None
+        raise damaged(path) from None
     version = value.get("version") if isinstance(value, dict) else None
     if isinstance(version, int) and version > STORED_VERSION:
         raise UnreadableData(f"{path} was written by a newer version of Muster. Upgrade Muster, and try again.")

@@ -45,7 +45,8 @@ const ListedRun = Type.Object({
 export type ListedRun = Static<typeof ListedRun>
 
 const FORMAT = storedFormat('jobs/listed-run', ListedRun, {
-  recovery: "Copy what you need from the run's folder on the cluster, and then delete that folder.",
+  recovery:
+    'Its results are behind the link files/ in its folder on the cluster. Save them with "cp -RL", and then delete that folder.',
 })
 
 /** A run whose files the cluster cannot read. */
@@ -94,7 +95,11 @@ export async function findRun(deps: ComputerDeps, connection: Connection, job: s
   // The site has purged the run's folder. A run's name starts with its time.
   if (submitted !== undefined && !runs.some(({ name }) => name === submitted.run)) {
     const isMeant = run === undefined || (job === undefined && run.project !== here) || run.name < submitted.run
-    if (isMeant) throw await reportLost(deps, submitted.run, submitted.job)
+    if (isMeant) {
+      // This throws if the run is there, but cannot be read.
+      if (job === undefined) await listRuns(deps, connection, submitted.job)
+      throw await reportLost(deps, submitted.run, submitted.job)
+    }
   }
   if (run !== undefined) return run
   throw new CliError('not-found', `You have no ${job === undefined ? 'jobs' : `job ${job}`} on ${connection.host}`, {

@@ -6,6 +6,7 @@ import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { StoredDataError } from '@muster/protocol/stored/stored-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, withParents } from '@muster/runtime/workstation/inspect-file.ts'
@@ -101,6 +102,8 @@ export async function fetchResults(
   const fetch = () => fetchInto({ ...options, deps, connection, run, status, hasEnded, command }, folder)
   // The run has one folder of results on the cluster, whichever folder they go to.
   const outcome = await withFolderLock(deps, run.name, fetch).catch((cause: unknown) => {
+    // Its own next step is the one that helps.
+    if (cause instanceof StoredDataError) throw cause
     const isDeclined = cause instanceof CliError && cause.code === 'declined'
     const hint = `The results are still on the cluster. To fetch them, run: ${command}${isDeclined ? ' --yes' : ''}`
     if (signal.aborted) terminal.warn(hint)

@@ -5,7 +5,7 @@ from typing import Dict, List, Tuple
 
 from muster.encoding import Json
 from muster.errors import UnreadableData
-from muster.files import read_json
+from muster.files import damaged, read_json
 from muster.login.site import Request
 from muster.login.status import read_status
 from muster.run import Run
@@ -16,9 +16,15 @@ MAX_LISTED_RUNS = 500
 def list_runs(request: Request, job: str = "") -> List[Json]:
     """Lists the user's runs, or those with one job ID, newest first."""
     site = request.site
-    runs = [run for run in site.runs() if run.job and job in ("", run.job) and site.is_ours(run)]
+    all_runs = site.runs()
+    runs = [run for run in all_runs if run.job and job in ("", run.job) and site.is_ours(run)]
     runs.sort(key=lambda run: (run.folder / "job").stat().st_mtime_ns, reverse=True)
-    return [_describe_run(run) for run in runs[:MAX_LISTED_RUNS]]
+    # Any of these may be the job that is meant.
+    nameless = [run for run in all_runs if not run.job and (run.has("job") or run.has("end"))]
+    return [
+        *(_describe_run(run) for run in runs[:MAX_LISTED_RUNS]),
+        *({"problem": str(damaged(run.folder / "job"))} for run in nameless),
+    ]
 
 
 def _describe_run(run: Run) -> Json:

@@ -45,7 +45,7 @@ def prepare(
         "isDefaultStore": site.store == site.index,
         "storeProblem": problem,
         "rsyncPath": "." if problem else site.rsync_path(site.store),
-        "unfetched": [run.job for run in ended if run.settings.project == project and site.is_ours(run)],
+        "unfetched": [run.job for run in ended if run.job and run.settings.project == project and site.is_ours(run)],
         "missingPrograms": [] if problem else site.find_missing(programs),
         "missingLibraries": find_missing_libraries(libraries),
         # Only an interactive login shows the cluster's warnings by itself.
