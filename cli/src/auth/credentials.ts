@@ -18,7 +18,7 @@ export type Credentials = Static<typeof CredentialsFile>
 
 const NOTHING: Credentials = { version: 1, signIns: {} }
 const FORMAT = storedFormat('cli/credentials', CredentialsFile, {
-  recovery: 'Move it out of the folder, and sign in again with "muster login".',
+  recovery: 'Move it out of the folder, and sign in again with "muster login --server URL".',
 })
 
 /** Path of the stored sign-ins. */

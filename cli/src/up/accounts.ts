@@ -94,7 +94,9 @@ export async function chooseAccount(deps: CliDeps, list: AccountList, name?: str
     const names = accounts.map(({ cloud }) => cloud)
     const named = accountNamed(list, name)
     if (named !== undefined) return named
-    throw new CliError('no-credentials', `There are no credentials for a cloud named "${name}"`, {
+    // It may be in a file that cannot be read.
+    const problems = accounts.flatMap(({ cloud, local }) => (local.problem ? `. ${cloud}: ${local.problem.message}` : []))
+    throw new CliError('no-credentials', `There are no credentials for a cloud named "${name}"${problems.join('')}`, {
       hint: didYouMean(name, names) ?? `This computer has ${names.join(', ')}. To read a file, use --credentials FILE.`,
     })
   }
