@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import manifest from '../../package.json' with { type: 'json' }
+import { CURRENT_VERSION as version } from './previous-release.ts'
 import { recordCoordinator } from './record/coordinator.ts'
 import { recordJobs } from './record/jobs.ts'
 import { recordMachine } from './record/machine.ts'
@@ -10,7 +10,6 @@ import { writeFrozenSchemas } from './schemas/frozen-schemas.ts'
 
 /* `npm run freeze`: records this checkout's schemas, and samples of what its programs store. */
 
-const { version } = manifest
 const checkout = join(import.meta.dirname, '../..')
 const folder = join(import.meta.dirname, 'samples', version)
 

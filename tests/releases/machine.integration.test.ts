@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { readAgentHistory } from '@muster/vm-agent/agent/agent-history.ts'
+import { previewContext } from '@muster/vm-agent/apply/apply-context.ts'
+import { readApplyHistory } from '@muster/vm-agent/apply/state/apply-history.ts'
+import { applyText, depsFor, requestFor, undoApply } from '@muster/vm-agent/test/apply/apply-fixture.ts'
+import { shellTreeSource } from '@muster/vm-agent/test/apply/shell-tree.ts'
 import { describe, expect, test } from 'vitest'
-import { readAgentHistory } from '../../vm-agent/src/agent/agent-history.ts'
-import { previewContext } from '../../vm-agent/src/apply/apply-context.ts'
-import { readApplyHistory } from '../../vm-agent/src/apply/state/apply-history.ts'
-import { applyText, depsFor, requestFor, undoApply } from '../../vm-agent/test/apply/apply-fixture.ts'
-import { shellTreeSource } from '../../vm-agent/test/apply/shell-tree.ts'
 import { CURRENT_CONTEXT, SUDO_LINE } from './machine-sample.ts'
 import { RELEASES } from './releases.ts'
 import { restoreSnapshot, snapshotPath } from './snapshot.ts'
@@ -21,7 +21,7 @@ describe.each(RELEASES)('a machine that Muster $version has configured', ({ vers
     return { root, deps, read: (path: string) => readFileSync(join(root, path), 'utf8') }
   }
 
-  test('has its history, and knows that its script has run', async () => {
+  test('has its history, and knows that its script has run', { tags: ['ps'] }, async () => {
     const { deps } = restore('machine', makeShellTree())
     const history = await readApplyHistory(deps.stateDirectory)
     expect(history.map(({ context }) => context.name)).toEqual(['lab.yaml', 'first.yaml'])

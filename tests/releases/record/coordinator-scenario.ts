@@ -31,7 +31,13 @@ const MESH_KEY = `${WORK}/coordinator/mesh.key`
 const AGENT_STATES = { meadow: `${GATEWAY_STATE_FOLDER}/agent`, harbor: `${WORK}/harbor` }
 
 /** What the snapshot of the CLI's and the agents' state leaves out. */
-const NOT_STATE = ['sample/{coordinator,harbor,backup*,*.token,section,muster-agent}', '*/ssh', '**/*.log', '**/console', '**/{etc,usr}']
+const NOT_STATE = [
+  'sample/{coordinator,harbor,backup*,*.token,section,muster-agent}',
+  '*/ssh',
+  '**/*.log',
+  '**/console',
+  '**/{etc,usr}',
+]
 
 const NODE = '#cloud-config\nwrite_files:\n  - { path: /etc/motd, content: Welcome }\n'
 const clusterFile = (name: string, worker: string, clouds: string) => `apiVersion: muster/v1

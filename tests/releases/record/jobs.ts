@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { STAND_INS } from '@muster/cli/test/jobs/cluster.ts'
 import { identify } from '@muster/jobs/laptop/project-state.ts'
-import { STAND_INS } from '../../../cli/test/jobs/cluster.ts'
 import { outputOf, startProgram } from '../../program.ts'
 import { saveSnapshot, snapshotPath } from '../snapshot.ts'
 

@@ -1,8 +1,8 @@
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
-import { makeSource } from '../../../vm-agent/test/apply/shell-tree.ts'
+import { makeSource } from '@muster/vm-agent/test/apply/shell-tree.ts'
 import { outputOf, type RunningProgram, startProgram } from '../../program.ts'
+import { until } from '../../until.ts'
 import { CURRENT_CONTEXT, FIRST_CONTEXT } from '../machine-sample.ts'
 import { saveSnapshot, snapshotPath } from '../snapshot.ts'
 
@@ -30,7 +30,7 @@ export async function recordMachine(checkout: string, version: string): Promise<
     saveSnapshot(root, snapshotPath(version, 'machine'), { omit: OMITTED, placeholders: { root } })
 
     const applying = apply('long.yaml', LONG_CONTEXT)
-    for (let tries = 0; tries < 60_000 && !readJournal().join().includes('part-2'); tries += 1) await setTimeout(1)
+    await until('the first changes', () => readJournal().find((log) => log.includes('part-2')), { everyMs: 1 })
     await applying.stop('SIGKILL')
     if (readJournal().length === 0) throw new Error('the apply was not interrupted')
     saveSnapshot(root, snapshotPath(version, 'interrupted-machine'), { omit: OMITTED, placeholders: { root } })

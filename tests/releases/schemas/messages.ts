@@ -1,5 +1,7 @@
 import { GatewayFailure, GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
 import { SignedDocument } from '@muster/clusters/definition/signed-document.ts'
+import { Claims as CertificateClaims } from '@muster/mesh/internal/trust/certificate.ts'
+import { Claims as RevocationClaims } from '@muster/mesh/trust/revocation.ts'
 import { Newcomer } from '@muster/protocol/orders/link.ts'
 import { Succession } from '@muster/protocol/orders/succession.ts'
 import { DeviceSshKeys, Keyring, MachineKeys, Welcome } from '@muster/protocol/wire/accounts/keyring.ts'
@@ -21,8 +23,6 @@ import { AnyOrder, SignedComputerReply } from '@muster/protocol/wire/orders/comp
 import { SignedReply } from '@muster/protocol/wire/orders/order-messages.ts'
 import { Release } from '@muster/protocol/wire/releases/release-manifest.ts'
 import type { TSchema } from 'typebox'
-import { Claims as CertificateClaims } from '../../../mesh/src/trust/certificate.ts'
-import { Claims as RevocationClaims } from '../../../mesh/src/trust/revocation.ts'
 
 /** What is signed or sealed. It is sent, and also stored for as long as it is valid. */
 export const STATEMENTS: Readonly<Record<string, TSchema>> = {
