@@ -209,11 +209,6 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly TopLevelCommand[]>> = {
       async () => (await import('./commands/api.ts')).addApi,
     ),
     single(
-      'changelog',
-      'Show what each release has changed, and how to upgrade',
-      async () => (await import('./commands/changelog.ts')).addChangelog,
-    ),
-    single(
       'completion',
       'Generate a shell completion script',
       async () => (await import('./commands/completion.ts')).addCompletion,

@@ -75,7 +75,8 @@ async function layCliPackage(input: CliInput, folder: string): Promise<string> {
   const { root } = input
   const program = shippedProgram('muster')
   const version = await bundleModules({ ...input, program }, join(folder, CODE_FOLDER))
-  for (const path of [...program.assets, 'LICENSE']) cpSync(join(root, path), join(folder, path), { recursive: true })
+  for (const path of [...program.assets, 'LICENSE', 'CHANGELOG.md'])
+    cpSync(join(root, path), join(folder, path), { recursive: true })
   cpSync(join(root, 'packaging/npm/README.md'), join(folder, 'README.md'))
   copyExamples(root, folder)
   writeFileSync(join(folder, 'muster.js'), LAUNCHER, { mode: 0o755 })

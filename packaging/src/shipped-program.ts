@@ -76,7 +76,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     entry: 'cli/src/main.ts',
     manifest: 'cli/package.json',
     // Built-in templates; see cli/src/files/templates.ts.
-    assets: ['contexts/library', 'clusters/library', 'jobs/python', 'CHANGELOG.md'],
+    assets: ['contexts/library', 'clusters/library', 'jobs/python'],
     unpacksAssets: false,
     // Inlining the commands would start them faster, but cost `vm listen` 9 MB all day.
     startsWith: [],

@@ -1,9 +1,9 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { UPGRADE_NOTES } from '@muster/protocol/release/upgrade-notes.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { runMuster } from '../program.ts'
+import { PROJECT_ROOT, runMuster } from '../program.ts'
 import { RELEASES } from '../releases/releases.ts'
 import { runHere } from './harness/in-process-cli.ts'
 
@@ -18,7 +18,7 @@ async function createHome(): Promise<string> {
 const lastLineOf = (text: string) => text.trimEnd().split('\n').at(-1)
 
 test('the changelog has upgrade steps for each release, and for the next', async () => {
-  const [, ...sections] = (await runHere(['changelog'])).stdout.split(/^## /m)
+  const [, ...sections] = (await readFile(join(PROJECT_ROOT, 'CHANGELOG.md'), 'utf8')).split(/^## /m)
   const versions = RELEASES.map(({ version }) => version).toReversed()
   expect(sections.map((section) => /^\S+/.exec(section)?.[0])).toEqual(['Unreleased', ...versions])
   for (const section of sections) expect(section).toContain('\n### Upgrading\n')

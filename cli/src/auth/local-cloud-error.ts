@@ -9,7 +9,7 @@ export function localCloudError(): CliError {
     'usage',
     'The cloud "local" of Muster 0.4.0 was removed. Your definition and its disks are kept',
     {
-      hint: '"muster up --cloud ssh://localhost" replaces it. For the steps, see "Upgrading" in the changelog: run "muster changelog".',
+      hint: '"muster up --cloud ssh://localhost" replaces it. For the steps, see "Upgrading" in Muster’s CHANGELOG.md.',
     },
   )
 }

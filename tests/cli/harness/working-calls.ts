@@ -93,7 +93,6 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   notebook: [],
   'context delete': ['spare', '--yes'],
   open: ['--no-browser'],
-  changelog: [],
   completion: ['bash'],
   logout: [],
 }

@@ -150,7 +150,7 @@ export const ERROR_TABLE = {
   'client-outdated': {
     status: 400,
     title: 'This version of the CLI is too old for the coordinator',
-    hint: 'Install the latest Muster on this computer. It keeps your sign-in and keys, and "muster changelog" lists what has changed.',
+    hint: 'Install the latest Muster on this computer. It keeps your sign-in and keys, and its CHANGELOG.md lists what has changed.',
     explanation:
       'The CLI of Muster 0.4.0 cannot read a cluster’s status, and would drop newer settings when it deploys.',
   },
