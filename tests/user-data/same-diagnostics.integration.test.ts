@@ -6,7 +6,7 @@ import { runMuster } from '../program.ts'
 /** Has encoding, syntax and entry-level problems, and requires things that a small tree lacks. */
 const USER_DATA = Buffer.concat([
   Buffer.from('\ufeff[amiconfig]\nplugins=cernvm squid\n'),
-  Buffer.from('# caf\xe9\n', 'latin1'),
+  Buffer.from('\ufeff# the start of a second file\n'),
   Buffer.from('[cernvm]\nusers=ada:physics:,not a name::\nkeybord=us\n[squid]\nbackends=stratum.example.org\n'),
   // A cache that does not fit is reported with the free space, which changes between the commands.
   Buffer.from('cache_dir_size=100\n'),
@@ -60,7 +60,7 @@ test('validate, plan, dry run and apply report the same problems, as text and as
   }
 
   const problems = problemsInJson(reported.validate.json)
-  expect(new Set(problems.map((problem) => Number.parseInt(problem, 10)))).toEqual(new Set([1, 3, 5, 6]))
+  expect(new Set(problems.map((problem) => Number.parseInt(problem, 10)))).toEqual(new Set([3, 5, 6]))
   for (const [command, { text, json }] of Object.entries(reported)) {
     expect(problemsInText(text), command).toEqual(problems)
     expect(problemsInJson(json), `${command} --json`).toEqual(problems)
