@@ -318,7 +318,11 @@ test('the trial contexts produce the results in their table', { tags: ['outside-
   const files = readdirSync(TRIALS).filter((name) => /^t\d/.test(name))
   expect(files).toHaveLength(Object.keys(TRIAL_RESULTS).length)
   for (const name of files) {
-    const { users, scripts, plan } = await planned(readFileSync(new URL(name, TRIALS)))
+    const saved = readFileSync(new URL(name, TRIALS))
+    // Its encoding cannot be told from its bytes. It gives its result once it is saved as the message advises.
+    const isLatin1 = name.includes('latin1')
+    if (isLatin1) await expect(planned(saved)).rejects.toThrow('is not UTF-8: line 1')
+    const { users, scripts, plan } = await planned(isLatin1 ? Buffer.from(saved.toString('latin1')) : saved)
     expect([users, scripts.length], name).toEqual(TRIAL_RESULTS[name.slice(0, 3)])
     expect(plan === undefined, name).toBe(name.startsWith('t34'))
   }

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test, vi } from 'vitest'
+import { loadAgentKey } from '../../src/machine/agent-key.ts'
 import { savePairingRecord } from '../../src/machine/pairing-record.ts'
 import { type CloudMachine, makeCloudMachine } from './machine.ts'
 
@@ -18,6 +19,7 @@ async function pairedMachine(): Promise<CloudMachine> {
   const machine = makeCloudMachine()
   machine.put(UUID, '0c4f1b1e-94a1-4b52-9c2b-57a5b1b0f5aa\n')
   machine.boot('nocloud')
+  await loadAgentKey(join(machine.root, STATE))
   await savePairingRecord(join(machine.root, STATE), {
     coordinatorUrl: 'http://127.0.0.1:9',
     machineId: 'mch_01jd0000000000000000000000',
