@@ -95,7 +95,9 @@ export async function chooseAccount(deps: CliDeps, list: AccountList, name?: str
     const named = accountNamed(list, name)
     if (named !== undefined) return named
     // It may be in a file that cannot be read.
-    const problems = accounts.flatMap(({ cloud, local }) => (local.problem ? `. ${cloud}: ${local.problem.message}` : []))
+    const problems = accounts.flatMap(({ cloud, local }) =>
+      local.problem ? `. ${cloud}: ${local.problem.message}` : [],
+    )
     throw new CliError('no-credentials', `There are no credentials for a cloud named "${name}"${problems.join('')}`, {
       hint: didYouMean(name, names) ?? `This computer has ${names.join(', ')}. To read a file, use --credentials FILE.`,
     })
