@@ -18,11 +18,17 @@ import { LONG, SCREEN, startDemo, type TestDemo } from './running-demo.ts'
 
 const read = (...path: readonly string[]) => readFileSync(join(...path), 'utf8')
 
-/** Returns a page's shell examples, except `npm start` and `npm test`, which `.ci/run` runs on a minimal Debian. */
+/**
+ * Returns a page's shell examples, except those of npm. `.ci/run` runs `npm start` and `npm test` on a minimal Debian, and
+ * the test of the npm package runs the installation.
+ */
 function readExamples(page: string): readonly string[] {
   const blocks = Array.from(read(PROJECT_ROOT, page).matchAll(/^```sh\n(.*?)^```/gms), ([, block = '']) => block)
   const npmCommands = blocks.join('').match(/^npm [^#\n]*/gm) ?? []
-  for (const command of npmCommands) expect(read(PROJECT_ROOT, '.ci/run')).toContain(command.trim())
+  for (const command of npmCommands) {
+    const runner = command.startsWith('npm install') ? 'tests/packaging/npm-package.system.test.ts' : '.ci/run'
+    expect(read(PROJECT_ROOT, runner)).toContain(command.replace(/file:\S+/, '').trim())
+  }
   return blocks.map((block) => block.replaceAll(/^npm .*\n/gm, '')).filter((block) => block !== '')
 }
 
