@@ -12,9 +12,7 @@ import { takeInvitationFromUrl } from './groups/linked-invitation.ts'
 import { takeValuesFromUrl } from './market/linked-url.ts'
 import { hasClientKey, takeClientFromUrl } from './orders/linked-client.ts'
 import { takePinFromUrl } from './pairing/linked-pin.ts'
-import { createAppRouter, pageFetches } from './router.tsx'
-import { fetchSealer } from './sealing/sealer.ts'
-import { fetchWhenIdle } from './shell/frame/fetch-when-idle.ts'
+import { createAppRouter } from './router.tsx'
 import { cssVariables, theme } from './theme/theme.ts'
 
 takePinFromUrl()
@@ -46,5 +44,3 @@ async function linkBrowser(): Promise<void> {
 
 // The first page that needs this browser's keys reports a failure.
 linkBrowser().catch(() => undefined)
-
-window.addEventListener('load', () => void fetchWhenIdle([...pageFetches, fetchSealer]), { once: true })

@@ -326,9 +326,6 @@ const routeTree = root.addChildren([
   ]),
 ])
 
-/** Preloaders for all pages, so that they stay available if the coordinator becomes unreachable. */
-export const pageFetches = Object.values(pages).map((page) => page.preload)
-
 /** Creates the router. */
 export function createAppRouter(client: QueryClient) {
   return createRouter({

@@ -16,17 +16,6 @@ describe('without the coordinator', { tags: ['chromium'] }, () => {
     await coordinator?.stop()
   })
 
-  test('an unvisited page still opens, because it was prefetched while idle', async () => {
-    const { page, context } = await openPage(browser, coordinator.url)
-    const fetched = page.waitForResponse((response) => response.url().includes('/assets/settings-page'))
-    await signUpInPage(page, 'ann', 'unrelated words here')
-    await (await fetched).finished()
-    await context.setOffline(true)
-    await page.getByRole('link', { name: 'Settings' }).click()
-    await page.getByRole('heading', { level: 1, name: 'Settings' }).waitFor()
-    await context.close()
-  })
-
   test('a page that failed to load shows a waiting state in the app and appears once it is available', async () => {
     const { page, context } = await openPage(browser, coordinator.url)
     await context.route('**/assets/settings-page*', (route) => route.abort())

@@ -1,11 +1,11 @@
 import { Button, List, PasswordInput, Progress, Stack, Text } from '@mantine/core'
 import { useMutation } from '@tanstack/react-query'
-import { useState } from 'react'
+import { useEffect, useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'
 import { CancelOr, Form } from '../shell/form.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { estimateStrength } from './passphrase-strength.ts'
-import { sealText } from './sealer.ts'
+import { fetchSealer, sealText } from './sealer.ts'
 
 interface SealDialogProps {
   readonly isOpen: boolean
@@ -23,6 +23,8 @@ const COLORS = ['red', 'orange', 'yellow', 'teal'] as const
 
 /** Prompts for a passphrase and its confirmation, seals the text in a worker, and passes the result to `onSealed`. */
 export function SealDialog(props: SealDialogProps) {
+  // The dialog is mounted with its editor, long before it opens.
+  useEffect(() => void fetchSealer(), [])
   return (
     <Dialog isOpen={props.isOpen} onClose={props.onClose} title={`Seal as version ${props.version}`}>
       <SealForm {...props} />

@@ -32,9 +32,14 @@ export function openText(sealed: string, passphrase: string): Promise<string> {
   return send({ kind: 'open', sealed, passphrase })
 }
 
-/** Prefetches the worker script, so that sealing works even if the coordinator becomes unreachable. */
+/**
+ * Puts the worker's script into the browser's cache. An upgrade of the coordinator removes the script, and reloading the
+ * page would lose a text that is to be sealed. A failure is ignored, because the worker fetches its script again.
+ */
 export async function fetchSealer(): Promise<void> {
   await fetch(workerUrl)
+    .then((response) => response.blob())
+    .catch(() => undefined)
 }
 
 function send(input: SealInput): Promise<string> {
