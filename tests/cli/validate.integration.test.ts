@@ -51,6 +51,7 @@ describe('muster context validate', () => {
     ['binary', Uint8Array.of(0x7f, 0x45, 0x4c, 0x46, 0, 0, 1), 'not-text'],
     ['for somebody else', '#include\nhttps://example.org/user-data\n', 'nothing-used'],
     ['partly of use', '[cernvm]\nusers=mia:mia:,tom\n', 'invalid-value'],
+    ['a context.sh with Latin-1 in it', `USER_DATA='${btoa('[cernvm]\norganisations=Zürich\n')}'\n`, 'not-utf8'],
     ['too large', 'x'.repeat(1024 * 1024 + 1), 'too-large'],
     ['a gzip bomb', gzipSync(new Uint8Array(64 * 1024 * 1024)), 'too-large'],
   ])('rejects input that is %s, gives the location and exits 65', async (_, content, code) => {

@@ -74,7 +74,13 @@ export async function checkContext(deps: CliDeps, file: string, options: CheckOp
   const result = planContext(document, DEFAULT_FACTS, { isStrict: options.strict === true, parameters })
   const heading = readHeading(document)
   const review = reviewContext(document, { facts: DEFAULT_FACTS, values: given })
-  return { file: displayName(file), text, heading, diagnostics: result.diagnostics, plan: result.plan, review }
+  const found = result.diagnostics.map(withoutGuessing)
+  return { file: displayName(file), text, heading, diagnostics: found, plan: result.plan, review }
+}
+
+/** Only a stored context is read in an encoding that it does not declare. A file can still be saved again. */
+function withoutGuessing(diagnostic: Diagnostic): Diagnostic {
+  return diagnostic.code === 'not-utf8' ? { ...diagnostic, severity: 'error' } : diagnostic
 }
 
 /** Formats a context's diagnostics in compiler style. */

@@ -8,7 +8,7 @@ import type { Diagnostic } from './diagnostics/diagnostic.ts'
 import { createProblemList, type ProblemList, problem, sortProblems } from './diagnostics/problem.ts'
 import type { ContextDocument, ContextParts, ForeignPart } from './document.ts'
 import { decodeBase64Leniently, isGzip, undoBase64 } from './encoding/base64.ts'
-import { decodeContextText } from './encoding/transport.ts'
+import { decodeEncodedPart } from './encoding/encoded-part.ts'
 import { withoutIndentation } from './ini/indentation.ts'
 import { readIni } from './ini/ini-reader.ts'
 import { knownHeader } from './known-sections.ts'
@@ -118,16 +118,18 @@ function readBlock(block: readonly Line[], { budget }: Reading, problems: Proble
 
 /** Reads a text that was encoded inside another one. All its spans point at `span`. */
 function readEncoded(bytes: Uint8Array, span: Span, reading: Reading): ContextParts {
-  if (isGzip(bytes)) {
+  const found = isGzip(bytes) ? undefined : decodeEncodedPart(bytes, 'The base64-encoded text', span)
+  if (found === undefined) {
     const message = 'The text is base64-encoded binary data; nothing in it is used'
     const hint = 'Decode it first: base64 -d FILE, then gunzip if it is compressed.'
     return { ...NOTHING, diagnostics: [problem('nothing-used', span, message, hint)] }
   }
-  const text = decodeContextText(bytes, 'The base64-encoded text')
-  if (typeof text !== 'string') return { ...NOTHING, diagnostics: [problem('not-utf8', span, text.message, text.hint)] }
-  const parts = relocate(readText(splitLines(text), { ...reading, depth: reading.depth + 1 }), span)
+  const parts = relocate(readText(splitLines(found.text), { ...reading, depth: reading.depth + 1 }), span)
   const message = 'The text is base64-encoded and was decoded'
-  return { ...parts, diagnostics: [problem('encoded-again', span, message), ...parts.diagnostics] }
+  return {
+    ...parts,
+    diagnostics: [problem('encoded-again', span, message), ...found.diagnostics, ...parts.diagnostics],
+  }
 }
 
 const USER_DATA = ['EC2_USER_DATA', 'USER_DATA', 'USERDATA']

@@ -17,10 +17,9 @@ export const DIAGNOSTIC_CODES = {
       'A line starts with a byte order mark, as in concatenated files. Muster skips it, but other user-data readers may not.',
   },
   'not-utf8': {
-    severity: 'error',
-    isRefusal: true,
+    severity: 'warning',
     meaning:
-      'A base64-encoded text or a MIME part is neither UTF-8 nor in an encoding that it declares. Save it as UTF-8.',
+      'A base64-encoded text or a MIME part is neither UTF-8 nor in an encoding that it declares. In a stored context it is read as Windows-1252 or UTF-16. The CLI refuses a file with such a part.',
   },
   'encoded-again': {
     severity: 'info',

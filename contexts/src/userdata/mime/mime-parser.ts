@@ -1,8 +1,8 @@
 import type { ProblemList } from '../diagnostics/problem.ts'
 import { MAX_CONTEXT_BYTES } from '../document.ts'
 import { decodeBase64Leniently } from '../encoding/base64.ts'
+import { decodeEncodedPart } from '../encoding/encoded-part.ts'
 import { gunzip } from '../encoding/gunzip.ts'
-import { decodeContextText } from '../encoding/transport.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from '../text.ts'
 
 /** Maximum number of parts and nesting depth that are read from one message. */
@@ -119,20 +119,16 @@ function decodePart(entity: Entity, type: string, span: Span, reading: Reading):
   const bytes = isCompressed ? decompress(decoded, span, reading) : decoded
   if (isCompressed && bytes === undefined) return undefined
   const charset = parameterOf(type, 'charset')?.replace(/^(us-)?ascii$/i, 'utf-8')
-  const text = bytes?.length ? decodeContextText(bytes, `A part of type ${contentType}`, charset) : undefined
-  const isText = (isCompressed || contentType.startsWith('text/')) && bytes?.includes(0) === false
-  if (typeof text === 'object' && isText) {
-    reading.problems.add('not-utf8', span, text.message, 'Save the part as UTF-8, and regenerate the message.')
-    return undefined
-  }
-  if (typeof text !== 'string') {
+  const found = bytes?.length ? decodeEncodedPart(bytes, `A part of type ${contentType}`, span, charset) : undefined
+  if (found === undefined) {
     const message = `A part of type ${contentType} is not ${encoding}-encoded text and is ignored`
     reading.problems.add('mime-invalid', span, message, 'Regenerate the message with plain-text parts.')
     return undefined
   }
+  for (const { message, hint } of found.diagnostics) reading.problems.add('not-utf8', span, message, hint)
   // cloud-init detects the format of a decompressed part by its first line, and drops its Merge-Type.
   const format = isCompressed ? { contentType: 'text/plain', mergeType: undefined } : { contentType, mergeType }
-  return { ...format, filename, lines: splitLines(text), encodedSpan: span }
+  return { ...format, filename, lines: splitLines(found.text), encodedSpan: span }
 }
 
 function decompress(bytes: Uint8Array, span: Span, reading: Reading): Uint8Array | undefined {

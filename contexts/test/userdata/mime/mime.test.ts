@@ -148,10 +148,10 @@ describe('a context in a MIME message', () => {
     expect(endless.diagnostics.map((one) => one.code)).toEqual(['mime-invalid'])
   })
 
-  it('reads a part in the charset that it declares, and guesses none', () => {
+  it('reads a part in the charset that it declares, and names one that declares none', () => {
     const body = Buffer.from('#!/bin/sh\necho Zürich\n', 'latin1').toString('base64')
     const text = message([{ type: 'text/x-shellscript', body, encoding: 'base64' }])
-    expect(decodeContext(text).diagnostics).toMatchObject([{ code: 'not-utf8', severity: 'error' }])
+    expect(decodeContext(text).diagnostics).toMatchObject([{ code: 'not-utf8' }])
     expect(decodeContext(text.replace('us-ascii', 'iso-8859-1')).foreignParts[0]?.text).toContain('Zürich')
   })
 
