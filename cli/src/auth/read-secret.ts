@@ -31,8 +31,9 @@ export async function readSecretLines(deps: CliDeps, file: string): Promise<(wha
   return secretLines(bytes, file)
 }
 
-function secretLines(bytes: Uint8Array, file: string): (what: string) => Secret {
-  const lines = textOfFile(bytes, file, MAX_FILE_BYTES).split('\n')
+/** Like {@link readSecretLines}, for a file that has been read. */
+export function secretLines(bytes: Uint8Array, file: string, maxBytes = MAX_FILE_BYTES): (what: string) => Secret {
+  const lines = textOfFile(bytes, file, maxBytes).split('\n')
   let at = 0
   return (what) => {
     const line = lines[at] ?? ''

@@ -1,7 +1,8 @@
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { secretLines } from '../auth/read-secret.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberSecretFile } from '../files/secret-files.ts'
-import { readBytes, textOfFile } from '../files/text-file.ts'
+import { readBytes } from '../files/text-file.ts'
 
 const MAX_SECRET_FILE_BYTES = 8192
 
@@ -24,7 +25,7 @@ export async function readSecrets(deps: CliDeps, assignments: readonly string[])
       })
     })
     await rememberSecretFile(deps, file)
-    secrets.set(name, textOfFile(bytes, file, MAX_SECRET_FILE_BYTES).split('\n')[0] ?? '')
+    secrets.set(name, secretLines(bytes, file, MAX_SECRET_FILE_BYTES)('secret').reveal())
   }
   return Object.fromEntries(secrets)
 }
