@@ -52,6 +52,25 @@ test("the seed carries the operator's proxy, but never its password", async () =
   expect([refused.statusCode >= 400, refused.payload.includes('sesame')]).toEqual([true, false])
 })
 
+test("the operator's proxy is the same, however its file was saved", async () => {
+  const { folder, get } = await servingApp()
+  const seedOf = async (content: string | Buffer) => {
+    writeFileSync(join(folder, 'proxy.env'), content)
+    return (await get('seed.iso')).payload
+  }
+  const clean = '# Zürich\nhttps_proxy=http://proxy.example.org:3128\nno_proxy=localhost\n'
+  const windows = `\ufeff${clean.replaceAll('\n', '\r\n')}`
+  const expected = await seedOf(clean)
+  for (const content of [
+    windows,
+    Buffer.from(windows, 'utf16le'),
+    clean.replaceAll('\n', ' \t\n\n  '),
+    clean.trimEnd(),
+  ])
+    expect(await seedOf(content)).toBe(expected)
+  expect(await seedOf(Buffer.from(clean, 'latin1'))).toContain('not UTF-8')
+})
+
 test('the newest version is served, and a half-copied OVA is not', async () => {
   const { folder, ova, app, get } = await servingApp()
   expect((await get('muster.qcow2')).statusCode).toBe(404)

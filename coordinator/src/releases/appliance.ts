@@ -96,7 +96,10 @@ export async function readAuthorities(folder: string): Promise<readonly string[]
 /** Anyone can download the seed, so a proxy with a password is refused. @throws {ApiError} release-broken */
 async function readProxyLines(folder: string): Promise<readonly string[]> {
   const text = await readTextIfPresent(join(folder, 'proxy.env')).catch(() => undefined)
-  const lines = text?.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
+  const lines = text
+    ?.split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'))
   if (lines?.every((line) => /^(?:https?|no)_proxy=[^\s@]*$/i.test(line)) === true) return lines
   const rule = 'It may only set http_proxy, https_proxy and no_proxy, without a password.'
   throw new ApiError('release-broken', `The operator’s proxy.env is unreadable, not UTF-8, or invalid. ${rule}`)
