@@ -80,7 +80,7 @@ export const nothingIsReExportedWhole: Rule = (file) => {
   return findings
 }
 
-const TEST_ONLY = new Set(['vitest', 'fast-check', 'playwright-core', 'autocannon', 'tinybench', 'esbuild'])
+const TEST_ONLY = new Set(['vitest', 'fast-check', 'playwright-core', 'esbuild'])
 
 /** Production code imports no test tools. */
 export const sourceImportsNoTestTool: Rule = (file) =>

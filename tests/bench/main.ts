@@ -3,71 +3,33 @@ import { arch, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { PROJECT_ROOT } from '../program.ts'
-import { agentStart } from './agent-start.ts'
 import { applianceBoot } from './appliance.ts'
 import { applyBesideCloudInit } from './apply-beside-cloud-init.ts'
 import { autonomy } from './autonomy/autonomy.ts'
-import { claimToApplied } from './claim-to-applied.ts'
-import { clouds } from './cloud-agent/clouds.ts'
-import { greedyGuest } from './cloud-agent/greedy-guest.ts'
 import { clusterNetwork } from './cluster-network.ts'
-import { coordinatorRequests } from './coordinator/coordinator-requests.ts'
-import { idleCoordinator } from './coordinator/idle-coordinator.ts'
 import { idleMachines } from './coordinator/idle-machines.ts'
-import { overview } from './coordinator/overview.ts'
-import { pageSizes } from './coordinator/page-sizes.ts'
-import { search } from './coordinator/search.ts'
-import { signIn } from './coordinator/sign-in.ts'
-import { decodeAndPlan } from './decode-and-plan.ts'
 import { idleWorkers } from './idle-workers.ts'
-import { kills } from './kills.ts'
-import { lifecycle } from './lifecycle.ts'
 import { meshBesideSerf } from './mesh/mesh-beside-serf.ts'
-import { meshSimulation } from './mesh/mesh-simulation.ts'
-import { meshSoak } from './mesh/mesh-soak.ts'
 import { pair } from './pair.ts'
-import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
 import { run, sweep } from './run.ts'
 import { scaleLaunches } from './scale/launches.ts'
 import { scaleMembers } from './scale/members.ts'
 import { scaleWake } from './scale/wake.ts'
 import { scaling } from './scaling.ts'
-import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { up } from './up/up.ts'
 import { vmRun } from './vm-run.ts'
-import { waitingComputer } from './waiting-computer.ts'
 
 /** The parts of `scale`. */
 const SCALE = [scaleMembers, scaleLaunches, scaleWake]
 
 const BENCHMARKS: readonly Benchmark[] = [
-  decodeAndPlan,
   applyBesideCloudInit,
-  agentStart,
   applianceBoot,
-  claimToApplied,
-  coordinatorRequests,
-  signIn,
-  search,
-  pageSizes,
-  overview,
-  idleCoordinator,
   idleMachines,
-  waitingComputer,
-  meshSimulation,
   meshBesideSerf,
-  meshSoak,
   idleWorkers,
-  kills,
-  lifecycle,
-  scenarios,
-  dayApart,
-  meshScenarios,
   autonomy,
-  clouds,
-  greedyGuest,
-  realCluster,
   up,
   pair,
   run,
@@ -78,23 +40,17 @@ const BENCHMARKS: readonly Benchmark[] = [
   ...SCALE,
 ]
 
-const HELP = `npm run bench [-- NAME… --quick --minutes N --members N --boot N --seeds A-B --resume]
+const HELP = `npm run bench [-- NAME… --quick --minutes N --members N --boot N --seeds A-B]
 
 Prints a table for each benchmark, comparing each result with another tool or a target,
 and writes the results as JSON to bench-results/. Exits with 1 if a target is missed or a
 benchmark fails. Run it on an otherwise idle machine.
 
   --quick       use fewer repetitions, for a rough estimate
-  --minutes N   soak: duration, from 1 to 10080 (a week); default 30
-                idle-workers: the same; default 10
+  --minutes N   idle-workers, scale-members: how long to watch, from 1 to 10080 (a week)
   --members N   scale-members, scale-launches: number of workers; default 1000
   --boot N      up: seconds that each boot is delayed; default 35
-  --seeds A-B   kills: seeds to run, for example 41-50; default 1-100
-                scenarios, day-apart, mesh-scenarios: default 1-20
-                lifecycle: default 1-10000
-                autonomy: seeds for the traces; default 40 random ones
-  --resume      scenarios, day-apart, mesh-scenarios, lifecycle: continue an interrupted
-                run of the same seeds, and retry the failed ones
+  --seeds A-B   autonomy: seeds for the traces, for example 41-50; default 40 random ones
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
   scale           The last three together
@@ -112,7 +68,6 @@ function decodeArguments(args: readonly string[]) {
       members: { type: 'string' },
       boot: { type: 'string' },
       seeds: { type: 'string' },
-      resume: { type: 'boolean' },
       help: { type: 'boolean' },
     },
   })
@@ -121,14 +76,14 @@ function decodeArguments(args: readonly string[]) {
     throw new TypeError(`--minutes takes a number from 1 to ${MAX_MINUTES}`)
   }
   const seeds = values.seeds === undefined ? undefined : decodeSeeds(values.seeds)
-  const { help: isHelp = false, quick: isQuick = false, resume: isResumed = false } = values
+  const { help: isHelp = false, quick: isQuick = false } = values
   const members = values.members === undefined ? undefined : Number(values.members)
   if (members !== undefined && !(Number.isInteger(members) && members > 0))
     throw new TypeError('--members takes a count')
   const bootSeconds = values.boot === undefined ? undefined : Number(values.boot)
   if (bootSeconds !== undefined && !(bootSeconds >= 0)) throw new TypeError('--boot takes a number of seconds')
   const selected = positionals.flatMap((name) => (name === 'scale' ? SCALE.map((part) => part.name) : name))
-  return { isHelp, isQuick, isResumed, minutes, members, bootSeconds, seeds, selected }
+  return { isHelp, isQuick, minutes, members, bootSeconds, seeds, selected }
 }
 
 function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
@@ -138,11 +93,9 @@ function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
 }
 
 function optionsOf(requested: ReturnType<typeof decodeArguments>): Omit<BenchOptions, 'signal'> {
-  const { isQuick, isResumed, minutes, members, bootSeconds, seeds } = requested
+  const { isQuick, minutes, members, bootSeconds, seeds } = requested
   return {
     runs: isQuick ? 3 : 12,
-    loadSeconds: isQuick ? 1 : 4,
-    isResumed,
     members,
     bootSeconds,
     ...(minutes === undefined ? {} : { minutes }),

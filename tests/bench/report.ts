@@ -38,8 +38,6 @@ export interface BenchOptions {
   readonly signal: AbortSignal
   /** Repetitions of the slow measurements. At least 10, except with `--quick`. */
   readonly runs: number
-  /** Seconds of load per round. */
-  readonly loadSeconds: number
   /** Duration of benchmarks that observe an idle system. @default chosen by the benchmark */
   readonly minutes?: number
   /** Size of the cluster in `scale`. @default the size that the documentation states */
@@ -48,8 +46,6 @@ export interface BenchOptions {
   readonly bootSeconds?: number | undefined
   /** Inclusive range of seeds to run. @default all */
   readonly seeds?: { readonly first: number; readonly last: number }
-  /** Whether to skip seeds that passed in an earlier run of the same range. */
-  readonly isResumed: boolean
   report(line: string): void
 }
 

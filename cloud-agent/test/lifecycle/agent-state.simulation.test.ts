@@ -3,8 +3,8 @@ import { problemsOf } from '../../simulator/chaos-run.ts'
 import type { DisabledSafeguard } from '../../simulator/disabled-safeguard.ts'
 import { World } from '../../simulator/world.ts'
 
-/** `npm run bench -- lifecycle` runs 10,000. */
 const SEEDS = 200
+const FIRST_SEED = (Number(process.env['MUSTER_SEED'] ?? 1) - 1) * SEEDS
 const RELIABLE = { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
 /** One hour in steps of 5 s. */
 const HOUR = 720
@@ -27,7 +27,8 @@ test('a reliable cloud converges on exactly the desired state, head first', () =
 test(`converges on the desired state despite lost responses, incomplete lists and agent crashes (${SEEDS} seeds)`, {
   tags: ['slow'],
 }, () => {
-  for (let seed = 0; seed < SEEDS; seed += 1) expect(problemsOf(seed), `seed ${seed}`).toEqual([])
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
+    expect(problemsOf(seed), `seed ${seed}`).toEqual([])
 })
 
 test('an unreachable machine is replaced after three minutes and deleted after ten; a singleton is deleted first', () => {
