@@ -1,5 +1,5 @@
 #!/bin/sh
-# campus-machine.sh FOLDER NAME BATCH: the first process of a machine, which shares only the home and the host's programs.
+# campus-machine.sh FOLDER NAME: the first process of a machine, which shares only the home and the host's programs.
 set -e
 cd "$1"
 hostname "$2"
@@ -15,14 +15,6 @@ mount -c --bind "$2-var-tmp" /var/tmp
 mount -c --bind "$2-tmp" /tmp
 mount -t tmpfs tmpfs /dev/shm
 cd /
-if [ "$3" = none ]; then
-  for name in sbatch condor_submit; do
-    if program=$(command -v $name); then mount --bind /dev/null "$program"; fi
-  done
-  /usr/sbin/sshd -D -e -f /dev/null -h /run/host-key &
-  wait
-  exit
-fi
 munged
 if [ "$2" = login ]; then
   /usr/sbin/sshd -D -e -f /dev/null -h /run/host-key &

@@ -46,10 +46,10 @@ NUM_CPUS = 2
 MEMORY = 4000
 `
 
-/** Starts sshd and a batch system, if any, in namespaces. `stack` stops them. @param hasInternet - replaces the mirrors with a proxy */
+/** Starts sshd and a batch system in namespaces. `stack` stops them. @param hasInternet - replaces the mirrors with a proxy */
 export async function startCampus(
   stack: AsyncDisposableStack,
-  batch: 'Slurm' | 'HTCondor' | 'none',
+  batch: 'Slurm' | 'HTCondor',
   hasInternet = false,
 ): Promise<Campus> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-campus-'))
@@ -60,7 +60,7 @@ export async function startCampus(
   else await startServers(stack, lab.gatewayOf('campus'), mirror)
   const laptop = stack.use(await createBareLaptop(lab.addHost('campus', 'laptop').namespace))
   const login = lab.addHost('campus', 'login')
-  const workers = (batch === 'none' ? [] : ['node1', 'node2']).map((name) => lab.addHost('campus', name))
+  const workers = ['node1', 'node2'].map((name) => lab.addHost('campus', name))
   for (const { namespace } of batch === 'Slurm' && !hasInternet ? workers : []) ip(['route delete default'], namespace)
   const hosts = [login, ...workers]
 
@@ -109,13 +109,12 @@ export async function startCampus(
   const script = join(import.meta.dirname, 'campus-machine.sh')
   const machines = hosts.map(({ namespace, name }) =>
     stack.adopt(
-      startProgram('nsenter', [`--net=/run/netns/${namespace}`, ...apart, 'sh', script, folder, name, batch]),
+      startProgram('nsenter', [`--net=/run/netns/${namespace}`, ...apart, 'sh', script, folder, name]),
       async (machine) => void (await machine.stop('SIGKILL')),
     ),
   )
   const log = () => machines.map((machine) => machine.stderr()).join('')
-  const printState = batch === 'none' ? 'echo idle' : 'sinfo -h -o %t'
-  const isIdle = async () => (await laptop.start(`ssh campus ${printState}`).ended).stdout === 'idle\n' || undefined
+  const isIdle = async () => (await laptop.start('ssh campus sinfo -h -o %t').ended).stdout === 'idle\n' || undefined
   await until('idle workers', isIdle, { everyMs: 1000 }).catch((cause: unknown) => {
     throw new Error(`The campus did not start:\n${log()}`, { cause })
   })

@@ -165,7 +165,6 @@ export const REAL_WORK: Steps<Target> = {
 }
 
 /** Defines a test for each step of `REAL_WORK`. */
-export function testRealWork(target: () => Target, { hasMpi = true } = {}): void {
-  for (const [name, { title, run }] of Object.entries(REAL_WORK))
-    if (hasMpi || name !== 'mpi') test(title, () => run(target()))
+export function testRealWork(target: () => Target): void {
+  for (const { title, run } of Object.values(REAL_WORK)) test(title, () => run(target()))
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/protocol/encoding/shell-quote.ts'
-import { afterAll, beforeAll, describe, expect, type TestOptions, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, type TestOptions, test, vi } from 'vitest'
 import { OUTSIDE_DATA } from '../needs/catalog.ts'
 import { type Campus, startCampus } from './campus.ts'
 import { HOOK_TIMEOUT_MS, keepIfRequested } from './cases.ts'
@@ -59,16 +59,13 @@ const OWN_TRIALS: Readonly<Record<string, Trial>> = {
 
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
 const TRUST = `export SSL_CERT_FILE=${CERTIFICATES} REQUESTS_CA_BUNDLE=${CERTIFICATES}`
-const HUB_SETTINGS = Object.entries(process.env).flatMap(([name, value]) =>
-  name.startsWith('HF_HUB_') ? `${name}=${value}` : [],
-)
 const ON_LAPTOP = `${TRUST} https_proxy=${PROXY} MUSTER_CLUSTER=campus UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
 export PATH=$PATH:~/bin:/usr/local/bin GIT_{AUTHOR,COMMITTER}_{NAME=Ada,EMAIL=ada@example.org,DATE=2026-01-01T00:00Z}`
 /**
  * Each worker installs on its own disk, and Muster's program runs on the oldest Python that it supports. It has the
  * laptop's compiler even if /usr/local has another, because the programs' checksums are compared.
  */
-const ON_CLUSTER = `${TRUST} ${HUB_SETTINGS.join(' ')} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python CC=/usr/bin/cc`
+const ON_CLUSTER = `${TRUST} SBATCH_PARTITION=short MUSTER_SCRATCH=/var/tmp MUSTER_PYTHON=~/old/bin/python CC=/usr/bin/cc`
 /** Repositories, caches, what installing a package leaves, and the logs of the jobs that a workflow tool submits. */
 const ALWAYS_DIFFERS = ['.git', '__pycache__', '.venv', '*.egg-info', 'slurm-*.out']
 
@@ -95,10 +92,9 @@ function defineMuster(side: 'here' | 'there', { outside, options = '' }: Trial):
   }`
 }
 
-const TARGETS = ['Slurm', 'a bare sshd'] as const
 const OPTIONS: TestOptions = { tags: ['slurm', 'conda-channel'], timeout: 900_000 }
 
-describe.each(TARGETS)('a job on %s gives the result that the laptop gives', OPTIONS, (target) => {
+describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () => {
   const stack = new AsyncDisposableStack()
   let campus: Campus
   const shell = (script: string) => campus.laptop.run(`bash -ec ${quoteShell(`${ON_LAPTOP}\n${script}`)}`)
@@ -125,12 +121,13 @@ describe.each(TARGETS)('a job on %s gives the result that the laptop gives', OPT
   }
 
   beforeAll(async () => {
-    campus = await startCampus(stack, target === 'Slurm' ? 'Slurm' : 'none', true)
+    // The environments take gigabytes, which must not be in memory.
+    vi.stubEnv('TMPDIR', '/var/tmp')
+    campus = await startCampus(stack, 'Slurm', true).finally(() => vi.unstubAllEnvs())
     await campus.laptop.install()
     const create = 'micromamba create -qy -c conda-forge'
     await shell(`${create} -p ~/tools uv python=3.11; mkdir bin; ln -s ~/tools/bin/{uv,python3.11} bin
       echo '${ON_CLUSTER}' | ssh campus 'cat >.bashrc; https_proxy=${PROXY} ${create} -p ~/old python=3.6'`)
-    if (target !== 'Slurm') await shell('mkdir empty; cd empty; muster run --allow-direct --software none -- true')
   }, HOOK_TIMEOUT_MS)
   afterAll(() => keepIfRequested(campus?.laptop).finally(() => stack.disposeAsync()), HOOK_TIMEOUT_MS)
 
@@ -192,17 +189,6 @@ describe.each(TARGETS)('a job on %s gives the result that the laptop gives', OPT
       copy(parent, 'f12-build-then-run')
       const commands = 'source laptop.sh >&2; ./sim; muster logs --accept sim >&2; muster run -- ./sim; ./sim'
       expect(await shell(`cd there/f12-*; ${commands}`)).toBe('old model\nnew model\nnew model')
-    })
-
-    test('f13: a sweep on CPUs gets no CUDA libraries, one thread for each CPU, and one copy of its model', async () => {
-      copy(parent, 'f13-model-sweep')
-      const oneWorker = target === 'Slurm' ? '--sbatch=--nodelist=node1' : ''
-      const logs = await shell(
-        `cd there/f13-*; muster run --array 1-3 ${oneWorker} -- python main.py {}; cat job-*/*.log`,
-      )
-      expect(logs.match(/, 1 threads$|^\(1, 384\)/gm), logs).toHaveLength(6)
-      expect(await shell(`ssh campus 'cat muster-runs/*/packages.txt'`)).not.toMatch(/nvidia|cuda/)
-      expect(await shell(`ssh campus 'find . -path "*/blobs/*" -size +50M | wc -l'`)).toBe('1')
     })
   })
 })

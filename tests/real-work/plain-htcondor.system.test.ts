@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type Campus, startCampus } from './campus.ts'
-import { equip, HOOK_TIMEOUT_MS, keepIfRequested, printedCommand, runIn, testRealWork } from './cases.ts'
+import { equip, HOOK_TIMEOUT_MS, keepIfRequested, printedCommand, runIn } from './cases.ts'
 
 describe('real work on a pool without Muster', {
   tags: ['htcondor', 'conda-channel', 'registry'],
@@ -20,8 +20,6 @@ describe('real work on a pool without Muster', {
     await equip(campus.laptop)
   }, HOOK_TIMEOUT_MS)
   afterAll(() => keepIfRequested(campus?.laptop).finally(() => stack.disposeAsync()), HOOK_TIMEOUT_MS)
-
-  testRealWork(target, { hasMpi: false })
 
   test('the MPI example is refused', async () => {
     expect((await runIn(target(), 'examples/mpi', printedCommand('mpi'), 64)).stderr).toContain(

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { machine } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { outputOf } from '../program.ts'
@@ -65,6 +66,13 @@ describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'opens
     const command = 'conda activate x; conda run -n x echo $GREETING $A $B $C'
     const job = account.submit(files, command, { namedVariables }, { B: 'flag' })
     expect(await outputOf(job.start())).toBe("hi it's $x flag\n")
+  })
+
+  test("conda's mpicc uses the machine's compiler, unless the environment has its own", async () => {
+    mirror.addConda('openmpi', '1', { 'bin/mpicc': '#!/bin/sh\necho "[$OMPI_CC]"' })
+    mirror.addConda('gcc', '1', { [`bin/${machine()}-conda-linux-gnu-cc`]: '' })
+    expect(await outputOf(account.submit(needs('openmpi'), 'mpicc').start())).toBe('[cc]\n')
+    expect(await outputOf(account.submit(needs('openmpi, gcc'), 'mpicc').start())).toBe('[]\n')
   })
 
   test('later workers install a package after its dependencies', async () => {

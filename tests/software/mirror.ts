@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { type AddressInfo, createServer as createSocketServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -89,8 +89,6 @@ export async function startMirror(listing: 'real' | 'own') {
   }
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    /** Also serves on a Unix socket, which reaches into other network namespaces. */
-    listenOn: (path: string) => createSocketServer((socket) => server.emit('connection', socket)).listen(path),
     files,
     requests,
     addDistribution,

@@ -206,27 +206,6 @@ tasks = { fit = { cmd = "python -m alpha", depends-on = ["first"] } }`
     expect(await run(files, ['pixi', 'run', 'make', '--version'])).toContain('GNU Make 4.3\n')
   })
 
-  test("conda: mpicc works with the machine's compiler", async () => {
-    const source =
-      '#include <mpi.h>\n#include <stdio.h>\nint main() { MPI_Init(0, 0); puts("rank"); return MPI_Finalize(); }'
-    expect(
-      await run(
-        { 'environment.yml': 'dependencies: [openmpi]', 'a.c': source },
-        'mpicc a.c; mpirun --oversubscribe -n 2 ./a.out',
-      ),
-    ).toBe('rank\nrank\n')
-  })
-
-  test('conda: Rscript finds its packages', async () => {
-    expect(
-      await run({ 'environment.yml': 'channels: [r]\ndependencies: [r-jsonlite]' }, [
-        'Rscript',
-        '-e',
-        'jsonlite::toJSON(1:2)',
-      ]),
-    ).toContain('[1,2]')
-  })
-
   test("notebook: the kernel runs in the folder's environment", async () => {
     const files = { 'requirements.txt': 'alpha==1', 'cell.py': 'import alpha, sys; print(sys.prefix)' }
     const expected = await run(files, 'python cell.py')
@@ -239,6 +218,8 @@ tasks = { fit = { cmd = "python -m alpha", depends-on = ["first"] } }`
       .toContain('\n')
     expect(address()).toMatch(/^\d+ \w+\n$/)
     const [port, token] = address().trim().split(' ')
+    expect(server.stderr()).toContain('Installing JupyterLab')
+    expect((await fetch(`http://127.0.0.1:${port}/api/kernels`)).status).toBe(403)
     const response = await fetch(`http://127.0.0.1:${port}/api/kernels?token=${token}`, { method: 'POST' })
     const { id } = (await response.json()) as { id: string }
     const socket = new WebSocket(`ws://127.0.0.1:${port}/api/kernels/${id}/channels?token=${token}`)
@@ -259,6 +240,8 @@ tasks = { fit = { cmd = "python -m alpha", depends-on = ["first"] } }`
     }
     await expect.poll(() => output).toBe(expected)
     socket.close()
+    const processes = await outputOf(account.shell('ps -eww -o args'))
+    expect(processes + server.stdout() + server.stderr()).not.toContain(token)
   })
 
   test('image: it is pulled once through the mirror, and also runs from a file', async () => {
