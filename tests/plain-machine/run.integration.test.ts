@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import { awaitGate, printed } from '../slurm/laptop.ts'
 import { until } from '../until.ts'
+import { JUPYTER_LAB } from './jupyter-lab.ts'
 import { PLAIN_MACHINE_NEEDS, startPlainMachine } from './machine.ts'
 
 /** Prints what nvidia-smi(1) does for these queries. Its compute processes are the lines of a file beside it. */
@@ -14,15 +15,6 @@ case $* in
   '--query-compute-apps=gpu_uuid,pid,process_name --format=csv,noheader') cat "$0.processes" ;;
   *) exit 2 ;;
 esac`
-
-/** Serves the one route that the CLI probes, and announces its port as JupyterLab does. */
-const JUPYTER_LAB = `#!/usr/bin/python3
-import http.server, json, os
-for name in ("api", "api.txt"): open(name, "w").write("from the machine")
-server = http.server.HTTPServer(("127.0.0.1", 0), http.server.SimpleHTTPRequestHandler)
-with open(os.environ["JUPYTER_RUNTIME_DIR"] + "/jpserver-1.json", "w") as file:
-    json.dump({"port": server.server_port}, file)
-server.serve_forever()`
 
 async function setUp() {
   const machine = await startPlainMachine()

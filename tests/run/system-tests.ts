@@ -46,10 +46,13 @@ export const SUITES: readonly Suite[] = [
     'slurm/gpus',
     'slurm/group',
     'stock-images/cloud-config',
-    'stock-images/cloud-config-boots',
     'stock-images/first-boot',
     'stock-images/market',
     'stock-images/packages-apt',
+  ]),
+  defineVariant('on-htcondor', 'muster run on HTCondor instead of Slurm', ['slurm/run', 'slurm/sweeps']),
+  defineVariant('bare-workstation', 'a workstation that must first download its packages and its base image', [
+    'nspawn/workstation',
   ]),
   defineVariant('firewalld', 'working-day with firewalld and Docker instead of ufw', ['up/working-day']),
   defineVariant('native-network', "real-kernel without WireGuard, and with a site's share", [
@@ -73,6 +76,9 @@ export const RELEASE_TIER = [
   'tests/real-kernel/',
   // Second configurations of what the suite covers.
   'debian-12',
+  'on-htcondor',
+  'bare-workstation',
+  'tests/stock-images/packages-dnf',
   'firewalld',
   'native-network',
   'tests/lhc/slurm-lhc',

@@ -33,8 +33,7 @@ export const WORKER = 'worker-north-0'
 const UID = 742
 
 /** The batch systems that `muster run` supports. */
-export const BATCH_SYSTEMS = ['Slurm', 'HTCondor'] as const
-type Batch = (typeof BATCH_SYSTEMS)[number]
+type Batch = 'Slurm' | 'HTCondor'
 type Machine = Pick<SlurmMachine, 'program' | 'run'> & Pick<CondorMachine, 'output'>
 
 /** The lab's home is in a temporary folder. It has no cgroups, so a policy enforces memory limits. */

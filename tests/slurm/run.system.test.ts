@@ -14,25 +14,14 @@ import { basename, dirname, join } from 'node:path'
 import { quoteShell } from '@muster/protocol/encoding/shell-quote.ts'
 import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { JUPYTER_LAB } from '../plain-machine/jupyter-lab.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
-import { startMirror, writeFiles } from '../software/mirror.ts'
+import { TESTED_BATCH } from '../run/variant.ts'
 import { until } from '../until.ts'
-import {
-  awaitGate,
-  BATCH_SYSTEMS,
-  condorQueueOf,
-  type Laptop,
-  needsOf,
-  printed,
-  startLaptop,
-  WORKER,
-} from './laptop.ts'
+import { awaitGate, condorQueueOf, type Laptop, needsOf, printed, startLaptop, WORKER } from './laptop.ts'
 
-for (const batch of BATCH_SYSTEMS)
-  describe(`jobs from a laptop on ${batch}`, { tags: needsOf(batch), timeout: 300_000 }, () => defineTests(batch))
-
-function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
-  const isSlurm = batch === 'Slurm'
+describe(`jobs from a laptop on ${TESTED_BATCH}`, { tags: needsOf(TESTED_BATCH), timeout: 300_000 }, () => {
+  const isSlurm = TESTED_BATCH === 'Slurm'
   const [listJobs, cancel] = isSlurm ? ['squeue -h', 'scancel'] : ['condor_q -allusers -af ClusterId', 'condor_rm']
   /** Shell expressions for what a job was given. */
   const inJob = isSlurm
@@ -43,7 +32,7 @@ function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
       }
   let laptop: Laptop
   beforeAll(async () => {
-    laptop = await startLaptop(batch)
+    laptop = await startLaptop(TESTED_BATCH)
   }, 180_000)
   afterAll(() => laptop?.[Symbol.asyncDispose]())
 
@@ -84,67 +73,6 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
     expect(readdirSync(join(folder, '.git'))).toEqual(['config'])
     expect(globSync('.muster-results-*', { cwd: folder })).toEqual([])
     expect(globSync('muster-runs/*/files', { cwd: laptop.clusterHome })).toEqual([])
-  })
-
-  test('two jobs from one folder each keep their input, and neither overwrites a newer file', async () => {
-    const folder = laptop.project({ input: '1', gone: '', notes: 'old' })
-    const script = `${awaitGate('both')}; cp input out.txt; echo job >notes; ls`
-    const first = await detach(folder, script)
-    writeFileSync(join(folder, 'input'), '2')
-    rmSync(join(folder, 'gone'))
-    const second = await detach(folder, script)
-    writeFileSync(join(folder, 'notes'), 'mine')
-    await expect.poll(() => outputOf(laptop.muster(folder, ['jobs']))).toMatch(new RegExp(`^${first} +running`, 'm'))
-    openGate('both')
-    // From another folder, and twice at once.
-    const outputs = [1, 2].map(() => outputOf(laptop.muster(laptop.project({}), ['logs', first])))
-    expect(await Promise.all(outputs)).toEqual(Array(2).fill('gone\ninput\nnotes\nout.txt\n'))
-    const { stdout, stderr } = await laptop.muster(folder, ['logs', '--json']).ended
-    expect(JSON.parse(stderr.split('\n')[0] ?? '')).toEqual({ stdout: 'input\nnotes\nout.txt\n' })
-    expect(JSON.parse(stdout)).toMatchObject({
-      job: second,
-      exitCode: 0,
-      conflicts: [{ path: 'notes' }, { path: 'out.txt' }],
-    })
-    expect(Object.fromEntries(readdirSync(folder).map((name) => [name, read(folder, name)]))).toEqual({
-      input: '2',
-      notes: 'mine',
-      [`notes.job-${first}`]: 'job\n',
-      [`notes.job-${second}`]: 'job\n',
-      'out.txt': '1',
-      [`out.job-${second}.txt`]: '2',
-    })
-  })
-
-  test('after a lost connection, the output continues without a gap or a repetition', async () => {
-    const folder = laptop.project({})
-    const run = laptop.muster(folder, [
-      'run',
-      '--',
-      'sh',
-      '-c',
-      `echo start; ${awaitGate('lid')}; seq 200000; touch done`,
-    ])
-    await printed(run, /start\n/)
-    laptop.setOffline(true)
-    openGate('lid')
-    await printed(run, /Reconnecting/).finally(() => laptop.setOffline(false))
-    const lines = Array.from({ length: 200_000 }, (_, index) => `${index + 1}\n`)
-    expect((await outputOf(run)) === `start\n${lines.join('')}`).toBe(true)
-    expect(readdirSync(folder)).toEqual(['done'])
-  })
-
-  test('commands share one login, and replace it within seconds if it is dead', async () => {
-    const folder = laptop.project({})
-    const findLogin = () => outputOf(laptop.muster(folder, ['run', '--', 'printenv', 'SSH_CONNECTION']))
-    const first = await findLogin()
-    expect(await findLogin()).toBe(first)
-    const stopped = await laptop.head.run(
-      'echo $(ps -o pid= --ppid $(cat /run/sshd.pid) | xargs -n1 ps -o pid= --ppid)',
-    )
-    await laptop.head.run(`kill -STOP ${stopped}`)
-    onTestFinished(async () => void (await laptop.head.run(`kill -KILL ${stopped}`)))
-    expect(await findLogin()).not.toBe(first)
   })
 
   test('SIGTERM leaves the job running, and a canceled job still returns its files', async () => {
@@ -286,41 +214,6 @@ echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .mu
     expect(existsSync(join(other, '.muster-secrets/variables'))).toBe(true)
   })
 
-  test('data and results move once, and a running job keeps the data that it started with', async () => {
-    const folder = laptop.project({ 'in/data/a': 'one', 'in/data/gone': '', code: '' })
-    const outside = join(laptop.project({ 'ref db': 'ref', other: '' }), 'ref db')
-    const data = ['--data', 'in/data', '--data', outside]
-    const run = (script: string) => laptop.muster(folder, ['run', ...data, '--', 'sh', '-c', script]).ended
-    const first = await run(
-      'cat in/data/a ref*; head -c 20000000 /dev/urandom >big.dat; ! echo x >>in/data/a && ! touch in/data/b',
-    )
-    expect(first, first.stderr).toMatchObject({ code: 0, stdout: 'oneref' })
-    expect(first.stderr).toContain('Uploaded 2 files of in/data')
-    const second = await run('wc -c <big.dat')
-    expect(second.stdout).toBe('20000000\n')
-    expect(second.stderr).not.toContain('Uploaded')
-
-    const waiting = await detach(
-      folder,
-      `echo 1 >step.csv; ${awaitGate('data')}; cat in/data/a; echo 2 >step.csv`,
-      ...data,
-    )
-    writeFileSync(join(folder, 'in/data/a'), 'two')
-    rmSync(join(folder, 'in/data/gone'))
-    expect((await run('cat in/data/a; ls in/data/')).stdout).toBe('twoa\n')
-    await outputOf(laptop.muster(folder, ['logs', waiting, '--fetch']))
-    expect(read(folder, 'step.csv')).toBe('1\n')
-    openGate('data')
-    expect(await outputOf(laptop.muster(folder, ['logs', waiting]))).toBe('one')
-    expect(read(folder, 'step.csv')).toBe('2\n')
-    expect(readdirSync(folder)).toEqual(['big.dat', 'code', 'in', 'step.csv'])
-
-    const huge = await run('truncate -s 3G huge.dat')
-    expect(huge).toMatchObject({ code: 1, stderr: expect.stringMatching(/3.2 GB in 1 file, and were not.*\n.* --yes/) })
-    expect(globSync('muster-runs/.data/*/v-*/a', { cwd: laptop.clusterHome })).toHaveLength(1)
-    for (const file of globSync(`${laptop.clusterHome}/muster-runs/*/*/huge.dat`)) rmSync(file)
-  })
-
   test('a host that Muster has not set up takes one login, and can keep runs outside the home', async () => {
     const site = join(dirname(laptop.home), isSlurm ? 'site disk' : `site's $(disk)`)
     mkdirSync(site)
@@ -373,18 +266,6 @@ ${disguise}`)
     await outputOf(run)
   })
 
-  test('following a job outlasts a new head that does not have its host key yet', async () => {
-    const run = laptop.muster(laptop.project({}), ['run', '--', 'sh', '-c', `echo start; ${awaitGate('key')}`])
-    await printed(run, /start\n/)
-    const { knownHosts } = sshFilesOf(join(laptop.home, '.ssh/config'), 'lab')
-    const known = read(knownHosts)
-    writeFileSync(knownHosts, '')
-    await laptop.head.run('kill $(ps -o pid= --ppid $(cat /run/sshd.pid) | xargs -n1 ps -o pid= --ppid)')
-    await printed(run, /Still trying.*host key/).finally(() => writeFileSync(knownHosts, known))
-    openGate('key')
-    expect(await outputOf(run)).toBe('start\n')
-  })
-
   test('a timeout, a lack of memory and a lost worker are explained', async () => {
     const start = (...args: readonly string[]) => laptop.muster(laptop.project({}), ['run', ...args])
     const hungry = start(
@@ -415,35 +296,17 @@ ${disguise}`)
     expect((await lost.ended).code).toBe(130)
   })
 
-  /** Gives the worker, which has no internet, a mirror on its loopback. */
-  async function serveMirror(): Promise<void> {
-    const mirror = await startMirror('real')
-    const path = join(laptop.clusterHome, 'mirror.sock')
-    const socket = mirror.listenOn(path)
-    const script = `net.createServer((client) => stream.pipeline(client, net.connect('${path}'), client, () => {}))
-      .listen(8080, '127.0.0.1', () => console.log('ready'))`
-    const relay = startProgram('nsenter', [`--net=/proc/${laptop.worker.program.pid}/ns/net`, 'node', '-e', script])
-    onTestFinished(async () => {
-      await relay.stop()
-      socket.close()
-      mirror.close()
-    })
-    await printed(relay, /ready/)
-    writeFiles(laptop.clusterHome, { '.config/muster/mirrors': 'conda=http://127.0.0.1:8080/conda' })
-  }
-
-  test('a notebook is installed, is reached through a tunnel, survives its CLI, and returns its files', {
-    tags: ['conda'],
-    timeout: 600_000,
-  }, async () => {
-    await serveMirror()
+  // tests/software runs the real JupyterLab.
+  test('a notebook is reached through a tunnel, survives its CLI, and returns its files', async () => {
+    const lab = join(laptop.clusterHome, 'jupyter-lab')
+    writeFileSync(lab, JUPYTER_LAB, { mode: 0o755 })
+    await laptop.worker.run(`mount -t tmpfs tmpfs /usr/local/bin; cp ${lab} /usr/local/bin`)
+    onTestFinished(async () => void (await laptop.worker.run('umount --lazy /usr/local/bin')))
     const folder = laptop.project({ 'data.txt': 'input' })
     const browser = join(laptop.project({}), 'browser')
     writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })
     const first = laptop.muster(folder, ['notebook', '--memory', '1G'], { BROWSER: browser })
-    await until('JupyterLab', () => /token=/.exec(first.stdout() + first.stderr()) ?? undefined, { timeoutMs: 480_000 })
     const [url = '', token = ''] = await printed(first, /http:\S+token=(\w+)/)
-    expect(first.stderr()).toContain('Installing JupyterLab')
     const opened = await until('the browser', () => (existsSync(`${browser}.url`) ? read(`${browser}.url`) : undefined))
     expect(opened).not.toContain(token)
     expect(readFileSync(new URL(opened.trim()), 'utf8')).toContain(url)
@@ -452,37 +315,129 @@ ${disguise}`)
 
     const second = laptop.muster(folder, ['notebook', '--no-browser'])
     const [, origin] = await printed(second, new RegExp(`(http:\\S+)/lab\\?token=${token}`))
-    const request = (path: string, ...args: readonly string[]) =>
-      outputOf(
-        startProgram(laptop.enter[0], [
-          ...laptop.enter.slice(1),
-          'curl',
-          '-sS',
-          '--noproxy',
-          '*',
-          ...args,
-          `${origin}/api/contents/${path}`,
-        ]),
-      )
-    const authorized = ['-H', `Authorization: token ${token}`]
-    expect(await request('data.txt')).toContain('Forbidden')
-    expect(JSON.parse(await request('data.txt', ...authorized))).toMatchObject({ content: 'input' })
-    await request(
-      'saved.txt',
-      ...authorized,
-      '-X',
-      'PUT',
-      '-d',
-      JSON.stringify({ type: 'file', format: 'text', content: 'work' }),
-    )
+    const curl = ['curl', '-sS', '--noproxy', '*', `${origin}/data.txt`]
+    expect(await outputOf(startProgram(laptop.enter[0], [...laptop.enter.slice(1), ...curl]))).toBe('input')
     expect(await second.stop('SIGINT')).toMatchObject({ code: 0 })
-    expect(read(folder, 'saved.txt')).toBe('work')
+    expect(read(folder, 'api.txt')).toBe('from the machine')
     expect(await laptop.head.run(listJobs)).toBe('')
     for (const log of globSync(`${laptop.clusterHome}/muster-runs/*/std*`))
       expect(read(log).includes(token)).toBe(false)
   })
 
-  if (isSlurm) return
+  // These run the same code on every batch system.
+  if (isSlurm) {
+    test('two jobs from one folder each keep their input, and neither overwrites a newer file', async () => {
+      const folder = laptop.project({ input: '1', gone: '', notes: 'old' })
+      const script = `${awaitGate('both')}; cp input out.txt; echo job >notes; ls`
+      const first = await detach(folder, script)
+      writeFileSync(join(folder, 'input'), '2')
+      rmSync(join(folder, 'gone'))
+      const second = await detach(folder, script)
+      writeFileSync(join(folder, 'notes'), 'mine')
+      await expect.poll(() => outputOf(laptop.muster(folder, ['jobs']))).toMatch(new RegExp(`^${first} +running`, 'm'))
+      openGate('both')
+      // From another folder, and twice at once.
+      const outputs = [1, 2].map(() => outputOf(laptop.muster(laptop.project({}), ['logs', first])))
+      expect(await Promise.all(outputs)).toEqual(Array(2).fill('gone\ninput\nnotes\nout.txt\n'))
+      const { stdout, stderr } = await laptop.muster(folder, ['logs', '--json']).ended
+      expect(JSON.parse(stderr.split('\n')[0] ?? '')).toEqual({ stdout: 'input\nnotes\nout.txt\n' })
+      expect(JSON.parse(stdout)).toMatchObject({
+        job: second,
+        exitCode: 0,
+        conflicts: [{ path: 'notes' }, { path: 'out.txt' }],
+      })
+      expect(Object.fromEntries(readdirSync(folder).map((name) => [name, read(folder, name)]))).toEqual({
+        input: '2',
+        notes: 'mine',
+        [`notes.job-${first}`]: 'job\n',
+        [`notes.job-${second}`]: 'job\n',
+        'out.txt': '1',
+        [`out.job-${second}.txt`]: '2',
+      })
+    })
+
+    test('after a lost connection, the output continues without a gap or a repetition', async () => {
+      const folder = laptop.project({})
+      const run = laptop.muster(folder, [
+        'run',
+        '--',
+        'sh',
+        '-c',
+        `echo start; ${awaitGate('lid')}; seq 200000; touch done`,
+      ])
+      await printed(run, /start\n/)
+      laptop.setOffline(true)
+      openGate('lid')
+      await printed(run, /Reconnecting/).finally(() => laptop.setOffline(false))
+      const lines = Array.from({ length: 200_000 }, (_, index) => `${index + 1}\n`)
+      expect((await outputOf(run)) === `start\n${lines.join('')}`).toBe(true)
+      expect(readdirSync(folder)).toEqual(['done'])
+    })
+
+    test('commands share one login, and replace it within seconds if it is dead', async () => {
+      const folder = laptop.project({})
+      const findLogin = () => outputOf(laptop.muster(folder, ['run', '--', 'printenv', 'SSH_CONNECTION']))
+      const first = await findLogin()
+      expect(await findLogin()).toBe(first)
+      const stopped = await laptop.head.run(
+        'echo $(ps -o pid= --ppid $(cat /run/sshd.pid) | xargs -n1 ps -o pid= --ppid)',
+      )
+      await laptop.head.run(`kill -STOP ${stopped}`)
+      onTestFinished(async () => void (await laptop.head.run(`kill -KILL ${stopped}`)))
+      expect(await findLogin()).not.toBe(first)
+    })
+
+    test('data and results move once, and a running job keeps the data that it started with', async () => {
+      const folder = laptop.project({ 'in/data/a': 'one', 'in/data/gone': '', code: '' })
+      const outside = join(laptop.project({ 'ref db': 'ref', other: '' }), 'ref db')
+      const data = ['--data', 'in/data', '--data', outside]
+      const run = (script: string) => laptop.muster(folder, ['run', ...data, '--', 'sh', '-c', script]).ended
+      const first = await run(
+        'cat in/data/a ref*; head -c 20000000 /dev/urandom >big.dat; ! echo x >>in/data/a && ! touch in/data/b',
+      )
+      expect(first, first.stderr).toMatchObject({ code: 0, stdout: 'oneref' })
+      expect(first.stderr).toContain('Uploaded 2 files of in/data')
+      const second = await run('wc -c <big.dat')
+      expect(second.stdout).toBe('20000000\n')
+      expect(second.stderr).not.toContain('Uploaded')
+
+      const waiting = await detach(
+        folder,
+        `echo 1 >step.csv; ${awaitGate('data')}; cat in/data/a; echo 2 >step.csv`,
+        ...data,
+      )
+      writeFileSync(join(folder, 'in/data/a'), 'two')
+      rmSync(join(folder, 'in/data/gone'))
+      expect((await run('cat in/data/a; ls in/data/')).stdout).toBe('twoa\n')
+      await outputOf(laptop.muster(folder, ['logs', waiting, '--fetch']))
+      expect(read(folder, 'step.csv')).toBe('1\n')
+      openGate('data')
+      expect(await outputOf(laptop.muster(folder, ['logs', waiting]))).toBe('one')
+      expect(read(folder, 'step.csv')).toBe('2\n')
+      expect(readdirSync(folder)).toEqual(['big.dat', 'code', 'in', 'step.csv'])
+
+      const huge = await run('truncate -s 3G huge.dat')
+      expect(huge).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/3.2 GB in 1 file, and were not.*\n.* --yes/),
+      })
+      expect(globSync('muster-runs/.data/*/v-*/a', { cwd: laptop.clusterHome })).toHaveLength(1)
+      for (const file of globSync(`${laptop.clusterHome}/muster-runs/*/*/huge.dat`)) rmSync(file)
+    })
+
+    test('following a job outlasts a new head that does not have its host key yet', async () => {
+      const run = laptop.muster(laptop.project({}), ['run', '--', 'sh', '-c', `echo start; ${awaitGate('key')}`])
+      await printed(run, /start\n/)
+      const { knownHosts } = sshFilesOf(join(laptop.home, '.ssh/config'), 'lab')
+      const known = read(knownHosts)
+      writeFileSync(knownHosts, '')
+      await laptop.head.run('kill $(ps -o pid= --ppid $(cat /run/sshd.pid) | xargs -n1 ps -o pid= --ppid)')
+      await printed(run, /Still trying.*host key/).finally(() => writeFileSync(knownHosts, known))
+      openGate('key')
+      expect(await outputOf(run)).toBe('start\n')
+    })
+    return
+  }
 
   test('a job that its user holds waits, shows others nothing of its command, and keeps its worker warm', async () => {
     const run = laptop.muster(laptop.project({}), ['run', '--env', 'A=sesame', '--', 'sh', '-c', awaitGate('sesame')])
@@ -514,4 +469,4 @@ ${disguise}`)
     await laptop.head.run(`condor_rm ${job}`)
     await expect.poll(areKept, { timeout: 60_000, interval: 1000 }).toBe(false)
   })
-}
+})

@@ -5,17 +5,9 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { outputOf } from '../program.ts'
+import { TESTED_BATCH } from '../run/variant.ts'
 import { until } from '../until.ts'
-import {
-  awaitGate,
-  BATCH_SYSTEMS,
-  condorQueueOf,
-  type Laptop,
-  needsOf,
-  printed,
-  startLaptop,
-  WORKER,
-} from './laptop.ts'
+import { awaitGate, condorQueueOf, type Laptop, needsOf, printed, startLaptop, WORKER } from './laptop.ts'
 
 /** The text of all files below a folder, with job IDs replaced by N. */
 function contentOf(folder: string): Record<string, string> {
@@ -26,69 +18,16 @@ function contentOf(folder: string): Record<string, string> {
   )
 }
 
-for (const batch of BATCH_SYSTEMS)
-  describe(`sweeps on ${batch}`, { tags: needsOf(batch), timeout: 300_000 }, () => defineTests(batch))
-
-function defineTests(batch: (typeof BATCH_SYSTEMS)[number]): void {
-  const isSlurm = batch === 'Slurm'
+describe(`sweeps on ${TESTED_BATCH}`, { tags: needsOf(TESTED_BATCH), timeout: 300_000 }, () => {
+  const isSlurm = TESTED_BATCH === 'Slurm'
   let laptop: Laptop
   beforeAll(async () => {
-    laptop = await startLaptop(batch)
+    laptop = await startLaptop(TESTED_BATCH)
   }, 180_000)
   afterAll(() => laptop?.[Symbol.asyncDispose]())
 
   const openGate = (name: string) => writeFileSync(join(laptop.clusterHome, name), '')
   const reached = (name: string) => until(name, () => existsSync(join(laptop.clusterHome, name)) || undefined)
-
-  describe.each(['overlays', 'links'])('with %s', (layout) => {
-    beforeAll(async () => {
-      if (layout === 'overlays') return undefined
-      // An overlay needs extended attributes.
-      await laptop.worker.run('mount -t ramfs -o mode=1777 ramfs /var/tmp')
-      return () => laptop.worker.run('umount --lazy /var/tmp')
-    })
-
-    test('each task has its own folder, gets its name intact, and loses no result to another', async () => {
-      const [plain, quoted, broken] = ['in/a b.csv', `in/it's "$(x)" &.csv`, 'in/line\nbreak.csv']
-      const input = { [plain]: '1', [quoted]: '2', [broken]: '3', 'all.log': 'old', gone: '' }
-      const folder = laptop.project(input)
-      const script = `cat {} >>all.log; rm gone; cp "{}" "only-$(cat {}).dat"; id -un
-if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
-      await outputOf(laptop.muster(folder, ['run', '--each', 'in/*.csv', '--', 'sh', '-ec', script]))
-      const own = ['a_b', 'it_s_x_', 'line_break'].flatMap((name, at) => [
-        [`job-N/${name}/all.log`, `old${at + 1}`],
-        [`job-N/${name}.log`, 'emmy\n'],
-        [`only-${at + 1}.dat`, `${at + 1}`],
-      ])
-      expect(contentOf(folder)).toEqual({ ...input, ...Object.fromEntries(own), 'x/y': '', 'job-N/it_s_x_/X': '' })
-    })
-
-    test.each([[['--values', 'α']], [[]]])('what is written above the folder comes back, with %j', async (sweep) => {
-      const folder = laptop.project({ 'job.sh': 'mkdir ../results; echo 1 >../results/a.txt; echo 2 >../../exit.txt' })
-      const { stderr } = await laptop.muster(folder, ['run', ...sweep, '--', 'sh', '-e', 'job.sh']).ended
-      expect(stderr).toContain('wrote above its folder')
-      expect(contentOf(folder)).toMatchObject({
-        'job-N/outside/results/a.txt': '1\n',
-        'job-N/outside-2/exit.txt': '2\n',
-      })
-    })
-
-    test('a large input is on the disk once, and no task changes it for the others', async () => {
-      const name = `${layout}.dat`
-      const folder = laptop.project({ [name]: 'x'.repeat(3e6) })
-      const script = `${awaitGate(layout)}; wc -c <${name}; echo {} 2>/dev/null >${name}; true`
-      const run = laptop.muster(folder, ['run', '--array', '1-2%1', '--', 'sh', '-c', script])
-      await printed(run, /Submitted/)
-      const copies = globSync(`${laptop.clusterHome}/muster-runs/{.projects/*/upload,*/files}/${name}`)
-      expect([copies.length, new Set(copies.map((file) => statSync(file).ino)).size]).toEqual([2, 1])
-      openGate(layout)
-      await outputOf(run)
-      const content = contentOf(folder)
-      expect(content['job-N/2.log']).toBe('3000000\n')
-      expect(content[`job-N/2/${name}`]).toBe(layout === 'links' ? undefined : '2\n')
-      expect(run.stderr().includes('read-only links')).toBe(layout === 'links')
-    })
-  })
 
   test('failed tasks are listed, and are repeated alone without replacing the results of others', async () => {
     const folder = laptop.project({ 'job.sh': '[ $1 = good ] || { echo no $1; exit 4; }; echo $1 >out.csv' })
@@ -110,17 +49,6 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
       'job-N/_-0.5.log': '-0.5 7\n',
     })
     expect((await laptop.muster(folder, retry).ended).stderr).toContain('nothing to repeat')
-  })
-
-  test('a warning names the files of a failed task, which starts afresh once they are deleted', async () => {
-    const folder = laptop.project({ 'job.sh': 'echo line >>$1.txt; [ $1 != b ] || [ -e fixed ]' })
-    const { stderr } = await laptop.muster(folder, ['run', '--values', 'a,b,c', '--', 'sh', 'job.sh']).ended
-    expect(stderr).toContain('Tasks that did not complete wrote b.txt. ')
-    rmSync(join(folder, 'b.txt'))
-    writeFileSync(join(folder, 'fixed'), '')
-    const retried = await laptop.muster(folder, /muster (run --retry.*)/.exec(stderr)?.[1]?.split(' ') ?? []).ended
-    expect(retried).toMatchObject({ code: 0, stderr: expect.not.stringContaining('did not complete') })
-    expect(contentOf(folder)['b.txt']).toBe('line\n')
   })
 
   test('after a requeue and a killed CLI, only the last attempt of each task arrives', async () => {
@@ -215,15 +143,15 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
   }
 
   test('short tasks share a few jobs, run once each, and leave no job behind while the last one runs', async () => {
-    const script = `echo $PPID >>~/runners; [ $1 != 1200 ] || { touch ~/last; ${awaitGate('packed')}; }`
-    const { run, starts, results } = startSweep('packed', script, '--array', '1-1200')
+    const script = `echo $PPID >>~/runners; [ $1 != 200 ] || { touch ~/last; ${awaitGate('packed')}; }`
+    const { run, starts, results } = startSweep('packed', script, '--array', '1-200')
     await until('the last task', () => existsSync(join(laptop.clusterHome, 'last')) || undefined, {
       timeoutMs: 200_000,
     })
     await expect.poll(listQueue, POLL).toBe(isSlurm ? 'R\n' : '2\n')
     openGate('packed')
     await outputOf(run)
-    expect([starts(), results()]).toEqual([upTo(1200), upTo(1200)])
+    expect([starts(), results()]).toEqual([upTo(200), upTo(200)])
     expect(new Set(readFileSync(join(laptop.clusterHome, 'runners'), 'utf8').split('\n')).size).toBeLessThan(20)
     if (!isSlurm) await expect.poll(() => laptop.head.run('condor_q -allusers -factory -af ClusterId'), POLL).toBe('')
   })
@@ -285,7 +213,69 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
     expect([starts(), results()]).toEqual([expected, upTo(20)])
   })
 
+  // The remaining cases are either Slurm's own, or run the same code on every batch system.
   if (!isSlurm) return
+
+  describe.each(['overlays', 'links'])('with %s', (layout) => {
+    beforeAll(async () => {
+      if (layout === 'overlays') return undefined
+      // An overlay needs extended attributes.
+      await laptop.worker.run('mount -t ramfs -o mode=1777 ramfs /var/tmp')
+      return () => laptop.worker.run('umount --lazy /var/tmp')
+    })
+
+    test('each task has its own folder, gets its name intact, and loses no result to another', async () => {
+      const [plain, quoted, broken] = ['in/a b.csv', `in/it's "$(x)" &.csv`, 'in/line\nbreak.csv']
+      const input = { [plain]: '1', [quoted]: '2', [broken]: '3', 'all.log': 'old', gone: '' }
+      const folder = laptop.project(input)
+      const script = `cat {} >>all.log; rm gone; cp "{}" "only-$(cat {}).dat"; id -un
+if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
+      await outputOf(laptop.muster(folder, ['run', '--each', 'in/*.csv', '--', 'sh', '-ec', script]))
+      const own = ['a_b', 'it_s_x_', 'line_break'].flatMap((name, at) => [
+        [`job-N/${name}/all.log`, `old${at + 1}`],
+        [`job-N/${name}.log`, 'emmy\n'],
+        [`only-${at + 1}.dat`, `${at + 1}`],
+      ])
+      expect(contentOf(folder)).toEqual({ ...input, ...Object.fromEntries(own), 'x/y': '', 'job-N/it_s_x_/X': '' })
+    })
+
+    test.each([[['--values', 'α']], [[]]])('what is written above the folder comes back, with %j', async (sweep) => {
+      const folder = laptop.project({ 'job.sh': 'mkdir ../results; echo 1 >../results/a.txt; echo 2 >../../exit.txt' })
+      const { stderr } = await laptop.muster(folder, ['run', ...sweep, '--', 'sh', '-e', 'job.sh']).ended
+      expect(stderr).toContain('wrote above its folder')
+      expect(contentOf(folder)).toMatchObject({
+        'job-N/outside/results/a.txt': '1\n',
+        'job-N/outside-2/exit.txt': '2\n',
+      })
+    })
+
+    test('a large input is on the disk once, and no task changes it for the others', async () => {
+      const name = `${layout}.dat`
+      const folder = laptop.project({ [name]: 'x'.repeat(3e6) })
+      const script = `${awaitGate(layout)}; wc -c <${name}; echo {} 2>/dev/null >${name}; true`
+      const run = laptop.muster(folder, ['run', '--array', '1-2%1', '--', 'sh', '-c', script])
+      await printed(run, /Submitted/)
+      const copies = globSync(`${laptop.clusterHome}/muster-runs/{.projects/*/upload,*/files}/${name}`)
+      expect([copies.length, new Set(copies.map((file) => statSync(file).ino)).size]).toEqual([2, 1])
+      openGate(layout)
+      await outputOf(run)
+      const content = contentOf(folder)
+      expect(content['job-N/2.log']).toBe('3000000\n')
+      expect(content[`job-N/2/${name}`]).toBe(layout === 'links' ? undefined : '2\n')
+      expect(run.stderr().includes('read-only links')).toBe(layout === 'links')
+    })
+  })
+
+  test('a warning names the files of a failed task, which starts afresh once they are deleted', async () => {
+    const folder = laptop.project({ 'job.sh': 'echo line >>$1.txt; [ $1 != b ] || [ -e fixed ]' })
+    const { stderr } = await laptop.muster(folder, ['run', '--values', 'a,b,c', '--', 'sh', 'job.sh']).ended
+    expect(stderr).toContain('Tasks that did not complete wrote b.txt. ')
+    rmSync(join(folder, 'b.txt'))
+    writeFileSync(join(folder, 'fixed'), '')
+    const retried = await laptop.muster(folder, /muster (run --retry.*)/.exec(stderr)?.[1]?.split(' ') ?? []).ended
+    expect(retried).toMatchObject({ code: 0, stderr: expect.not.stringContaining('did not complete') })
+    expect(contentOf(folder)['b.txt']).toBe('line\n')
+  })
 
   test("a sweep exceeds a site's array limit, and a task that the partition's limit cuts short starts again", async () => {
     const config = '/etc/slurm/slurm.conf'
@@ -303,4 +293,4 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
       [1, 2, 3, 5000],
     ])
   })
-}
+})

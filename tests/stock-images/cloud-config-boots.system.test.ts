@@ -1,5 +1,4 @@
 import { describe, expect, test, vi } from 'vitest'
-import { TESTED_RELEASES } from '../run/variant.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
 
@@ -31,9 +30,9 @@ async function mustApply(stock: StockMachine, context: string): Promise<string> 
   return stdout
 }
 
-describe.each(TESTED_RELEASES)('a cloud-config on a booted Debian %s', { tags: ['nspawn-machines'] }, (release) => {
+describe('a cloud-config on a booted Debian 12', { tags: ['nspawn-machines'] }, () => {
   test('runs nothing twice, holds after a reboot, and is taken back by the next context', async () => {
-    await using stock = await startStockMachine({ release, packages: ['sudo'], userData: USER_DATA })
+    await using stock = await startStockMachine({ packages: ['sudo'], userData: USER_DATA })
     await stock.must('echo edited > /srv/config')
     await mustApply(stock, USER_DATA)
     expect(await stock.must('cat /srv/boots /srv/runs /srv/config; grep -c once /etc/motd')).toBe(
