@@ -3,9 +3,6 @@ import { join } from 'node:path'
 import { type DebianContents, downloadPackages } from '../trees/debootstrap.ts'
 import { runWithMounts } from './run-tool.ts'
 
-/** Snakemake depends on Azure's library but does not need it, and its 22,000 modules take minutes to compile. */
-const UNUSED = '/usr/lib/python3/dist-packages/azure/*'
-
 /** Installs the downloaded packages in a chroot, where no services can start. */
 const INSTALL = `base="$1" draft="$2"
 mount -t overlay overlay -o "lowerdir=$base,upperdir=$draft/tree,workdir=$draft/work" "$draft/merged"
@@ -17,9 +14,8 @@ export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
 # Unlike on AlmaLinux, cloud-init conflicts with firewalld, because their units form a cycle.
 sed -i '/^Conflicts: cloud-init/s/, firewalld//' "$draft/merged/var/lib/dpkg/status"
 # Pre-dependencies are configured with everything else, below.
-chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --force-depends --path-exclude="${UNUSED}" --unpack /mnt/*.deb'
+chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --force-depends --unpack /mnt/*.deb'
 sed -i '/=network-pre.target/d' "$draft/merged/usr/lib/systemd/system/firewalld.service" 2>/dev/null || true
-rm -f "$draft/merged/var/lib/dpkg/info/python3-azure"*.postinst
 chroot "$draft/merged" dpkg --force-unsafe-io --configure --pending
 rm -rf "$draft/merged/var/log/"*.log "$draft/merged/var/log/apt"`
 

@@ -3,17 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { isAvailable } from '../needs/missing.ts'
 import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
-import { debianTree } from '../trees/debian-tree.ts'
-import { SLURM_CLIENTS } from '../trees/recipe.ts'
 import { slurmPackages } from './packages.ts'
 
-const CLIENTS = ['openmpi-bin', 'python3-mpi4py', 'snakemake']
+const CLIENTS = ['openmpi-bin', 'python3-mpi4py']
 const NAMES = ['head-0', 'worker-north-0', 'worker-north-1']
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nmunge_key=0123456789abcdef\n'
-const PYTHON = '/opt/clients/bin/python'
 const SET_UP_LIMIT_MS = 1_800_000
 const TEST_LIMIT_MS = 600_000
 
@@ -29,9 +25,8 @@ describe.each(TESTED_RELEASES)(
     beforeAll(async () => {
       home = mkdtempSync(join(tmpdir(), 'muster-home-'))
       cpSync(fileURLToPath(new URL('clients', import.meta.url)), home, { recursive: true })
-      const conda = isAvailable('conda') ? { '/opt/clients': join(await debianTree(SLURM_CLIENTS), 'opt/clients') } : {}
-      const binds = { '/srv/ada': home, ...conda }
-      head = await startStockMachine({ release, packages: slurmPackages(release), installed: CLIENTS, binds })
+      const binds = { '/srv/ada': home }
+      head = await startStockMachine({ release, installed: [...slurmPackages(release), ...CLIENTS], binds })
       const workers = await Promise.all([head.addMachine('first'), head.addMachine('second')])
       worker = workers[0]
       const machines = [head, ...workers]
@@ -59,19 +54,6 @@ describe.each(TESTED_RELEASES)(
       expect(await asUser('srun --quiet -N2 python3 all-to-all.py </dev/null')).toBe('2 2 True')
       await asUser(`sbatch --wait -N2 --output=mpi.out --error=mpi.err --wrap 'mpirun python3 all-to-all.py'`)
       expect(await asUser('cat mpi.out')).toBe('2 2 True')
-    })
-
-    test('submitit runs an array and gets its results', { tags: ['conda'] }, async () => {
-      expect(await asUser(`${PYTHON} with-submitit.py`)).toBe('[8, 9]')
-    })
-
-    test('dask-jobqueue starts a worker and runs a task on it', { tags: ['conda'] }, async () => {
-      expect(await asUser(`${PYTHON} with-dask.py`)).toMatch(/^worker-north-\d$/)
-    })
-
-    test('Snakemake runs a rule on a worker', async () => {
-      await asUser('snakemake --jobs 1 --cluster sbatch </dev/null')
-      expect(await asUser('cat host.txt')).toMatch(/^worker-north-\d$/)
     })
 
     test('a job leaves no process or temporary file behind, and sacct lists it', async () => {

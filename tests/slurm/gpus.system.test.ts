@@ -43,7 +43,7 @@ describe.each(TESTED_RELEASES)(
     const submit = (options: string) => head.must(`sbatch -D / -o /dev/null --mem=10M ${options} --wrap 'sleep 600'`)
 
     beforeAll(async () => {
-      head = await startStockMachine({ release, packages: slurmPackages(release) })
+      head = await startStockMachine({ release, installed: slurmPackages(release) })
       worker = await head.addMachine('second')
       const hosts = `${head.machine.address} head-0\n${worker.machine.address} ${SETUP.name}`
       await head.must(`hostname head-0; echo '${hosts}' >>/etc/hosts`)

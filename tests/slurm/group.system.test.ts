@@ -47,7 +47,7 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
   const read = () => queue.read({ source: 'slurm' }, signal)
 
   beforeAll(async () => {
-    head = await startStockMachine({ release, packages: slurmPackages(release) })
+    head = await startStockMachine({ release, installed: slurmPackages(release) })
     await head.must(`mount --bind /home /home; echo '127.0.1.1 head-0' >>/etc/hosts`)
     await apply('ada')
   })
@@ -125,7 +125,7 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
 
   test('shares a folder, the memory and the queue, which takes jobs without its database', async () => {
     // The head is also the only worker.
-    await head.must(`apt-get install --yes --no-install-recommends slurmd; systemctl stop slurmd
+    await head.must(`systemctl stop slurmd
       mkdir -p /var/lib/slurm/slurmd; echo CgroupPlugin=${release === 'trixie' ? 'disabled' : 'cgroup/v1'} >/etc/slurm/cgroup.conf
       echo ProctrackType=proctrack/linuxproc >>/etc/slurm/muster/detected.conf
       printf '%s\\n' '#!/bin/sh' 'while [ -e /run/hold-epilog ]; do sleep 1; done' >/etc/slurm/epilog

@@ -1,3 +1,4 @@
+import { renderPreinstall } from '@muster/contexts/cluster/preinstall.ts'
 import { BUILD_PACKAGES } from '@muster/contexts/plugins/slurm/build-tools.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
@@ -9,7 +10,14 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=0123456789abcdef\n'
 const SETUP = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north' }
 
-describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
+const PREINSTALL = renderPreinstall({
+  context: 'muster/slurm-head',
+  hasOverlay: false,
+  hasUsers: false,
+  home: undefined,
+})
+
+describe('the installation and the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
   let head: StockMachine
   const asAda = (script: string) => head.run('runuser -l ada -c "bash -e"', { stdin: script })
   const apply = async (tools: 'on' | 'off', packages: string[]) =>
@@ -24,9 +32,28 @@ describe('the timers of a Slurm head', { tags: ['nspawn-machines'] }, () => {
       packages: [...slurmPackages('trixie'), ...BUILD_PACKAGES.apt, 'bc'],
     })
     await head.must(`useradd --create-home ada; echo '127.0.1.1 head-0' >>/etc/hosts`)
-    await apply('off', ['make'])
   })
   afterAll(() => head?.remove())
+
+  test('an early installation that fails leaves it to the apply to report the cause', async () => {
+    await head.must(
+      `echo 'DPkg::Pre-Invoke { "echo E: No space left on device; false"; };' >/etc/apt/apt.conf.d/99full`,
+    )
+    await head.must(PREINSTALL)
+    await untilTrue(head, 'journalctl --unit muster-preinstall | grep "No space left"')
+    const { reasons } = await head.applySetup(`${CONTEXT}build_tools=off\n`, SETUP)
+    await head.must('rm /etc/apt/apt.conf.d/99full')
+    expect(reasons.join()).toContain('No space left on device')
+  })
+
+  test('one that was killed halfway is completed by the apply', async () => {
+    await head.must(`${PREINSTALL}
+      timeout 120 sh -c 'until [ -e /usr/sbin/munged ]; do sleep 0.05; done'
+      systemctl kill --signal=KILL muster-preinstall`)
+    expect(await head.must('dpkg --audit || true')).not.toBe('')
+    await apply('off', ['make'])
+    expect(await head.must('dpkg --audit; scontrol ping')).toMatch(/^Slurmctld.* UP$/)
+  })
 
   test("secrets are deleted once Slurm confirms that their job is gone, with their owner's rights", async () => {
     await head.must(

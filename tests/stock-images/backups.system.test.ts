@@ -11,6 +11,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readBackupStatus } from '@muster/vm-agent/storage/backup-status.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { runTool } from '../image/run-tool.ts'
+import { slurmPackages } from '../slurm/packages.ts'
 import { installS3Server, prepareS3Server, S3_PORT } from '../trees/s3-server.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
@@ -21,7 +22,6 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 900_000 })
 
 const LONG = { timeoutMs: 180_000 }
 const SECRETS = { accessKey: 'ACCESSKEY4711', secretKey: 'secret/key+4711', password: 'password-4711' }
-const SLURM = ['munge', 'slurmctld', 'slurm-client', 'slurmdbd', 'mariadb-server-core', 'mariadb-client-core']
 const CONTEXT = `[amiconfig]\nplugins=slurm\n[slurm]\nrole=head\nmunge_key=${'0123456789abcdef'.repeat(4)}\n`
 const HOST_KEY = hostKeySecret(new Secret('A'.repeat(43)), 'head')
 const LIST_FILES = `cd /home && find . -mindepth 1 ! -type d -printf '%p %U:%G %m %s %l\\n' -o -printf '%p %U:%G %m\\n' | sort; sha256sum ada/data`
@@ -36,7 +36,11 @@ describe('backups of a volume', { tags: ['nspawn-machines', 'conda'] }, () => {
     installS3Server(folder)
     const s3Command = prepareS3Server(folder, SECRETS)
     await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'id')])
-    first = await startStockMachine({ packages: [...SLURM, 'libpmix2', 'restic', 'rsync', 'sudo'] })
+    first = await startStockMachine({
+      release: 'trixie',
+      installed: slurmPackages('trixie'),
+      packages: ['restic', 'rsync'],
+    })
     first.laptop.start(...s3Command(first.laptop.address))
     second = await first.addMachine('second')
     // The machines can be reached only from their network.

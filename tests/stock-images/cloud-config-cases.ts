@@ -228,3 +228,14 @@ write_files: [{path: /srv/ours, content: x}]
 `,
   }
 }
+
+/** Cases that share no key and no file, and so are applied as one cloud-config, because each run takes seconds. */
+export const COMBINED: readonly (readonly string[])[] = [
+  ['files with modes, owners and new folders', 'users with the options of useradd', 'commands as strings and lists'],
+  ['encoded files', 'system users', 'mounts', 'a host name'],
+  ['YAML block styles, anchors and merge keys', 'primary groups', 'default fields of mounts', 'a time zone'],
+  ['appended and repeated files', 'groups with members', 'ssh keys of root', 'a fully qualified host name'],
+  ['a file behind a link', 'passwords', 'ssh keys of the default user'],
+  ['modules that only cloud-init has', 'sudo rules', 'packages'],
+  ['a package from an apt source', 'ssh keys of users'],
+]

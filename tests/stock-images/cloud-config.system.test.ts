@@ -6,7 +6,7 @@ import { createSigningKey, publishRepository } from '../image/apt-repository.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
 import { TESTED_RELEASES } from '../run/variant.ts'
-import { cloudConfigs, NEW_FOLDERS, PACKAGES, PASSWORD, SITE_REPOSITORY } from './cloud-config-cases.ts'
+import { COMBINED, cloudConfigs, NEW_FOLDERS, PACKAGES, PASSWORD, SITE_REPOSITORY } from './cloud-config-cases.ts'
 import { AGENT, describePath, pathsIn, runInLayer } from './layered-machine.ts'
 
 /*
@@ -113,8 +113,10 @@ describe.each(TESTED_RELEASES)('cloud-init and Muster agree on Debian %s', { tag
   }
 
   const names = Object.keys(cloudConfigs('')).filter((name) => name !== NEW_FOLDERS || release !== 'bookworm')
-  test.each(names)('%s', async (name) => {
-    const text = `#cloud-config${cloudConfigs(siteKey)[name]}`
+  const runs = [...COMBINED, ...names.filter((name) => !COMBINED.flat().includes(name)).map((name) => [name])]
+
+  test.each(runs.map((cases) => [cases.join('; '), cases] as const))('%s', async (_, cases) => {
+    const text = `#cloud-config${cases.map((name) => cloudConfigs(siteKey)[name]).join('')}`
     const theirs = await applyWith(`INSTANCE=second; ${CLOUD_INIT}`, text)
     const ours = await applyWith(MUSTER, text)
     const paths = [...new Set([...pathsIn(theirs, IGNORED), ...pathsIn(ours, IGNORED)])]

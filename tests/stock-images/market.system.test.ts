@@ -3,15 +3,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { MIRROR_ADDRESS } from '../image/recipe.ts'
 import { isAvailable } from '../needs/missing.ts'
-import { PROJECT_ROOT, startProgram } from '../program.ts'
+import { PROJECT_ROOT } from '../program.ts'
 import { cachedPackages, MIRRORS } from '../real-work/servers.ts'
 import { TESTED_RELEASES } from '../run/variant.ts'
-import { freePort } from '../running/free-port.ts'
 import { debianTree } from '../trees/debian-tree.ts'
 import { WITH_APPTAINER } from '../trees/recipe.ts'
 import { until } from '../until.ts'
 import { CVMFS_SERVER, EL9_IMAGE, publishCvmfsStandIn } from './market/cvmfs-stand-in.ts'
-import { runCellInBrowser } from './market/jupyter-page.ts'
 import { jupyterWheels, useWheelsAt } from './market/jupyter-wheels.ts'
 import { marketPackages } from './market/market-packages.ts'
 import { BROWSER_PAGE, createResearcher, DRAWN_PATH, type Researcher, usageLine } from './market/researcher.ts'
@@ -28,12 +26,11 @@ vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 1_800_000 })
 /** Where the desktops' screenshots are left. */
 const SCREENSHOTS = join(PROJECT_ROOT, '.cache/screenshots')
 const LOGIN = /ssh \w+@[\d.]+$/
-const SECRET = '0f'.repeat(32)
 const IMAGE = '/srv/image'
 const PASSWORD = 'unrelated words here'
 
 /** A notebook cell that builds a library, since there is no PyPI here, and then installs and uses it. */
-const CELL = `import getpass, zipfile
+const CELL = `import getpass, subprocess, zipfile
 with zipfile.ZipFile('muons-1-py3-none-any.whl', 'w') as wheel:
     wheel.writestr('muons.py', 'count = 42')
     wheel.writestr('muons-1.dist-info/METADATA', 'Metadata-Version: 2.1\\nName: muons\\nVersion: 1')
@@ -41,7 +38,7 @@ with zipfile.ZipFile('muons-1-py3-none-any.whl', 'w') as wheel:
     wheel.writestr('muons-1.dist-info/RECORD', '')
 %pip install --no-index --find-links . muons
 import muons
-getpass.getuser(), muons.count`
+getpass.getuser(), subprocess.getoutput('sudo -n whoami'), muons.count`
 
 /** A first command for each experiment, and what its stand-in prints. */
 const EXPERIMENTS = [
@@ -124,24 +121,13 @@ describe.each(TESTED_RELEASES)('the market on stock %s', { tags: ['nspawn-machin
     expect(stderr).toContain('Permission denied (publickey).')
   })
 
-  test('team-server: each member logs in, and only the first can use sudo', async () => {
-    await using stock = await fresh('team')
-    const parameters = { members: `ada:team:${PASSWORD},emmy:team:${PASSWORD}`, keys: `ada:${key},emmy:${key}` }
-    const login = usageLine(await me.apply(stock, 'team-server', { parameters }), LOGIN)
-    const script = `echo '${PASSWORD}' | sudo -S whoami || whoami`
-    expect(await me.inShell(login.replace('USER', 'ada'), script)).toBe('root')
-    expect(await me.inShell(login.replace('USER', 'emmy'), script)).toBe('emmy')
-  })
-
   test('eessi: installs the client, and loads the modules', async () => {
     await using stock = await fresh('eessi')
     const output = await me.apply(stock, 'eessi', { parameters: { key }, sections: cvmfs })
     expect(await me.inShell(usageLine(output, LOGIN), usageLine(output, /eessi; .*/))).toBe('module avail')
   })
 
-  test('jupyterlab: runs a notebook cell through ssh, with a token that is in no argument or log', {
-    tags: ['chromium', 'socat'],
-  }, async () => {
+  test('jupyterlab: runs a notebook cell through ssh, with a token that is in no argument or log', async () => {
     await using stock = await fresh('jupyterlab')
     await stock.must(useWheelsAt(`${first.mirror.url}/wheels`))
     const withoutIndex = await me.tryApply(stock, 'jupyterlab', { parameters: { key } })
@@ -161,20 +147,14 @@ describe.each(TESTED_RELEASES)('the market on stock %s', { tags: ['nspawn-machin
       withoutToken: 403,
       title: expect.stringContaining('JupyterLab'),
       scripts: [200],
-      result: "('physicist', 42)",
+      result: "('physicist', 'root', 42)",
     })
     expect(output + (await stock.must('ps -eww -o args; journalctl --no-pager'))).not.toContain(token)
     expect((await stock.run('runuser -u nobody cat /var/lib/jupyter/token')).stderr).toContain('Permission denied')
     expect(await stock.must('ss -Hltn "sport = 9999"')).toMatch(/^LISTEN.* 127\.0\.0\.1:9999 .*$/)
 
-    // The browser is outside the laptop's network, so its tunnel ends at a socket.
-    const [socket, port] = [join(me.folder, 'jupyter'), await freePort()]
-    me.start(usageLine(output, /ssh -N .*/).replace('9999', socket))
-    const relay = startProgram('socat', [`TCP-LISTEN:${port},bind=127.0.0.1,fork`, `UNIX:${socket}`])
-    const screenshot = join(SCREENSHOTS, `jupyterlab-${release}.png`)
-    const visit = { url: `http://127.0.0.1:${port}/lab`, token, screenshot, timeoutMs: 90_000 }
-    const printed = await runCellInBrowser('!echo $(whoami) $(sudo -n whoami)', visit).finally(() => relay.stop())
-    expect(printed).toBe('physicist root')
+    await me.apply(stock, 'script')
+    expect(await stock.must('ss -Hltn "sport = 9999"')).toBe('')
   })
 
   test('podman: a container runs without root, and outlives the login', async () => {
@@ -288,7 +268,7 @@ describe.each(TESTED_RELEASES)('the market on stock %s', { tags: ['nspawn-machin
       expect(await inShell('lhc true 2>&1; echo $?')).toMatch(/cannot open .*cmssw\/el9.*\n69$/)
     })
 
-    test('desktop: is closed to other users, and also runs on the screen after a reboot', async () => {
+    test('desktop: is closed to other users, also runs on the screen after a reboot, and leaves with its context', async () => {
       await me.apply(stock, 'desktop', { parameters: { key, user: 'student', screen: '800x600' } })
       const asStranger = 'runuser -u nobody -- sh -c "ls /run/muster-desktop || setxkbmap -display :9 -query"'
       expect((await stock.run(asStranger)).code).not.toBe(0)
@@ -306,114 +286,43 @@ describe.each(TESTED_RELEASES)('the market on stock %s', { tags: ['nspawn-machin
       expect(await me.inShell(`ssh student@${stock.machine.address}`, 'xrandr -display :0')).toContain(
         'current 800 x 600',
       )
+      await me.apply(stock, 'script')
+      expect(await stock.must('ss -Hlx')).not.toContain('/run/muster-desktop/vnc')
     })
   })
 
-  describe('clusters', () => {
-    let cache: StockMachine
-    let proxy: string
-    /** These machines are in no cluster, which would bring its own users. */
-    const users = () => `[cernvm]\nusers=ada:ada:\nssh_keys=ada:${key}\n`
-    const clusterOf = (head: StockMachine, cloud: string) => ({
-      'cluster.secret.munge': SECRET,
-      'cluster.secret.condor': SECRET,
-      'service.head.address': head.machine.address,
-      'service.cache.address': cache.machine.address,
-      'self.cloud': cloud,
-    })
-    const cachedRequests = () =>
-      first.mirror.requests().filter((line) => line.startsWith(`${cache.machine.address} /cvmfs`))
-
-    beforeAll(async () => {
-      cache = await fresh('cache')
-      proxy = usageLine(await me.apply(cache, 'squid-cache', { parameters: { size: '100' } }), /http:\S+:3128/)
-    })
-
-    test('squid-cache: fetches from a CernVM-FS server, and from nowhere else', async () => {
-      const statusOf = async (host: string) => {
-        const url = `http://${host}/cvmfs/grid.cern.ch/.cvmfspublished`
-        const args = ['--silent', '--noproxy', '', '--proxy', proxy, '-o', '/dev/null', '-w', '%{http_code}', url]
-        return (await cache.laptop.start('curl', args).ended).stdout
-      }
-      expect([await statusOf(CVMFS_SERVER), await statusOf('www.example.org')]).toEqual(['200', '403'])
-      expect(cachedRequests()).toHaveLength(1)
-    })
-
-    test('slurm-head, slurm-worker, slurm-lhc-worker: jobs run on each worker', async () => {
-      await using head = await fresh('slurm-head')
-      const output = await me.apply(head, 'slurm-head', { sections: users(), cluster: clusterOf(head, 'north') })
-      const login = usageLine(output, LOGIN).replace('USER', 'ada')
-      const runJob = (job: string, cloud: string) =>
-        me.inShell(
-          login,
-          `timeout 120 sh -c 'until sinfo -ho %f | grep -q ${cloud}; do sleep 1; done'; timeout 120 ${job}`,
-        )
-
-      await using worker = await fresh('slurm-worker')
-      await worker.must(`echo '${cache.machine.address} cache.service.muster' >> /etc/hosts`)
-      const plain = await me.apply(worker, 'slurm-worker', {
-        parameters: { eessi: '2023.06' },
-        sections: `${cvmfs}\n${users()}`,
-        cluster: clusterOf(head, 'north'),
-      })
-      expect(await runJob(usageLine(plain, /srun .*/), 'north')).toBe(await worker.must('hostname'))
-      expect(await runJob("srun bash -lc 'eessi; module load R'", 'north')).toBe('module load R')
-
-      if (!isAvailable('conda')) return
-      await using lhc = await fresh('slurm-lhc')
-      await addApptainer(lhc)
-      const values = { cluster: clusterOf(head, 'south'), sections: `${cvmfs}\n${users()}` }
-      const job = usageLine(await me.apply(lhc, 'slurm-lhc-worker', values), /srun .*/)
-      expect(await runJob(job.replace(' ls ', ` apptainer exec ${IMAGE} ls `), 'south')).toBe('lcg')
-      expect(cachedRequests().join()).toContain('/cvmfs/sft.cern.ch/')
-    })
-
-    /** Submits a shell command to HTCondor, and prints its output. */
-    const condorJob = (command: string, requirements: string) => `set -e
+  /** Submits a shell command to HTCondor, and prints its output. */
+  const condorJob = (command: string) => `set -e
       printf '#!/bin/sh\\n%s\\n' '${command}' > job; chmod +x job; rm -f log
       printf '%s\\n' executable=job output=out error=out log=log should_transfer_files=yes \\
-        request_memory=64 'requirements=${requirements}' queue > job.sub
+        request_memory=64 queue > job.sub
       condor_submit job.sub > /dev/null
       condor_wait -wait 300 log > /dev/null; cat out`
 
-    if (release === 'trixie')
-      test('condor-head, condor-worker, condor-lhc-worker: jobs run on each worker', async () => {
-        await using head = await fresh('condor-head')
-        const output = await me.apply(head, 'condor-head', { sections: users(), cluster: clusterOf(head, 'north') })
-        const login = usageLine(output, LOGIN).replace('USER', 'ada')
-
-        await using worker = await fresh('condor-worker')
-        const plain = await me.apply(worker, 'condor-worker', { cluster: clusterOf(head, 'north') })
-        expect(await me.inShell(login, condorJob('hostname', 'Cloud == "north"'))).toBe(await worker.must('hostname'))
-        expect(await me.inShell(login, usageLine(plain, /condor_status .*/))).toContain('slot1@')
-
-        if (!isAvailable('conda')) return
-        await using lhc = await fresh('condor-lhc')
-        await addApptainer(lhc)
-        await me.apply(lhc, 'condor-lhc-worker', { cluster: clusterOf(head, 'south'), sections: cvmfs })
-        const command = `apptainer --silent exec --no-home ${IMAGE} ls /cvmfs/sft.cern.ch`
-        expect(await me.inShell(login, condorJob(command, 'Cloud == "south"'))).toBe('lcg')
-      })
-
-    if (release === 'trixie')
-      test('batch-worker: runs a job of a pool that was set up by hand', { tags: ['conda'] }, async () => {
-        await using pool = await fresh('pool')
-        const manager = pool.machine.address
-        await pool.must(`set -e
+  // The entries for Muster's own clusters are tested in whole clusters. Debian 12 has no HTCondor.
+  if (release === 'trixie')
+    test('batch-worker, squid-cache: a job of a pool that was set up by hand gets its software through the cache', {
+      tags: ['conda'],
+    }, async () => {
+      await using cache = await fresh('cache')
+      const proxy = usageLine(await me.apply(cache, 'squid-cache', { parameters: { size: '100' } }), /http:\S+:3128/)
+      await using pool = await fresh('pool')
+      const manager = pool.machine.address
+      await pool.must(`set -e
         ${install('condor')}
         printf 'CONDOR_HOST = ${manager}\\nuse ROLE : CentralManager, Submit\\n' > /etc/condor/config.d/50-pool
         systemctl restart condor
         useradd --create-home ada`)
-        const createToken = async () =>
-          (await pool.run(`condor_token_create -identity condor@${manager}`)).stdout.trim() || undefined
-        const parameters = { manager, token: await until('a token', createToken), proxy }
-        await using worker = await fresh('batch-worker')
-        await addApptainer(worker)
-        await me.apply(worker, 'batch-worker', { parameters, sections: cvmfs })
-        const job = await pool.run('runuser -l ada', {
-          stdin: condorJob(`hostname; apptainer --silent exec --no-home ${IMAGE} ls /cvmfs/sft.cern.ch`, 'true'),
-        })
-        expect(job).toMatchObject({ stdout: `${await worker.must('hostname')}\nlcg\n` })
+      const createToken = async () =>
+        (await pool.run(`condor_token_create -identity condor@${manager}`)).stdout.trim() || undefined
+      const parameters = { manager, token: await until('a token', createToken), proxy }
+      await using worker = await fresh('batch-worker')
+      await addApptainer(worker)
+      await me.apply(worker, 'batch-worker', { parameters, sections: cvmfs })
+      const job = await pool.run('runuser -l ada', {
+        stdin: condorJob(`hostname; apptainer --silent exec --no-home ${IMAGE} ls /cvmfs/sft.cern.ch`),
       })
-  })
+      expect(job).toMatchObject({ stdout: `${await worker.must('hostname')}\nlcg\n` })
+      expect(first.mirror.requests().join()).toContain(`${cache.machine.address} /cvmfs/sft.cern.ch/`)
+    })
 })

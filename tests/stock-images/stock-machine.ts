@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
+import { bundleEntry } from '@muster/vm-agent/test/bundled-entry.ts'
 import { findBuiltProgram, findStandaloneNode } from '../built-program.ts'
 import { type Mirror, startMirror } from '../image/mirror.ts'
 import type { Release } from '../image/recipe.ts'
@@ -108,6 +109,14 @@ export async function startStockMachine(options: StockOptions = {}): Promise<Sto
   }
 }
 
+const bundles = new Map<string, string>()
+
+/** Returns the command that runs one of the checkout's scripts in a machine, as a bundle, which starts much faster. */
+export function commandFor(script: string): string {
+  const bundle = bundles.getOrInsertComputed(script, bundleEntry)
+  return `NODE_COMPILE_CACHE=/opt/compiled /opt/node ${join(CHECKOUT, relative(PROJECT_ROOT, bundle))}`
+}
+
 function commandsOf(machine: Container): Pick<StockMachine, 'run' | 'must' | 'apply' | 'applySetup' | 'booted'> {
   return {
     run: machine.run,
@@ -121,7 +130,7 @@ function commandsOf(machine: Container): Pick<StockMachine, 'run' | 'must' | 'ap
         stdin: context,
       }),
     async applySetup(text, setup) {
-      const script = `NODE_COMPILE_CACHE=/opt/compiled /opt/node ${CHECKOUT}/tests/stock-images/apply-setup.ts`
+      const script = commandFor(join(import.meta.dirname, 'apply-setup.ts'))
       const { stdout, stderr } = await machine.run(script, { stdin: JSON.stringify({ text, setup }) })
       if (stdout === '') throw new Error(stderr)
       return JSON.parse(stdout)

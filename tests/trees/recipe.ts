@@ -106,7 +106,7 @@ export const WITH_APPTAINER: TreeRecipe = {
 export const WITH_SERVICES: TreeRecipe = {
   ...MINIMAL,
   name: 'services',
-  packages: [...MINIMAL.packages, 'squid', 'sudo', 'jupyter-notebook', 'python3-venv'],
+  packages: [...MINIMAL.packages, 'squid', 'sudo'],
   files: MINIMAL.files.filter(({ path }) => !path.includes('squid')),
 }
 
@@ -126,14 +126,6 @@ export const MOTO: TreeRecipe = {
   name: 'moto',
   packages: ['iproute2', 'awscli'],
   conda: { folder: '/opt/moto', packages: ['moto=5.1.22', 'flask', 'flask-cors'], links: {} },
-}
-
-/** Python programs that submit jobs to Slurm. */
-export const SLURM_CLIENTS: TreeRecipe = {
-  ...NO_FIXTURES,
-  name: 'slurm-clients',
-  packages: ['iproute2'],
-  conda: { folder: '/opt/clients', packages: ['submitit=1.5.4', 'dask-jobqueue=0.9.0'], links: {} },
 }
 
 /** VirtualBox, which only Debian unstable has. Without its kernel module, it does everything but start VMs. */
@@ -174,14 +166,7 @@ export const ONLY_NODE: Readonly<Record<string, TreeRecipe>> = {
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
 
 /** The recipes that only one test needs, and builds when it runs. */
-export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [
-  INCUS,
-  MOTO,
-  SLURM_CLIENTS,
-  VIRTUALBOX,
-  XROOTD,
-  ...Object.values(ONLY_NODE),
-]
+export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, VIRTUALBOX, XROOTD, ...Object.values(ONLY_NODE)]
 
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {

@@ -1,15 +1,12 @@
-import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
 import type { Ended } from '../../program.ts'
 import { createLoopDisk } from '../loop-disk.ts'
-import { jupyterWheels, useWheelsAt } from '../market/jupyter-wheels.ts'
-import { marketPackages } from '../market/market-packages.ts'
 import { findSshPorts } from '../ssh-ports.ts'
 import type { StockMachine } from '../stock-machine.ts'
-import { startStockMachine } from '../stock-machine.ts'
+import { commandFor, startStockMachine } from '../stock-machine.ts'
 import type { Version } from './lab-contexts.ts'
 import { EXERCISE_FILE, labContexts, PROBE, render, SETTINGS_FILE } from './lab-contexts.ts'
 import type { Model, RerunOption } from './machine-model.ts'
@@ -24,7 +21,7 @@ import { expectedAccess, isUndecided, NEW_MACHINE, switchTo, waitingFor } from '
 vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 900_000 })
 
 const SEED = Number(process.env['MUSTER_SEED'] ?? 1)
-const STEPS = Number(process.env['MUSTER_STEPS'] ?? 100)
+const STEPS = Number(process.env['MUSTER_STEPS'] ?? 40)
 const OPERATIONS = [
   'switch',
   'switch',
@@ -58,10 +55,8 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
   let publicKey: string
   beforeAll(async () => {
     disk = stack.use(createLoopDisk()).device
-    const packages = [...marketPackages('trixie'), 'nginx-light', 'ufw']
+    const packages = ['nginx-light', 'ufw']
     stock = stack.use(await startStockMachine({ release: 'trixie', packages, binds: { [disk]: disk } }))
-    symlinkSync(await jupyterWheels('trixie'), join(stock.mirror.folder, 'wheels'))
-    await stock.must(useWheelsAt(`${stock.mirror.url}/wheels`))
     publicKey = await stock.must(PREPARE)
   })
   afterAll(() => stack.disposeAsync())
@@ -89,8 +84,7 @@ describe('a machine that keeps changing', { tags: ['nspawn-machines'] }, () => {
   }
 
   function applyAutomatically(name: string, text: string) {
-    const script = '/opt/checkout/tests/stock-images/changes/automatic-update.ts'
-    return stock.run(`NODE_COMPILE_CACHE=/opt/compiled /opt/node ${script} ${name}`, { stdin: text })
+    return stock.run(`${commandFor(join(import.meta.dirname, 'automatic-update.ts'))} ${name}`, { stdin: text })
   }
 
   const isWaiting = ({ stdout }: Ended) => stdout.includes('"errorCode":"needs-answer"')

@@ -113,8 +113,6 @@ export function labContexts(disk: string): readonly LabContext[] {
       },
     },
     { name: 'base-user', parameters: ['user=USER', `key=${KEY}`] },
-    { name: 'jupyterlab', parameters: ['user=USER', `key=${KEY}`], access: ['port:8888'] },
-    { name: 'desktop', parameters: ['user=USER', `key=${KEY}`], access: ['vnc'] },
     { name: 'team-server', parameters: ['members=USER:team:', `keys=USER:${KEY}`] },
   ]
 }
@@ -157,6 +155,5 @@ login() { ssh -nq -p $ssh_port -o StrictHostKeyChecking=no -o KexAlgorithms=curv
 for user in debian emmy guest ada lise; do login publickey key $user & done
 for user in debian bob; do login password password $user & done
 for user in emmy guest ada lise bob; do sudo -l -U $user 2>&1 | grep -q 'may run' && echo sudo:$user; done
-for port in 80 8001 8002 8003 8004 8005 8888; do curl -fs -m 20 -o /dev/null 127.0.0.1:$port && echo port:$port; done
-ss -Hlx | grep -q /run/muster-desktop/vnc && echo vnc
+for port in 80 8001 8002 8003 8004 8005; do curl -fs -m 20 -o /dev/null 127.0.0.1:$port && echo port:$port; done
 wait`

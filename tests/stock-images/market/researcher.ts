@@ -15,8 +15,6 @@ export const BROWSER_PAGE = `<title>Hello</title><style>@keyframes appear { from
 /** Values for a market entry. */
 export interface EntryValues {
   readonly parameters?: Readonly<Record<string, string>>
-  /** What a cluster would substitute, by placeholder name. */
-  readonly cluster?: Readonly<Record<string, string>>
   /** Sections to append to the entry. */
   readonly sections?: string
 }
@@ -45,11 +43,10 @@ export async function createResearcher({ laptop, mirror }: StockMachine): Promis
   const start: Researcher['start'] = (line, stdin = '') =>
     laptop.start('sh', ['-c', line.replace(/^ssh /, `exec ssh -F ${config} `)], { stdin })
   const tryApply: Researcher['tryApply'] = async (machine, entry, values = {}) => {
-    const { parameters = {}, cluster = {}, sections = '' } = values
-    const text = readLibrary(entry).replaceAll(/\{\{(.*?)\}\}/g, (written, name: string) => cluster[name] ?? written)
+    const { parameters = {}, sections = '' } = values
     const lines = Object.entries(parameters).map(([name, value]) => `${name} = ${value}\n`)
     await machine.run('cat > /root/parameters', { stdin: lines.join('') })
-    return machine.apply(`${text}\n${sections}`, '--parameters', '/root/parameters')
+    return machine.apply(`${readLibrary(entry)}\n${sections}`, '--parameters', '/root/parameters')
   }
   return {
     publicKey: readFileSync(`${key}.pub`, 'utf8').trim(),
