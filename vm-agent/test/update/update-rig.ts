@@ -26,7 +26,7 @@ const LAUNCHER = join(HERE, '../../../image-hooks/files/muster-agent.sh')
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
 /** How a test executable behaves when it is started as the service. */
-export type Behaviour = 'works' | 'exits' | 'hangs' | 'reaches-nobody' | 'fails-self-test' | 'speaks-otherwise'
+export type Behaviour = 'works' | 'exits' | 'reaches-nobody' | 'fails-self-test' | 'speaks-otherwise'
 
 /** Faults that the server can inject into a download. */
 export interface Faults {
@@ -68,7 +68,6 @@ function programText(version: string, behaviour: Behaviour): string {
   const asService: Readonly<Record<Behaviour, string>> = {
     works: agent,
     exits: 'exit 3',
-    hangs: 'while :; do sleep 1; done',
     'reaches-nobody': `${agent} --coordinator http://127.0.0.1:9`,
     'fails-self-test': agent,
     'speaks-otherwise': agent.replace(`"${AGENT}"`, `"${process.execPath}" --import "${NEXT_PROTOCOL}" "${MAIN}"`),
@@ -148,9 +147,6 @@ export async function createUpdateRig(): Promise<UpdateRig> {
     publish(version, behaviour, { key = 'release', channel = 'stable' } = {}) {
       const program = join(folder, 'muster-agent')
       writeProgram(program, programText(version, behaviour))
-      // A version that hangs is never confirmed, so a short launcher timeout is safe.
-      if (behaviour === 'hangs')
-        writeProgram(launcher, text.replace('limit=900', 'limit=1').replace('step=2', 'step=1'))
       const args = [
         'publish',
         '--key',

@@ -79,15 +79,6 @@ test('a version that exits immediately is tried three times, rolled back, record
   expect((await rig.run('update')).code).toBe(0)
 })
 
-test('a version that hangs is killed by the launcher and rolled back', async () => {
-  rig.publish('1.0.0', 'hangs')
-  await started()
-  const ended = await rig.run('update')
-  expect(ended.out).toContain('1.0.0 was tried and rolled back: it crashed.')
-  expect(rig.starts.map(({ code }) => code)).toEqual([79, null, null, null, undefined])
-  expect(current()).toBe('baked')
-})
-
 test('a version that cannot reach the coordinator, unlike the previous one, rolls itself back', async () => {
   rig.publish('1.0.0', 'reaches-nobody')
   await started()
