@@ -74,7 +74,6 @@ export function createNatLab(clouds: readonly string[]): NatLab {
     const enter = ['netns', 'exec', namespace, 'sh', '-c', 'mount -n --bind "$0" /run && exec "$@"', run]
     const host: NatHost = {
       ...identity,
-      isApart: true,
       namespace,
       env: {},
       start(program, args, options) {

@@ -77,7 +77,6 @@ export function createLab(clouds: readonly LabCloud[]): Lab {
         name,
         cloud,
         address,
-        isApart: true,
         namespace,
         start(program, args, options) {
           const running = startProgram('ip', ['netns', 'exec', namespace, program, ...args], options)

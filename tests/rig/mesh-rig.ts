@@ -53,7 +53,7 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
   mkdirSync(join(folder, 'coordinator'))
   const coordinator = await startRigCoordinator(parts.host, join(folder, 'coordinator'))
   const clouds = parts.definition.clouds.map(({ name }) => name)
-  const planned = await planRigAgents(parts.host, clouds)
+  const planned = planRigAgents(parts.host, clouds)
   const signed = await signDefinition(coordinator, parts.definition, planned)
   const { cluster } = signed
   const agents = startRigAgents(parts.host)

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { PROJECT_ROOT, type RunningProgram } from '../program.ts'
 import { type Person, signUp } from '../running/account.ts'
-import { freePort } from '../running/free-port.ts'
 import { until } from '../until.ts'
 import type { RigHost } from './rig-host.ts'
 import { openWindow } from './window.ts'
@@ -30,14 +29,13 @@ export interface RigCoordinator {
 
 /** Starts it, with an account. @param folder - for its data */
 export async function startRigCoordinator(host: RigHost, folder: string): Promise<RigCoordinator> {
-  const listen = { api: host.isApart ? API_PORT : await freePort(), mesh: host.isApart ? MESH_PORT : await freePort() }
-  const way = host.isApart ? await openWindow(host, listen.api, join(folder, 'window')) : undefined
-  const url = `http://127.0.0.1:${way?.port ?? listen.api}`
-  const meshAddress = `/ip4/${host.address}/tcp/${listen.mesh}`
+  const way = await openWindow(host, API_PORT, join(folder, 'window'))
+  const url = `http://127.0.0.1:${way.port}`
+  const meshAddress = `/ip4/${host.address}/tcp/${MESH_PORT}`
   const args = [
     'serve',
     ...['--registration', 'open'],
-    ...['--listen', `127.0.0.1:${listen.api}`],
+    ...['--listen', `127.0.0.1:${API_PORT}`],
     ...['--data', join(folder, 'data')],
     ...['--public-url', url],
     ...['--mesh-listen', meshAddress],
@@ -60,7 +58,7 @@ export async function startRigCoordinator(host: RigHost, folder: string): Promis
     },
     async close() {
       await program.stop()
-      await way?.close()
+      await way.close()
     },
   }
 }

@@ -68,11 +68,11 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
   const stateDirectory = join(root, 'var/lib/muster')
   const at = { runtimeDirectory: join(root, 'run/muster'), stateDirectory }
   mkdirSync(join(root, 'etc/muster'), { recursive: true })
-  writeFileSync(join(root, 'etc/muster/join.conf'), sectionFor(host, parts.section) + (parts.settings ?? ''), {
+  writeFileSync(join(root, 'etc/muster/join.conf'), parts.section + (parts.settings ?? ''), {
     mode: 0o600,
   })
   const [program = '', ...leading] = parts.agent ?? [join(PROJECT_ROOT, 'bin/muster-agent')]
-  const dns = host.isApart ? ['--dns-listen', `${DNS_ADDRESS}:53`] : []
+  const dns = ['--dns-listen', `${DNS_ADDRESS}:53`]
   const args = [...leading, 'run', '--root', root, '--console', 'none', ...dns, ...(parts.flags ?? [])]
   let running = host.start(program, args)
 
@@ -116,10 +116,4 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
       rmSync(join(stateDirectory, 'mesh', parts.cluster, FILES.remembered), { force: true })
     },
   }
-}
-
-/** On loopback, a host's address cannot be discovered from the network interfaces. */
-function sectionFor({ isApart, address }: RigHost, section: string): string {
-  if (isApart) return section
-  return `${section}listen = /ip4/${address}/tcp/0\nmdns = off\naddress = ${address}\n`
 }

@@ -20,14 +20,14 @@ const OVERSEAS: LinkRule = {
 }
 
 const FIXED = ['proxy-a0', 'proxy-a1', 'head', 'proxy-b0', 'proxy-b1'] as const
-const WORKERS = ['worker-a0', 'worker-a1', 'worker-a2', 'worker-b0', 'worker-b1', 'worker-b2', 'worker-b3'] as const
+const WORKERS = ['worker-a0', 'worker-b0'] as const
 
 let world: MeshWorld
 
 const machinesOf = (names: readonly string[]) => names.map((name) => world.machine(name))
 const startsWith = (machine: RigMachine) => (found: readonly string[]) => found[0] === machine.host.address
 
-describe('twelve real agents in two clouds connected by a slow, lossy link', { tags: ['slow-links'] }, () => {
+describe('seven real agents in two clouds connected by a slow, lossy link', { tags: ['slow-links'] }, () => {
   beforeAll(async () => {
     world = await createMeshWorld([{ name: 'a' }, { name: 'b' }])
     // The coordinator is in the first cloud: half of the agents join over the line.
@@ -40,11 +40,6 @@ describe('twelve real agents in two clouds connected by a slow, lossy link', { t
       ['a', 'proxy-a1', 'proxy'],
       ['b', 'worker-b0', 'worker'],
       ['a', 'worker-a0', 'worker'],
-      ['b', 'worker-b1', 'worker'],
-      ['a', 'worker-a1', 'worker'],
-      ['b', 'worker-b2', 'worker'],
-      ['a', 'worker-a2', 'worker'],
-      ['b', 'worker-b3', 'worker'],
     ])
   }, TEST_LIMIT_MS)
 

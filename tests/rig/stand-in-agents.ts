@@ -4,7 +4,7 @@ import { type ClusterNode, openClusterNode } from '@muster/cloud-agent/mesh/clus
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { AgentsCommand } from './rig-agents.ts'
@@ -13,11 +13,26 @@ import type { AgentsCommand } from './rig-agents.ts'
  * The program behind `rig-agents.ts`. It reads one `AgentsCommand` per line, and responds to each with one line.
  */
 
+/** How often a command that is still running is logged. */
+const REPORT_INTERVAL_MS = 20_000
+
+const log = createLog({ level: 'warn', format: 'human' })
 const nodes = new Map<string, ClusterNode>()
+let received = 0
 
 for await (const line of createInterface({ input: process.stdin })) {
-  process.stdout.write(`${await execute(JSON.parse(line))}\n`)
+  const command: AgentsCommand = JSON.parse(line)
+  received += 1
+  process.stderr.write(`received command ${received} (${command.type})\n`)
+  // Without these lines the event loop is blocked. A request in them is one that the thread pool has not finished.
+  const report = setInterval(() => {
+    process.stderr.write(`command ${received} is running, beside ${[...new Set(process.getActiveResourcesInfo())]}\n`)
+  }, REPORT_INTERVAL_MS)
+  process.stdout.write(`${await execute(command)}\n`)
+  clearInterval(report)
 }
+// The mesh would keep the process alive, although no command can reach it any more.
+throw new Error('standard input was closed')
 
 async function execute(command: AgentsCommand): Promise<string> {
   if (command.type === 'start') {
@@ -34,7 +49,7 @@ async function execute(command: AgentsCommand): Promise<string> {
 
 async function start(command: Extract<AgentsCommand, { type: 'start' }>): Promise<ClusterNode> {
   const seed = decodeBase64url(command.seed)
-  const shared = { seed, clock: systemClock, random: systemRandom, log: silentLog }
+  const shared = { seed, clock: systemClock, random: systemRandom, log }
   const options = { listen: [command.address], announce: [], isRelay: false, isMulticastEnabled: false, relays: [] }
   return await openClusterNode(command, {
     ...shared,
