@@ -21,8 +21,6 @@ export interface CloudHere extends AsyncDisposable {
   roots(): readonly string[]
   /** Process IDs of its running machines. */
   processes(): Promise<readonly number[]>
-  /** Destroys all of its machines with their disks, behind the agent's back. */
-  loseMachines(): Promise<void>
 }
 
 /**
@@ -71,13 +69,6 @@ export async function createCloudHere(
     },
     roots: () => names().map((name) => join(machines, name, 'root')),
     processes,
-    async loseMachines() {
-      const [pids, lost] = [await processes(), names()]
-      // Otherwise the agent could see a machine that is merely powered off, and start it again.
-      for (const name of lost) rmSync(join(machines, name, 'instance.json'))
-      for (const pid of pids) process.kill(-pid, 'SIGKILL')
-      for (const name of lost) rmSync(join(machines, name), { recursive: true, force: true, maxRetries: 10 })
-    },
     async [Symbol.asyncDispose]() {
       await agent?.stop()
       for (const pid of await processes()) process.kill(-pid, 'SIGKILL')

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { runMuster } from '../program.ts'
 import { startCoordinator } from '../running/coordinator.ts'
 import { until } from '../until.ts'
 import { createCloudHere } from './cloud-agent.ts'
@@ -22,7 +23,7 @@ clouds: [{ agent: here }]
 `
 const contextOf = (name: string) => `[cernvm]\nenvironment=MADE_FOR=${name},POOL={{cluster.secret.pool}}\n`
 
-test('a cluster scales up, survives an agent crash and a coordinator outage, drains, scales down and leaves nothing behind', async () => {
+test("a cluster scales up, survives the loss of its agent's journal while the coordinator is down, drains, scales down and leaves nothing behind", async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -66,6 +67,10 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   expect(before).toHaveLength(3)
   await first.stop('SIGKILL')
   await coordinator.kill()
+  const state = join(cloud.folder, 'state')
+  const journals = readdirSync(state, { recursive: true, encoding: 'utf8' }).filter((name) => /journal\.db/.test(name))
+  expect(journals).not.toEqual([])
+  for (const name of journals) rmSync(join(state, name))
   cloud.start()
   await until('the agent to know its machines again', async () => {
     const { code, stdout } = await cloud.command('instances', '--json')
@@ -76,6 +81,13 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   expect(await cloud.processes()).toEqual(before)
 
   await coordinator.start()
+  // The status already showed them as ready, so only the events prove that the agent has reported since.
+  await until('their owner to read that they were found again', async () => {
+    const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
+    return found.length === 3 || undefined
+  })
+  const isReady = async () => /^worker-here-0 +here +ready/m.test(await muster('status', 'farm'))
+  await until('a worker to report to the agent again', async () => (await isReady()) || undefined)
   expect(await muster('machine', 'console', 'farm/worker-here-0')).toMatch(/\S/)
   expect(await muster('machine', 'drain', 'farm/worker-here-0', '--wait')).toBe('worker-here-0 is drained.\n')
   expect(await cloud.processes()).toEqual(before)
@@ -83,8 +95,25 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one worker to go', () => cloud.roots().length === 2 || undefined)
   expect(await muster('status', 'farm')).toMatch(/^worker-here-1 +here +ready/m)
+
+  // Without a queue, a worker that requests a move is replaced in its own cloud.
+  const requester = cloud.roots().find((root) => environmentOf(root).includes('worker')) ?? ''
+  const move = () => runMuster('muster-agent', ['move', '--root', requester, '--reason', 'disk errors'])
+  await until('the worker to request a move', async () => (await move()).code === 0 || undefined)
+  const isReplaced = () => (cloud.roots().length === 2 && !cloud.roots().includes(requester)) || undefined
+  await until('another machine in its place', isReplaced)
+  expect(await muster('cluster', 'events', 'farm')).toContain('requested a move ("disk errors")')
   await muster('cluster', 'scale', 'farm', 'worker=0')
   await until('the head alone', () => cloud.roots().length === 1 || undefined)
+
+  const thesis = join(cloud.roots()[0] ?? '', 'thesis.tex')
+  writeFileSync(thesis, 'four years of work')
+  await muster('machine', 'stop', 'farm/head-0')
+  await until('the head to stop', async () => (await cloud.processes()).length === 0 || undefined)
+  await muster('machine', 'start', 'farm/head-0')
+  await until('the head to run again', async () => (await cloud.processes())[0])
+  expect(readFileSync(thesis, 'utf8')).toBe('four years of work')
+
   await muster('down', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
   expect(JSON.parse((await cloud.command('instances', '--json')).stdout)).toEqual({ machines: [] })

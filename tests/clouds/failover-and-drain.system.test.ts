@@ -18,7 +18,7 @@ kind: Cluster
 metadata: { name: lab }
 services:
   - { name: web, type: fixed, placement: perCloud, provides: [{ name: http, port: ${port}, probe: { type: http, path: / } }] }
-  - { name: head, type: fixed, demand: { source: command, command: [/bin/cat, ${queue}] } }
+  - { name: head, type: fixed, stateful: false, demand: { source: command, command: [/bin/cat, ${queue}] } }
   - { name: worker, type: scalable, max: 3, slotsPerVm: 1, idleSeconds: 10, context: ./worker.context, dependsOn: [web, head] }
 clouds:
   - { agent: north, weight: 2, max: 3 }
@@ -36,9 +36,9 @@ environment=DATA_URL=http://{{service.web.http}}/
 const DNS_PORT = 5300
 const LONG = { timeoutMs: 180_000 }
 
-test('without the coordinator, a worker fails over to the other cloud, and is deleted only once its drain program succeeds', async () => {
+test('without the coordinator, a worker fails over and is deleted only once its drain program succeeds, and the cluster is ended on its hosts', async () => {
   await using stack = new AsyncDisposableStack()
-  const { coordinator, cli, muster, north, south } = await startTwoClouds(stack)
+  const { coordinator, api, cli, muster, north, south } = await startTwoClouds(stack)
   const port = await freePort()
   const queue = join(cli.folder, 'queue.json')
   const report = (content: QueueReport) => writeFileSync(queue, JSON.stringify(content))
@@ -87,6 +87,19 @@ test('without the coordinator, a worker fails over to the other cloud, and is de
   expect(south.roots()).toContain(farWorker.root)
   rmSync(job)
   await until('the drained worker to be deleted', () => !existsSync(farWorker.root) || undefined, LONG)
+
+  expect(await north.command('end', 'lab')).toMatchObject({
+    code: 64,
+    stderr: expect.stringContaining('alice/lab (clu_'),
+  })
+  expect((await north.command('end', 'alice/lab')).stdout).toContain('It also uses south')
+  await south.command('end', 'alice/lab')
+  await until('no machine to be left', () => north.roots().length + south.roots().length === 0 || undefined, LONG)
+
+  await coordinator.start()
+  const [{ id } = { id: '' }] = (await api.clusters.list()).items
+  const hasEnded = async () => (await api.clusters.deployment(id)).state === 'ended' || undefined
+  await until('the coordinator to catch up', hasEnded, LONG)
 }, 600_000)
 
 interface Machine {

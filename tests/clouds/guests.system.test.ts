@@ -41,7 +41,16 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
     expect.stringContaining('the price of process in EUR is unknown'),
   ])
   await share('none')
+  const tooMany = await alice.attempt(
+    'up',
+    '--dry-run',
+    alice.cli.file('more.yaml', DEFINITION.replace('min: 1', 'min: 2')),
+  )
+  expect([tooMany.code, tooMany.stdout]).toEqual([1, expect.stringContaining('bob allows you 2 machines')])
   await alice.muster('up', file, '--yes')
+  expect(await alice.muster('machine', 'console', 'lab/worker-here-0')).not.toBe('')
+  const [{ id: clusterId } = { id: '' }] = (await alice.api.clusters.list()).items
+  expect((await bob.attempt('cluster', 'scale', clusterId, 'worker=0')).stderr).toContain('not-found')
   expect(await bob.muster('machine', 'list', '--cloud', 'here')).toMatch(
     /alice\/lab\/head-0 +ready +process +yes.*\nalice\/lab\/worker-here-0 +ready/,
   )
@@ -54,7 +63,10 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   await bob.muster('machine', 'start', '--cloud', 'here', '--user', 'alice')
   expect(await cloud.processes()).toHaveLength(2)
 
+  // The agent receives the change later.
+  await cloud.agent().stop()
   await bob.muster('unshare', 'cloud', 'here', 'alice')
+  cloud.start()
   await until(
     'only a stopped head',
     async () => (cloud.roots().length === 1 && (await cloud.processes()).length === 0) || undefined,

@@ -9,7 +9,7 @@ import { createPersonAtTerminal } from './person-at-terminal.ts'
 const DEFINITION = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
-services: [{ name: worker, type: scalable, min: 5, max: 6 }]
+services: [{ name: worker, type: scalable, min: 2, max: 3 }]
 clouds: [{ agent: here }]
 `
 const LONG = { timeoutMs: 300_000, everyMs: 500 }
@@ -40,19 +40,19 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   cloud.start()
   await hasCatalog()
   await muster('up', file, '--yes', '--no-wait', '--trust', 'here')
-  const areAdopted = async () => (await muster('cluster', 'events', 'farm')).match(/adopted back/g)?.length === 5
+  const areAdopted = async () => (await muster('cluster', 'events', 'farm')).match(/adopted back/g)?.length === 2
   await until('the machines to be adopted', async () => (await areAdopted()) || undefined)
   expect(await cloud.processes()).toEqual(before)
   for (const slot of before.keys()) await muster('machine', 'replace', `farm/worker-here-${slot}`, '--yes')
   await until(
-    'five new machines, and none of the old ones',
+    'two new machines, and none of the old ones',
     async () => {
       const now = await cloud.processes()
-      return (now.length === 5 && now.every((pid) => !before.includes(pid))) || undefined
+      return (now.length === 2 && now.every((pid) => !before.includes(pid))) || undefined
     },
     LONG,
   )
-  const isWorking = async () => (await muster('status', 'farm')).match(/^worker-here-\d +here +ready/gm)?.length === 5
+  const isWorking = async () => (await muster('status', 'farm')).match(/^worker-here-\d +here +ready/gm)?.length === 2
   await until('them to work', async () => (await isWorking()) || undefined, LONG)
   await muster('down', 'farm', '--yes')
   expect(await cloud.processes()).toEqual([])

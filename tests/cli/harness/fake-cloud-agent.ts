@@ -90,8 +90,8 @@ export interface PlayedAgent extends AsyncDisposable {
   use: Partial<ClusterUse>
   /** The network that it reports, starting with the next deployment. @default none */
   network?: NonNullable<ClusterReport['network']>
-  /** Changes its reports, starting with the next deployment. */
-  editReport?: (report: ClusterReport) => ClusterReport
+  /** Changes or delays its reports, starting with the next deployment. */
+  editReport?: (report: ClusterReport) => ClusterReport | Promise<ClusterReport>
   /** The cluster costs that it reports, starting with the next deployment. */
   costs: readonly DayCosts[]
 }
@@ -144,7 +144,7 @@ export async function startFakeAgent(
     })
     const use = { desired: machines.length, running: machines.length, draining: 0, hourly: [], ...agent.use }
     const report = { cluster, revision, isEnding, machines, use, ...(agent.network && { network: agent.network }) }
-    return agent.editReport?.(report) ?? report
+    return (await agent.editReport?.(report)) ?? report
   }
 
   function machineOf(service: string, slot: number, reference: string | undefined): Omit<MachineReport, 'name'> {
