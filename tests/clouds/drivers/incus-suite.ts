@@ -19,6 +19,7 @@ import { type ImageServer, startImageServer } from '../lxd/image-server.ts'
 import { type LxdCloud, type LxdClouds, startLxdClouds } from '../lxd/lxd-clouds.ts'
 import type { Product } from '../lxd/lxd-server.ts'
 import { runInInstance } from '../lxd/run-in-instance.ts'
+import { addTinyImage } from '../lxd/tiny-image.ts'
 import { chosenImage } from './chosen-image.ts'
 import { withSetting } from './conformance.ts'
 import { type Account, describeEndpoint, startRun } from './endpoints/suite.ts'
@@ -64,17 +65,21 @@ function openCloud(cloud: LxdCloud, differences: Differences = {}): Cloud {
 
 /** Tests the `incus` driver against a real server. */
 export function describeServer(product: Product): void {
-  describe(`two clouds on a real ${product} server`, { ...LIMIT, tags: ['lxd-clouds'] }, () => defineTests(product))
+  describe(`two clouds on a real ${product} server`, { ...LIMIT, tags: ['lxd-clouds', 'busybox', 'curl'] }, () =>
+    defineTests(product),
+  )
 }
 
 function defineTests(product: Product): void {
   const signal = AbortSignal.timeout(60 * 60_000)
   let bed: LxdClouds
   let image: string
+  let debian: string
   beforeAll(async () => {
     const { archive = '' } = await testImage('stock', { hasArchive: true })
     bed = await startLxdClouds(product)
-    image = await bed.addImage(archive, 'debian-12')
+    debian = await bed.addImage(archive, 'debian-12')
+    image = await addTinyImage(bed)
   }, IMAGE_LIMIT_MS)
   afterAll(() => bed?.remove())
   const runIn = ({ name: project }: LxdCloud, instance: string, ...command: readonly string[]) =>
@@ -104,7 +109,7 @@ function defineTests(product: Product): void {
           ...hooks.interruptions,
           // The command can lose its connection when the machine goes down.
           'a power-off': (id) =>
-            bed.lxc(['--project', bed.clouds[0].name, 'exec', id, '--', 'poweroff', '--force']).catch(() => undefined),
+            bed.lxc(['--project', bed.clouds[0].name, 'exec', id, '--', 'poweroff', '-f']).catch(() => undefined),
         },
         volumes: {
           ...hooks.volumes,
@@ -186,7 +191,7 @@ function defineTests(product: Product): void {
   test('a container can create a TUN interface and containers, and a project that forbids both still works', async () => {
     const [, cloud] = bed.clouds
     const driver = openCloud(cloud)
-    const order = newOrder({ flavor: 'tiny', image })
+    const order = newOrder({ flavor: 'tiny', image: debian })
     const id = await driver.create(order, signal)
     await bed.lxc(['exec', id, '--project', cloud.name, '--', 'ip', 'tuntap', 'add', 'muster0', 'mode', 'tun'])
     await bed.lxc(['exec', id, '--project', cloud.name, '--', 'unshare', '-rpf', '--mount-proc', 'true'])
@@ -221,7 +226,7 @@ function defineTests(product: Product): void {
         http(request.body === undefined ? request : { ...request, body: request.body.replace('"source":{', source) })
     const driver = openCloud(bed.clouds[1], { imageServer, spoil })
     const local = await chosenImage(driver, { os: 'debian-12' })
-    expect(local).toBe(image)
+    expect(local).toBe(debian)
     await bed.lxc(['image', 'alias', 'rename', 'debian-12', 'thesis'])
     expect(await chosenImage(driver, { os: 'debian-12' })).toBe(newer)
     const order = newOrder({ flavor: 'tiny', image: older })

@@ -4,6 +4,10 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
+import { connectAws, elementTexts } from '@muster/clouds/drivers/ec2/aws-services.ts'
+import { EC2_FIELDS } from '@muster/clouds/drivers/ec2/ec2-settings.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { outputOf, startProgram } from '../../program.ts'
 import { freePort } from '../../running/free-port.ts'
 import { debianTree } from '../../trees/debian-tree.ts'
@@ -12,6 +16,8 @@ import { until } from '../../until.ts'
 
 /** Timeout for installing moto, on the first run on a host. */
 export const INSTALL_LIMIT_MS = 900_000
+
+const LIST_TIMEOUT_MS = 120_000
 
 /** A running moto server. */
 export interface Moto {
@@ -54,20 +60,36 @@ export async function queryAws({ home, endpoint, region }: AwsAccount, command: 
   return JSON.parse((await runAws(home, { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }, args)) || 'null')
 }
 
-/** The IDs of everything in a region, according to the AWS CLI. */
-export async function listAwsResources(account: AwsAccount) {
-  const list = async (command: string, query: string): Promise<string[]> =>
-    (await queryAws(account, command, query)).sort()
+/** The IDs of everything in a region. It uses the SDK, because each start of the AWS CLI costs seconds. */
+export async function listAwsResources({ endpoint, region }: AwsAccount) {
+  const environment = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
+  const settings = decodeSettings(EC2_FIELDS, { region, endpoint })
+  const { call, services } = await connectAws(settings, { clock: systemClock, environment })
+  const signal = AbortSignal.timeout(LIST_TIMEOUT_MS)
+  const sorted = (ids: readonly (string | undefined)[]) => ids.map((id) => id ?? '').toSorted()
+  const listNames = async (kind: 'Role' | 'InstanceProfile') =>
+    sorted(elementTexts(await services.query(`iam:List${kind}s`, {}, signal), `${kind}Name`))
+
+  const { Vpcs = [] } = await call((ec2, options) => ec2.describeVpcs({}, options), signal)
+  const { Subnets = [] } = await call((ec2, options) => ec2.describeSubnets({}, options), signal)
+  const { InternetGateways = [] } = await call((ec2, options) => ec2.describeInternetGateways({}, options), signal)
+  const { SecurityGroups = [] } = await call((ec2, options) => ec2.describeSecurityGroups({}, options), signal)
+  const { Addresses = [] } = await call((ec2, options) => ec2.describeAddresses({}, options), signal)
+  const { Reservations = [] } = await call((ec2, options) => ec2.describeInstances({}, options), signal)
+  const { Volumes = [] } = await call((ec2, options) => ec2.describeVolumes({}, options), signal)
+  const living = Reservations.flatMap(({ Instances = [] }) => Instances).filter(
+    ({ State }) => State?.Name !== 'terminated',
+  )
   return {
-    vpcs: await list('ec2 describe-vpcs', 'Vpcs[].VpcId'),
-    subnets: await list('ec2 describe-subnets', 'Subnets[].SubnetId'),
-    gateways: await list('ec2 describe-internet-gateways', 'InternetGateways[].InternetGatewayId'),
-    groups: await list('ec2 describe-security-groups', 'SecurityGroups[].GroupId'),
-    addresses: await list('ec2 describe-addresses', 'Addresses[].AllocationId'),
-    instances: await list('ec2 describe-instances', "Reservations[].Instances[?State.Name!='terminated'][].InstanceId"),
-    volumes: await list('ec2 describe-volumes', 'Volumes[].VolumeId'),
-    roles: await list('iam list-roles', 'Roles[].RoleName'),
-    profiles: await list('iam list-instance-profiles', 'InstanceProfiles[].InstanceProfileName'),
+    vpcs: sorted(Vpcs.map(({ VpcId }) => VpcId)),
+    subnets: sorted(Subnets.map(({ SubnetId }) => SubnetId)),
+    gateways: sorted(InternetGateways.map(({ InternetGatewayId }) => InternetGatewayId)),
+    groups: sorted(SecurityGroups.map(({ GroupId }) => GroupId)),
+    addresses: sorted(Addresses.map(({ AllocationId }) => AllocationId)),
+    instances: sorted(living.map(({ InstanceId }) => InstanceId)),
+    volumes: sorted(Volumes.map(({ VolumeId }) => VolumeId)),
+    roles: await listNames('Role'),
+    profiles: await listNames('InstanceProfile'),
   }
 }
 
