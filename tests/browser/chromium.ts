@@ -29,7 +29,9 @@ export interface MonitoredPage {
 
 /** Opens a page in a fresh browser profile and records its errors. */
 export async function openPage(browser: Browser, baseURL?: string): Promise<MonitoredPage> {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...(baseURL && { baseURL }) })
+  // Without a GPU, every frame of an animation costs CPU time, and an element is not clicked until it stands still.
+  const display = { viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce' } as const
+  const context = await browser.newContext({ ...display, ...(baseURL && { baseURL }) })
   context.setDefaultTimeout(PAGE_TIMEOUT_MS)
   const page = await context.newPage()
   const consoleErrors: string[] = []

@@ -1,6 +1,19 @@
 import type { Locator, Page } from 'playwright-core'
 import { expect } from 'vitest'
 
+/**
+ * Opens a path inside the running app, which costs a fraction of loading it again. The way leads over a page that does not
+ * exist, so that nothing of the previous page is left to be mistaken for the next.
+ */
+export async function navigate(page: Page, path: string): Promise<void> {
+  const notFound = page.getByRole('heading', { name: 'Page not found' })
+  await page.getByRole('heading', { level: 1 }).waitFor()
+  await page.evaluate("history.pushState(history.state, '', '/nowhere')")
+  await notFound.waitFor()
+  await page.evaluate(`history.pushState(history.state, '', ${JSON.stringify(path)})`)
+  await notFound.waitFor({ state: 'detached' })
+}
+
 /** Replaces the editor's text by pasting from the clipboard, as a user would. */
 export async function pasteContext(page: Page, text: string): Promise<void> {
   await pasteInto(page, 'Context text', text)

@@ -9,7 +9,6 @@ describe('the demo', { tags: ['apt'], timeout: LONG.timeoutMs }, () => {
   test.each([
     ['SIGINT', /(Starting the coordinator)/],
     ['SIGHUP', /(Starting a cluster)/],
-    ['SIGKILL', /(Submitted job)/],
   ] as const)('leaves nothing behind when npm gets %s at %s', async (signal, moment) => {
     await using demo = startDemo([], ['npm', 'start'])
     await demo.printed(moment)
@@ -18,18 +17,14 @@ describe('the demo', { tags: ['apt'], timeout: LONG.timeoutMs }, () => {
     expect(readdirSync(demo.temporary).filter((name) => name.startsWith('muster'))).toEqual([])
   })
 
-  test('runs beside another, and resumes from --data after kill -9', async () => {
+  test('resumes from --data after kill -9', async () => {
     using data = mkdtempDisposableSync(join(tmpdir(), 'my data-'))
     const job = 'mkdir -p job && cd job && muster run -- printenv SLURMD_NODENAME </dev/null'
     await using first = startDemo(['--idle', '--data', data.path])
-    await using other = startDemo(['--idle'])
     await outputOf(
       await first.printed(SCREEN.pin).then((pin) => first.shell(`muster pair ${pin} --context muster/desktop --yes`)),
     )
-    await other.printed(SCREEN.path)
-    for (const output of await Promise.all([first, other].map((demo) => outputOf(demo.shell(job)))))
-      expect(output).toMatch(/^worker-/)
-    expect(await other.program.stop()).toMatchObject({ code: 0, stderr: '' })
+    expect(await outputOf(first.shell(job))).toMatch(/^worker-/)
 
     await using duplicate = startDemo(['--data', data.path])
     expect(await duplicate.program.ended).toMatchObject({

@@ -7,9 +7,11 @@ import { outputOf } from '../program.ts'
 import { until } from '../until.ts'
 import { LONG, SCREEN, startDemo, type TestDemo } from './running-demo.ts'
 
-/** A crawl takes about five minutes on two idle cores. */
-const CRAWL_TIMEOUT_MS = 900_000
+/** A crawl takes a few minutes of CPU time, and may get only a third of a core. */
+const CRAWL_TIMEOUT_MS = 1_800_000
 const PATHS = ['/', '/device']
+/** The pages that do not depend on what is shared with whom. */
+const SAME_FOR_ALL = /^\/(market|groups|settings|device|pair|install|machines|contexts\/new|clusters\/new)\b/
 const PUBLIC_KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl'
 
 /** Each pattern destroys something that the controls of those before it need. */
@@ -110,7 +112,7 @@ describe('every control of the demo', { tags: ['apt', 'chromium'], timeout: CRAW
     await outputOf(demo.shell(`sbatch --output=/dev/null --wrap 'sleep 3600'`))
     owner = (await openPage(browser, url)).page
     guest = (await openPage(browser, url)).page
-    // The guest's crawl ends by deleting her account, so the owner's needs another user.
+    // The owner's crawl shares things with another user, who needs keys to become a co-administrator.
     await signOn(guest, 'niels')
     await guest.goto('/settings')
     await guest.getByRole('list', { name: 'Authorized clients' }).waitFor()
@@ -135,19 +137,21 @@ describe('every control of the demo', { tags: ['apt', 'chromium'], timeout: CRAW
     await demo?.[Symbol.asyncDispose]()
   })
 
-  test('works for the owner and for a guest', async () => {
-    const common = {
-      paths: PATHS,
-      valueFor,
-      alike: /meadow|harbor|head|server/g,
-      destructive: DESTRUCTIVE,
-      timeoutMs: CRAWL_TIMEOUT_MS,
-    }
-    // Both crawl at once, to save time.
-    const asGuest = crawl(guest, { ...common, signIn: () => signOn(guest, 'marie') }).finally(() => guest.close())
-    const asOwner = crawl(owner, { ...common, signIn: signInAsOwner, mayDestroy: asGuest })
-    const [guestReport, ownerReport] = await Promise.all([asGuest, asOwner])
-    expectClean(guestReport, 200)
-    expectClean(ownerReport, 350)
+  const common = {
+    paths: PATHS,
+    valueFor,
+    alike: /meadow|harbor|head|server/g,
+    destructive: DESTRUCTIVE,
+    timeoutMs: CRAWL_TIMEOUT_MS,
+  }
+
+  test('works for a guest, in what is shared with her', async () => {
+    const report = await crawl(guest, { ...common, skipped: SAME_FOR_ALL, signIn: () => signOn(guest, 'marie') })
+    await guest.close()
+    expectClean(report, 40)
+  })
+
+  test('works for the owner', async () => {
+    expectClean(await crawl(owner, { ...common, signIn: signInAsOwner }), 350)
   })
 })

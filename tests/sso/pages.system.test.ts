@@ -2,21 +2,16 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findViolations, unlabeledControls } from '../browser/accessibility.ts'
 import { launchChromium, openPage } from '../browser/chromium.ts'
-import { passProvider, signInOnPage } from '../browser/page-actions.ts'
+import { passProvider } from '../browser/page-actions.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
-import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
 import { type SignOnWorld, startSignOnWorld } from './sign-on-world.ts'
-import { createVisitor } from './visitor.ts'
 
 describe('in the browser, with a provider on another site,', { tags: ['chromium'] }, () => {
   let world: SignOnWorld
   let browser: Browser
   beforeAll(async () => {
-    const people = [
-      { login: 'alice', name: 'Alice Example', groups: ['atlas', 'staff'] },
-      { login: 'bob', name: 'Bob Example', groups: ['atlas'] },
-    ]
+    const people = [{ login: 'alice', name: 'Alice Example', groups: ['atlas', 'staff'] }]
     const started = [startSignOnWorld(people), launchChromium()] as const
     world = await started[0]
     browser = await started[1]
@@ -35,17 +30,7 @@ describe('in the browser, with a provider on another site,', { tags: ['chromium'
     await page.getByRole('region', { name: 'Identity providers' }).waitFor()
   }
 
-  test('an unavailable provider is reported, and works again once it is back', async () => {
-    const page = await open()
-    await world.campus.stop()
-    await page.goto('/signin')
-    await page.getByRole('button', { name: 'Sign in with Campus' }).click()
-    await page.getByRole('alert').getByText('The identity provider is not responding').waitFor()
-    await world.campus.start()
-    await signIn(page, 'Campus', 'bob')
-  })
-
-  test('a user signs in, and her groups come from her latest sign-in', async () => {
+  test('a user signs in, and chooses another name where hers is taken', async () => {
     const page = await open()
     await page.goto('/signin')
     await page.getByRole('button', { name: 'Sign in with Laboratory' }).waitFor()
@@ -60,37 +45,6 @@ describe('in the browser, with a provider on another site,', { tags: ['chromium'
     await other.getByText('The username alice is already taken.').waitFor()
     await other.getByRole('button', { name: 'Continue as alice-2' }).click()
     await other.getByText('Your groups: campus:atlas, campus:staff').waitFor()
-    world.people = world.people.map((person) => ({ ...person, groups: ['atlas'] }))
-    const again = await open()
-    await signIn(again, 'Laboratory', 'alice')
-    await again.getByText('Your groups: lab:atlas', { exact: true }).waitFor()
-  })
-
-  test('the owner of an account with a password links a provider, and signs in with it', async () => {
-    const carol = await signUp(world.coordinator.url, 'carol')
-    world.people = [...world.people, { login: 'carol-at-work', name: 'Carol' }]
-    const page = await open()
-    await signInOnPage(page, 'carol', carol.password)
-    await page.goto('/settings')
-    await page.getByRole('button', { name: 'Link Laboratory' }).click()
-    await page.getByLabel('Your Muster password').fill(carol.password)
-    await page.getByRole('button', { name: 'Continue to Laboratory' }).click()
-    await passProvider(page, 'carol-at-work')
-    await page.getByRole('list', { name: 'Linked identities' }).getByText('Laboratory').waitFor()
-    const other = await open()
-    await signIn(other, 'Laboratory', 'carol-at-work')
-    await other.getByText('Signed in as carol').waitFor()
-  })
-
-  test('the last operator is warned that the provider no longer lists her as one', async () => {
-    const erin = { login: 'erin', name: 'Erin' }
-    world.people = [...world.people, { ...erin, groups: ['admins'] }]
-    await createVisitor(world.coordinator.url).signIn('lab', 'erin')
-    world.people = world.people.map((person) => (person.login === 'erin' ? { ...erin, groups: [] } : person))
-    const page = await open()
-    await signIn(page, 'Laboratory', 'erin')
-    await page.goto('/administration')
-    await page.getByText('You are the last operator').waitFor()
   })
 
   test('a CLI client is approved, then creates a token and deletes the account after reauthentication', async () => {

@@ -25,14 +25,12 @@ export interface SignOnWorld {
 export interface SignOnOptions {
   /** Store on a server. @default an embedded one */
   readonly databaseUrl?: string | undefined
-  /** URL of the proxy through which users reach the coordinator. */
-  readonly publicUrl?: string
 }
 
 /** Starts all of it. */
 export async function startSignOnWorld(
   people: readonly ProviderPerson[],
-  { databaseUrl, publicUrl }: SignOnOptions = {},
+  { databaseUrl }: SignOnOptions = {},
 ): Promise<SignOnWorld> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-sso-'))
   const configFile = join(folder, 'coordinator.ini')
@@ -41,7 +39,6 @@ export async function startSignOnWorld(
     hasMesh: false,
     configFile,
     ...(databaseUrl === undefined ? {} : { databaseUrl }),
-    ...(publicUrl === undefined ? {} : { publicUrl }),
   })
   const providers: IdentityProvider[] = []
   const stop = async () => {
@@ -49,7 +46,7 @@ export async function startSignOnWorld(
     rmSync(folder, { recursive: true, force: true })
   }
   const start = async (name: string, isTokenFull: boolean) => {
-    const returnUrls = () => [`${publicUrl ?? coordinator.url}/signin/with/${name}`]
+    const returnUrls = () => [`${coordinator.url}/signin/with/${name}`]
     const provider = await startIdentityProvider({ returnUrls, isTokenFull, people: () => world.people })
     providers.push(provider)
     writeFileSync(join(folder, `${name}.secret`), provider.clientSecret, { mode: 0o600 })

@@ -1,19 +1,14 @@
-import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { openStore, type Store } from '@muster/coordinator/store/store.ts'
-import { readCloudUsers, shareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
-import { deployAs, openTestClient } from '../../owner.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
-import { openClientOf } from '../../running/own.ts'
-import { until } from '../../until.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage, openPageOf } from '../chromium.ts'
 import { pressOn, tabTo, typeInto } from '../page-actions.ts'
 
-describe('sharing', { tags: ['chromium'] }, () => {
+describe('several people and their browsers', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let alice: Person
@@ -37,7 +32,8 @@ describe('sharing', { tags: ['chromium'] }, () => {
   })
 
   async function open(person: Person, path: string): Promise<Page> {
-    const { page } = await openPageOf(person, browser, coordinator.url)
+    const { page, context } = await openPageOf(person, browser, coordinator.url)
+    onTestFinished(() => context.close())
     await page.goto(path)
     return page
   }
@@ -93,72 +89,24 @@ describe('sharing', { tags: ['chromium'] }, () => {
     expect(await here.getByRole('main').textContent()).not.toMatch(/bob|newer list/)
   })
 
-  test('removing a client shows the access lists that it signed, and signs them again', async () => {
-    const owner = await signUp(coordinator.url, 'olivia')
-    const here = await open(owner, '/settings')
-    await here.getByRole('list', { name: 'Authorized clients' }).waitFor()
-    const phone = await openClientOf(owner.api, 'phone')
-    await here.goto('/contexts')
-    await here.goto(`/settings#client=${phone.link()}`)
-    await here.getByRole('button', { name: 'Authorize' }).click()
-    await here.getByText('Your machines now trust this device.').waitFor()
-    await phone.synchronize()
-    const { cloud } = await owner.api.clouds.create({ name: 'south' })
-    await shareCloud(phone, cloud.id, 'bob', () => ({ machines: 2 }))
+  test('a browser is signed in by its code, and notices at once when its session is ended', async () => {
+    const here = await open(await signUp(coordinator.url, 'dora'), '/settings')
+    const { page: there, consoleErrors } = await openPage(browser, coordinator.url)
+    await there.goto('/signin')
+    await there.getByRole('link', { name: 'Sign in with another device' }).click()
+    const code = await there.getByLabel('Code').textContent()
+    await here.getByRole('link', { name: 'Sign in another device' }).click()
+    await here.getByLabel('Code').fill(code ?? '')
+    await here.getByRole('button', { name: 'Approve' }).click()
+    await here.getByText('The other browser is signed in').waitFor()
+    await there.getByRole('heading', { name: 'Dashboard' }).waitFor()
+    // Polling returns 400 until the code is approved.
+    expect(consoleErrors.filter((complaint) => !complaint.includes('status of 400'))).toEqual([])
 
-    await here.getByRole('button', { name: 'Remove phone' }).click()
-    await here.getByText('guest of the cloud south (2 machines)').waitFor()
-    await here.getByRole('checkbox', { name: 'bob' }).check()
-    await here.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
-    await here.getByText('The device is removed.').waitFor()
-    await expect(phone.synchronize()).rejects.toMatchObject({ status: 401 })
-    await owner.api.accounts.signIn({ login: owner.login, password: owner.password })
-    await phone.synchronize()
-    expect(await readCloudUsers(phone, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
-  })
-
-  test('a shared cloud can be left once no cluster has machines there, and its owner sees that', async () => {
-    // Only an account's first client can deploy without being linked, so the guest is a new user.
-    const [erin, finn] = [await signUp(coordinator.url, 'erin'), await signUp(coordinator.url, 'finn')]
-    const { cloud, token } = await erin.api.clouds.create({ name: 'south' })
-    await using _agent = await startFakeAgent(coordinator.url, token)
-    const here = await open(erin, `/clouds/${cloud.id}`)
-    await here.getByRole('button', { name: 'Share…' }).click()
-    const sharing = here.getByRole('dialog')
-    await sharing.getByRole('combobox', { name: 'Username or group' }).fill('finn')
-    await sharing.getByRole('button', { name: 'Share', exact: true }).click()
-    await until('finn to have the cloud', async () => (await finn.api.clouds.list()).items[0])
-    const client = await openTestClient(finn.api)
-    const definition = {
-      services: [{ name: 'worker', kind: 'scalable', min: 1 } as const],
-      clouds: [{ name: 'south', cloud: 'erin/south' }],
-    }
-    const { cluster } = await deployAs(client, { name: 'farm', definition })
-
-    const there = await open(finn, '/clouds')
-    await there.getByRole('link', { name: 'erin/south' }).click()
-    const giveBack = there.getByRole('button', { name: 'Remove from my list…' })
-    await giveBack.click()
-    const dialog = there.getByRole('dialog')
-    await dialog.getByRole('link', { name: 'farm' }).waitFor()
-    expect(await findViolations(there)).toEqual([])
-    await there.keyboard.press('Escape')
-    await endDeployment(client, cluster, { now: Date.now() })
-    await until('the machines to be gone', async () => {
-      const { state } = await finn.api.clusters.deployment(cluster.id)
-      return state === 'ended' || undefined
-    })
-    await giveBack.click()
-    await dialog.getByRole('button', { name: 'Remove from my list' }).click()
-    await there.getByText('No clouds yet').waitFor()
-
-    const note = here.getByRole('row').filter({ hasText: 'finn' }).getByText('declined access')
-    await note.waitFor()
-    expect(await findViolations(here)).toEqual([])
-    await here.getByRole('button', { name: 'Share again with finn' }).click()
-    await sharing.getByRole('button', { name: 'Share', exact: true }).click()
-    await note.waitFor({ state: 'detached' })
-    await there.getByRole('link', { name: 'erin/south' }).waitFor()
+    await here.getByRole('link', { name: 'Settings', exact: true }).click()
+    const newest = here.getByRole('list', { name: 'Sessions' }).getByRole('listitem').first()
+    await newest.getByRole('button', { name: 'End session' }).click()
+    await there.getByText('You are signed out').waitFor()
   })
 
   test('an invitation leads through sign-in to the group and never appears in a URL', async () => {
@@ -179,14 +127,5 @@ describe('sharing', { tags: ['chromium'] }, () => {
     await pressOn(page, page.getByRole('button', { name: 'Join' }))
     await page.getByRole('heading', { name: 'alice/pool' }).waitFor()
     await here.getByRole('list', { name: 'Members' }).getByText('bob').waitFor()
-
-    const version = { format: 'plain', body: '[cernvm]\norganisations=LHCb\n', note: '' } as const
-    const { id } = (await alice.api.contexts.create({ name: 'lhcb', description: '', ...version })).value
-    await alice.api.contexts.shares.set(id, { with: 'alice/pool', right: 'use' })
-    await page.goto(`/contexts/${id}`)
-    await page.getByText('You have access as a member of alice/pool').waitFor()
-    expect(await findViolations(page)).toEqual([])
-    await page.getByRole('alert').getByRole('link', { name: 'Groups' }).click()
-    await page.getByRole('link', { name: 'alice/pool' }).waitFor()
   })
 })

@@ -6,7 +6,7 @@ import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations, findViolationsInEachLayout, SETTLED } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
-import { pressOn, tabTo, typeInto } from '../page-actions.ts'
+import { navigate, pressOn, tabTo, typeInto } from '../page-actions.ts'
 
 describe('in both color schemes', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
@@ -28,6 +28,7 @@ describe('in both color schemes', { tags: ['chromium'] }, () => {
     )
     browser = await launchChromium()
     opened = await openPage(browser, coordinator.url)
+    await opened.page.goto('/signin')
   })
   afterAll(async () => {
     await browser?.close()
@@ -37,7 +38,7 @@ describe('in both color schemes', { tags: ['chromium'] }, () => {
   /** Opens a page, waits for it to load, and lists its WCAG 2.2 A and AA violations. */
   async function audit(path: string, shows: string): Promise<Readonly<Record<string, readonly string[]>>> {
     const { page } = opened
-    await page.goto(path)
+    await (path.includes('#') ? page.goto(path) : navigate(page, path))
     await page.getByText(shows).first().waitFor()
     expect(await findViolations(page, 'labels'), path).toEqual([])
     return await findViolationsInEachLayout(page)

@@ -66,15 +66,7 @@ function atWork(report: ClusterReport): ClusterReport {
 }
 
 /** Starts a coordinator and a browser, and deploys 500 machines at 0.01 EUR an hour to two fake cloud agents. */
-export function startLargeCluster(stack: AsyncDisposableStack) {
-  return startCluster(stack, { definition: DEFINITION, editReport: atWork, count: 500 })
-}
-
-/** Does the same for another definition, with `count` machines in the clouds north and south. */
-export async function startCluster(
-  stack: AsyncDisposableStack,
-  { definition, editReport, count }: { definition: string; editReport: typeof atWork; count: number },
-) {
+export async function startLargeCluster(stack: AsyncDisposableStack) {
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
   const person = await signUp(coordinator.url, 'ann')
@@ -100,13 +92,13 @@ export async function startCluster(
       money: [{ amount: 42, currency: 'EUR' }],
     }
     agent.costs = [{ day: new Date().toISOString().slice(0, 10), services: [costs] }]
-    agent.editReport = editReport
+    agent.editReport = atWork
     agents.push(agent)
   }
-  await muster('up', cli.file('lab.yaml', definition), '--yes', '--no-wait')
+  await muster('up', cli.file('lab.yaml', DEFINITION), '--yes', '--no-wait')
   const id = (await api.clusters.list()).items[0]?.id ?? ''
-  await until('the machines', async () => (await api.clusters.status(id)).machines.length === count || undefined)
+  await until('the machines', async () => (await api.clusters.status(id)).machines.length === 500 || undefined)
   const browser = await launchChromium()
   stack.defer(() => browser.close())
-  return { coordinator, api, cli, env, muster, agents, id, open: () => openPageOf(person, browser, coordinator.url) }
+  return { coordinator, api, muster, agents, id, open: () => openPageOf(person, browser, coordinator.url) }
 }

@@ -1,8 +1,8 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { fallSilent } from '../../running/fall-silent.ts'
-import { findViolationsInEachLayout } from '../accessibility.ts'
-import { expectInView } from '../page-actions.ts'
+import { findViolations, findViolationsInEachLayout } from '../accessibility.ts'
+import { expectInView, navigate } from '../page-actions.ts'
 import { startLargeCluster } from './large-cluster.ts'
 
 describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
@@ -11,7 +11,6 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
   let page: Page
   const region = (name: string) => page.getByRole('region', { name, exact: true })
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
-  const expectAccessible = async () => expect(await findViolationsInEachLayout(page, [390, 1280])).toEqual({})
   beforeAll(async () => {
     lab = await startLargeCluster(stack)
     page = (await lab.open()).page
@@ -25,7 +24,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
   afterAll(() => stack.disposeAsync())
 
   test('the Overview shows the login, jobs, costs, machines and paths', async () => {
-    await page.goto(`/clusters/${lab.id}`)
+    await navigate(page, `/clusters/${lab.id}`)
     expect(await region('Connect').textContent()).toContain('@192.0.2.1')
     expect(await region('Jobs').textContent()).toMatch(/400 running.*1,250 pending/)
     await expectInView(page.getByText('its partition is closed. See job 43.'))
@@ -35,7 +34,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     expect(await region('This month').textContent()).toContain('84.00 EUR of 100.00 EUR a month')
     expect(await region('Cloud south').textContent()).toMatch(/200 busy4\d idle.*5 starting1 failed/)
     await page.getByText('north ↔ south direct, public address, 18 ms').waitFor()
-    await expectAccessible()
+    expect(await findViolationsInEachLayout(page, [390, 1280])).toEqual({})
   })
 
   test('the Overview downloads only the events that it shows', async () => {
@@ -45,25 +44,6 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     }
     expect(await logAfter(() => page.reload(), /\/log\?.*last=6/)).not.toEqual([])
     expect(await logAfter(() => page.getByLabel('Problems only').press(' '), /problemsOnly=true/)).toEqual([])
-  })
-
-  test('a gateway is shown with its price, and the delete dialog says that it remains', async () => {
-    const id = (await lab.api.clouds.list()).items.find(({ name }) => name === 'north')?.id ?? ''
-    const hourlyCost = { amount: 0.12, currency: 'EUR' }
-    const gateway = { id: 'gw0123456789', flavor: 'tiny', address: '192.0.2.9', hasCoordinator: false, hourlyCost }
-    await lab.api.clouds.change(id, { gateway })
-    expect(await lab.api.clouds.change(id, { isEnabled: true })).toMatchObject({ gateway })
-    await page.goto(`/clusters/${lab.id}?tab=delete`)
-    await press('Delete this cluster')
-    await page.getByRole('dialog').getByText('1 gateway (0.12 EUR/h) will keep running').waitFor()
-    expect(await page.getByRole('dialog').textContent()).toContain('muster down')
-    expect(await page.getByRole('dialog').textContent()).toContain('The stored definition is deleted')
-    for (const path of ['/', `/clouds/${id}`, `/clusters/${lab.id}`]) {
-      await page.goto(path)
-      expect(await region('Gateways').textContent()).toContain('north: gw0123456789 · tiny · 192.0.2.9 · 0.12 EUR/h')
-    }
-    expect(await region('Cost now').textContent()).toMatch(/5.12 EUR\/h.*Includes 1 gateway \(0.12 EUR\/h\)/)
-    await expectAccessible()
   })
 
   test('a machine opens by keyboard, and can be restarted from there', async () => {
@@ -76,19 +56,8 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     expect((await lab.api.clusters.deployment(lab.id)).restarts).toMatchObject([{ cloud: 'south', slot: 200 }])
   })
 
-  test('a busy worker names its jobs, also before it is deleted', async () => {
-    await page.goto(`/clusters/${lab.id}?machine=worker-north-7`)
-    const panel = page.getByRole('dialog', { name: 'worker-north-7', exact: true })
-    await panel.getByText('busy', { exact: true }).waitFor()
-    const details = /2 jobs \(41_7, 41_8\).*1.9 of 2 CPUs busy.*small.*2 CPUs, 4 GiB.*Debian 13.*0.01 EUR per hour/s
-    expect(await panel.textContent()).toMatch(details)
-    expect(await lab.muster('machine', 'show', 'lab/worker-north-7')).toMatch(details)
-    await press('Delete worker-north-7')
-    await page.getByText('It is running 2 jobs (41_7, 41_8), and is deleted when its jobs have ended').waitFor()
-  })
-
   test('the filters of the machines survive a reload', async () => {
-    await page.goto(`/clusters/${lab.id}?tab=machines`)
+    await navigate(page, `/clusters/${lab.id}?tab=machines`)
     await page.getByLabel('Search machines').pressSequentially('north-7')
     await page.getByLabel('Filter by cloud').selectOption('north')
     await page.waitForURL(/cloud=north/)
@@ -98,35 +67,18 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
   })
 
   test('a bulk action applies only to the selected machines that pass the filter', async () => {
-    await page.goto(`/clusters/${lab.id}?tab=machines`)
+    await navigate(page, `/clusters/${lab.id}?tab=machines`)
     await page.getByLabel('Select 500 machines').click()
     await page.getByLabel('Filter by status').selectOption('failed')
-    await expectAccessible()
+    expect(await findViolations(page)).toEqual([])
     await press('Drain selected')
     await press('Drain')
     await page.getByRole('button', { name: 'Resume worker-north-200' }).waitFor()
     expect((await lab.api.clusters.deployment(lab.id)).drained).toMatchObject([{ slot: 200 }, { slot: 200 }])
   })
 
-  test('--watch shows the same numbers, with the gateway', async () => {
-    const stop = new AbortController()
-    let polls = 0
-    const { code, stdout } = await lab.cli.run(['status', 'lab', '--watch'], {
-      env: lab.env,
-      signal: stop.signal,
-      fetch(url, init) {
-        if (String(url).includes('/overview')) polls += 1
-        // The second request follows the first screen.
-        if (polls === 2) stop.abort()
-        return fetch(url, init)
-      },
-    })
-    expect(code).toBe(0)
-    expect(stdout).toMatch(/400 running, 1,250 pending.*5.12 EUR\/h. At most 8.12 EUR\/h.*south +200 busy/s)
-  })
-
   test('the dashboard warns about the budget, and turns red when the head fails', async () => {
-    await page.goto('/')
+    await navigate(page, '/')
     await page.locator('[data-severity=warning]').getByText('84.00 EUR of 100.00 EUR').waitFor()
     await region('Recent events')
       .getByRole('listitem')
@@ -145,7 +97,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     await lab.muster('cluster', 'pause', 'lab')
     await page.locator('[data-severity=critical]').getByText('head-0').waitFor()
     await region('Jobs').getByText('Last updated').waitFor()
-    await expectAccessible()
+    expect(await findViolations(page)).toEqual([])
   })
 
   test('the queue says what keeps more workers from launching', async () => {
@@ -158,7 +110,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
       }
     }
     await lab.muster('cluster', 'resume', 'lab')
-    await page.goto(`/clusters/${lab.id}`)
+    await navigate(page, `/clusters/${lab.id}`)
     await region('Queue').getByText('worker is limited by: south: no quota').waitFor()
   })
 

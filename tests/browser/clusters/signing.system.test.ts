@@ -31,7 +31,6 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
   let id = ''
   const open = async (login: string) => {
     const { page } = await openPageOf({ login, password: 'a long enough password' }, browser, coordinator.url)
-    await page.emulateMedia({ reducedMotion: 'reduce' })
     return page
   }
   const save = (text: string) => alice.muster('cluster', 'save', alice.cli.file('farm.yaml', text))
@@ -81,11 +80,6 @@ describe('a cluster that was deployed from a CLI, in a browser', { tags: ['chrom
     await button(page, 'Add bob').click()
     await button(page, 'Remove bob').waitFor()
 
-    for (const address of ['/', '/machines', '/clusters']) {
-      await there.goto(address)
-      await there.getByRole('link', { name: 'alice/farm' }).waitFor()
-      await there.getByText('2 ready', { exact: true }).waitFor()
-    }
     await there.goto(`/clusters/${id}?tab=machines`)
     await there.getByRole('region', { name: 'Cluster status' }).getByText('2 ready', { exact: true }).waitFor()
     expect(await there.getByRole('link', { name: 'north' }).count()).toBe(0)

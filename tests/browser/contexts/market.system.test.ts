@@ -1,21 +1,21 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { readFilledIn } from '../../library.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations, findViolationsInEachLayout } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage, openPageOf } from '../chromium.ts'
-import { pressOn, typeInto } from '../page-actions.ts'
+import { pasteContext, pressOn, typeInto } from '../page-actions.ts'
 import { saveScreenshot } from '../screenshots.ts'
 
 const TEXT = '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n'
 const HOSTILE =
   '# Use it\n\n<script>alert(1)</script> ![dot](https://elsewhere.test/dot.png) [go](javascript:alert(1))\n'
 
-describe('the market', { tags: ['chromium'] }, () => {
+describe('the market and the editor', { tags: ['chromium'] }, () => {
   let coordinator: Coordinator
   let browser: Browser
   let alice: Person
@@ -115,53 +115,31 @@ describe('the market', { tags: ['chromium'] }, () => {
     await pressOn(there, there.getByRole('button', { name: 'Copy', exact: true }))
     await there.getByRole('heading', { name: 'atlas' }).waitFor()
     expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
-    // Built-in contexts are listed without anyone publishing them.
-    await there.goto('/market?query=slurm%20lhc')
-    await there.getByRole('link', { name: /muster\/slurm-lhc$/ }).click()
-    // The list's headings remain visible until the detail page has loaded.
-    await there.getByRole('heading', { level: 1, name: 'Slurm cluster for LHC jobs' }).waitFor()
-    await there.getByText('official', { exact: true }).waitFor()
-    await there.getByText(/^On Debian, Apptainer comes/).waitFor()
-    await there
-      .getByText(/^Not tested: .*the real CernVM-FS client/)
-      .first()
-      .waitFor()
-    expect(await findViolations(there)).toEqual([])
     expect(consoleErrors).toEqual([])
   })
 
-  test('a published definition can be copied, and its listing shows what changed', async () => {
-    const listing = { summary: 'A web farm', description: '', tags: [], license: 'MIT' }
-    const { api } = alice
-    const web = {
-      name: 'web',
-      description: '',
-      format: 'plain',
-      body: '[cernvm]\norganisations=ALICE\n',
-      note: '',
-    } as const
-    const context = (await api.contexts.create(web)).value.id
-    await api.market.publish(context, { version: 1, ...listing })
-    const definition = (max: number): ClusterDefinition => ({
-      services: [{ name: 'worker', kind: 'scalable', max, context: 'web@1' }],
-      clouds: [{ name: 'north' }],
-    })
-    const { value, etag } = await api.clusters.create({ name: 'farm', ...definition(10) })
-    await api.market.publish(value.id, { version: 1, ...listing })
-
-    const { page, consoleErrors } = await open(bob, `/market/${value.id}`)
-    await page.getByText('0 to 10').waitFor()
-    await page.getByRole('link', { name: 'Use this cluster' }).click()
-    await page.getByLabel('Cluster name').fill('mine')
-    await page.getByRole('button', { name: 'Save without launching' }).click()
-    await page.getByRole('heading', { level: 1, name: 'mine' }).waitFor()
-
-    await api.clusters.define(value.id, definition(50), etag)
-    await api.market.publish(value.id, { version: 2, ...listing })
-    await page.goto(`/market/${value.id}`)
-    await page.getByRole('heading', { name: 'What’s new' }).waitFor()
-    await page.getByText('Machines: 0 to 10 → 0 to 50').waitFor()
+  test('a context is edited in the form, and a password is hashed immediately', async () => {
+    const { page, consoleErrors } = await open(bob, '/contexts/new')
+    await pasteContext(
+      page,
+      readFilledIn('lhc-desktop').replace('[cernvm]', '[cernvm]\nenvironment=ATLAS_LOCAL_ROOT_BASE=/cvmfs'),
+    )
+    await page.getByText('Form', { exact: true }).click()
+    for (const chapter of ['Software', 'Desktop', 'Services', 'Network']) {
+      await page.getByRole('button', { name: new RegExp(`^${chapter}`) }).click()
+    }
+    expect(await page.getByText(/cvmfs_branch|Cluster membership/).count()).toBe(0)
+    await page.getByLabel('Name of a new account').fill('bob')
+    await page.getByLabel('Password of a new account', { exact: true }).fill('correct horse battery')
+    await page.getByLabel('Value of ATLAS_LOCAL_ROOT_BASE').fill('/opt/atlas')
+    await page.keyboard.press('Tab')
     expect(await findViolations(page)).toEqual([])
+    await page.getByText('Text', { exact: true }).click()
+    const text = page.getByRole('textbox', { name: 'Context text' })
+    await expect
+      .poll(() => text.textContent())
+      .toMatch(/users=physicist:physicist:,bob::\$6\$[./0-9A-Za-z]{16}\$[./0-9A-Za-z]{86}/)
+    expect(await text.textContent()).toMatch(/environment=ATLAS_LOCAL_ROOT_BASE=\/opt\/atlas/)
     expect(consoleErrors).toEqual([])
   })
 })

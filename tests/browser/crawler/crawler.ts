@@ -11,8 +11,8 @@ export interface CrawlOptions {
   readonly alike: RegExp
   /** Patterns for the ids of controls that destroy something. These are activated last, in this order. */
   readonly destructive: readonly RegExp[]
-  /** Delays the destructive controls, while someone else needs what they destroy. */
-  readonly mayDestroy?: Promise<unknown>
+  /** Matches the paths whose controls are left out, because another crawl covers them. */
+  readonly skipped?: RegExp
   /** Signs in again after a control has ended the session. */
   signIn(): Promise<void>
   /** Whatever is left after this long counts as a problem. */
@@ -62,9 +62,11 @@ interface Route {
 /** How many pages of one kind to visit. Market entries, for example, differ in their controls but are many. */
 const MAX_PAGES_OF_A_KIND = 3
 const SETTLE_TIMEOUT_MS = 60_000
-const ACTION_TIMEOUT_MS = 15_000
+const ACTION_TIMEOUT_MS = 60_000
 /** Forms validate their input after a delay. */
 const ENABLE_TIMEOUT_MS = 1500
+/** A control that gives no reason fails the crawl if it stays disabled, so a busy machine gets more time for it. */
+const UNEXPLAINED_TIMEOUT_MS = 20_000
 /** Paths that are not pages of a signed-in user. */
 const OUTSIDE = /^\/(help|api|downloads?|signin|livez)\b/
 const ID = /\b[a-z]+_[0-9a-z]{20,}/g
@@ -74,7 +76,6 @@ const DISMISSAL = / > (Cancel|Back|Stay)$/
 export async function crawl(page: Page, options: CrawlOptions): Promise<CrawlReport> {
   await page.addInitScript({ path: join(import.meta.dirname, 'in-page.js') })
   await page.reload()
-  await page.emulateMedia({ reducedMotion: 'reduce' })
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
   return await new Crawler(page, options).run()
 }
@@ -101,6 +102,8 @@ class Crawler {
   readonly #knownControls = new Set<string>()
   /** The controls that are still to be activated. Each is the last step of its route. */
   readonly #pending = new Map<string, Route>()
+  /** The scripts that the page has requested since it last settled. */
+  readonly #scripts: Promise<unknown>[] = []
   #route: Route = { path: '/', steps: [] }
   #controls = new Map<string, Control>()
   #alerts: readonly string[] = []
@@ -112,6 +115,7 @@ class Crawler {
     this.#origin = new URL(page.url()).origin
     const deleted = new Set<string>()
     page.on('request', (request) => {
+      if (request.resourceType() === 'script') this.#scripts.push(request.response().catch(() => undefined))
       if (request.method() === 'DELETE') for (const id of idsIn(request.url())) deleted.add(id)
     })
     page.on('response', (response) => {
@@ -166,7 +170,6 @@ class Crawler {
     const path = next === undefined || next.rank >= 0 ? this.#unvisited.shift() : undefined
     if (path !== undefined) return await this.#open(path)
     if (next === undefined) return
-    if (next.rank >= 0) await this.#options.mayDestroy
     this.#pending.delete(next.id)
     const outcome = await this.#follow(next.route)
     this.#report[outcome].add(next.id)
@@ -211,10 +214,14 @@ class Crawler {
     let control = this.#controls.get(id)
     if (control !== undefined && (control.isSubmit || control.isDisabled)) {
       await this.#fillIn(control)
-      const end = performance.now() + ENABLE_TIMEOUT_MS
-      do await this.#observe()
-      while (this.#controls.get(id)?.isDisabled === true && performance.now() < end)
-      control = this.#controls.get(id)
+      const start = performance.now()
+      do {
+        await this.#observe()
+        control = this.#controls.get(id)
+      } while (
+        control?.isDisabled === true &&
+        performance.now() - start < (control.hasReason ? ENABLE_TIMEOUT_MS : UNEXPLAINED_TIMEOUT_MS)
+      )
     }
     if (control?.isDisabled === true && !control.hasReason) this.#fail('it stays disabled, and does not say why')
     if (control === undefined || control.isDisabled) return false
@@ -255,7 +262,11 @@ class Crawler {
   }
 
   async #settle(): Promise<void> {
-    if (!(await this.#evaluate<boolean>(`crawler.settle(${SETTLE_TIMEOUT_MS})`))) this.#fail('the page stays busy')
+    // The previous page stays on the screen, and looks settled, while the script of the next one is downloaded.
+    do {
+      await Promise.all(this.#scripts.splice(0))
+      if (!(await this.#evaluate<boolean>(`crawler.settle(${SETTLE_TIMEOUT_MS})`))) this.#fail('the page stays busy')
+    } while (this.#scripts.length > 0)
   }
 
   /** Evaluates a script, and again in the next document if a control has loaded one meanwhile. */
@@ -278,6 +289,7 @@ class Crawler {
     if (!this.#isInApp()) return
     for (const problem of view.problems) if (!this.#alerts.includes(problem)) this.#fail(problem)
     this.#alerts = view.problems
+    if (this.#options.skipped?.test(url.pathname)) return
     for (const link of view.links) this.#addPage(link)
     for (const control of view.controls) {
       const parents = control.isShared
@@ -302,7 +314,7 @@ class Crawler {
   }
 
   #addPage(path: string): void {
-    if (OUTSIDE.test(path)) return
+    if (OUTSIDE.test(path) || this.#options.skipped?.test(path)) return
     const known = this.#knownPages.get(kindOf(path)) ?? new Set()
     if (known.has(path) || known.size >= MAX_PAGES_OF_A_KIND) return
     this.#knownPages.set(kindOf(path), known.add(path))

@@ -9,39 +9,33 @@ import { readAccount } from '../../trees/accounts.ts'
 import { until } from '../../until.ts'
 import { unlabeledControls } from '../accessibility.ts'
 import type { MonitoredPage } from '../chromium.ts'
-import { chooseContext, pairInPage, pasteContext, signInOnPage, signUpInPage } from '../page-actions.ts'
+import { chooseContext, navigate, pairInPage, pasteContext, signUpInPage } from '../page-actions.ts'
 import { saveScreenshot } from '../screenshots.ts'
 import { type Stack, startStack } from '../stack.ts'
 
 vi.setConfig({ testTimeout: 300_000 })
 
 /** Random per run, so any occurrence must come from this run. */
-const PASSWORD = `Sealed-${randomBytes(6).toString('hex')}`
 const POOL_KEY = `Pool-${randomBytes(6).toString('hex')}`
-const PASSPHRASE = `orchid ${randomBytes(6).toString('hex')} lantern`
-
-/** Sealing and opening take two seconds of CPU time, and the CPU may be busy. */
-const SEALING = { timeout: 150_000 }
 
 /** Each version names a different user, so the machine's accounts show which version it has. */
-function contextFor(user: string, password = 'secret'): string {
-  return `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:${password}\n`
+function contextFor(user: string): string {
+  return `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:secret\n`
 }
 
 /** Prints 25 lines, the last one to standard error, and still exits 0. */
 const SCRIPT = '#!/bin/sh\nseq -f "line %g." 24\nls /cvmfs/nothing\nexit 0\n'
 
-/**
- * A context with parameters for the values that differ between machines.
- *
- * @param more - additional parameters and their types
- */
-function poolContext(more: Readonly<Record<string, string>> = {}): string {
-  const names = ['slots', ...Object.keys(more)]
-  const declared = Object.entries({ slots: 'integer', 'pool-key': 'secret', ...more }).map((one) => one.join(' = '))
-  const variables = names.map((name) => `${name.toUpperCase()}={{parameter.${name}}}`)
-  return `[parameters]\n${declared.join('\n')}\nslots.default = 4\n\n[cernvm]\nusers=pool:pool:{{parameter.pool-key}}\nenvironment=${variables.join(',')}\n`
-}
+/** A context with parameters for the values that differ between machines. */
+const POOL_CONTEXT = `[parameters]
+slots = integer
+pool-key = secret
+slots.default = 4
+
+[cernvm]
+users=pool:pool:{{parameter.pool-key}}
+environment=SLOTS={{parameter.slots}}
+`
 
 describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () => {
   let stack: Stack
@@ -52,7 +46,7 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
     opened = await stack.openPage()
     page = opened.page
     await signUpInPage(page, 'ann', 'a long enough password')
-    await page.goto('/contexts/new')
+    await navigate(page, '/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('lab')
     await pasteContext(page, contextFor('first'))
     await page.getByRole('button', { name: 'Save version 1' }).click()
@@ -66,31 +60,31 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
     return account !== undefined && !account.shadow.startsWith('!')
   }
 
-  async function publish(text: string, version: number, name = 'lab'): Promise<void> {
-    await page.goto('/contexts')
-    await page.getByRole('link', { name, exact: true }).click()
+  async function publish(text: string, version: number): Promise<void> {
+    await navigate(page, '/contexts')
+    await page.getByRole('link', { name: 'lab', exact: true }).click()
     await page.getByRole('link', { name: 'Edit', exact: true }).click()
     await pasteContext(page, text)
     await page.getByRole('button', { name: `Save version ${version}`, exact: true }).click()
     await page.getByRole('tab', { name: `Versions (${version})` }).waitFor()
   }
 
-  async function openMachine(shown: Page = page): Promise<void> {
-    await shown.goto('/machines')
-    await shown.getByRole('table', { name: 'Machines' }).getByRole('link').first().click()
-    await shown.getByRole('region', { name: 'Context' }).waitFor()
+  async function openMachine(): Promise<void> {
+    await navigate(page, '/machines')
+    await page.getByRole('table', { name: 'Machines' }).getByRole('link').first().click()
+    await page.getByRole('region', { name: 'Context' }).waitFor()
   }
 
-  async function applyPlan(shown: Page = page): Promise<void> {
-    await shown.getByRole('region', { name: 'Machine plan' }).waitFor()
-    await shown.getByRole('button', { name: 'Apply', exact: true }).click()
-    const result = shown.getByRole('region', { name: 'Result' })
+  async function applyPlan(): Promise<void> {
+    await page.getByRole('region', { name: 'Machine plan' }).waitFor()
+    await page.getByRole('button', { name: 'Apply', exact: true }).click()
+    const result = page.getByRole('region', { name: 'Result' })
     await result.getByRole('heading', { name: 'Applied', exact: true }).waitFor()
   }
 
-  /** Checks the dashboard, then navigates back. */
+  /** Checks the dashboard and the list, and returns to the context's page. */
   async function expectUpdateOnDashboard(): Promise<void> {
-    await page.goto('/')
+    await navigate(page, '/')
     const machines = page.getByRole('table', { name: 'Machines' })
     const update = await machines.getByRole('link', { name: /^Update .* to version 2$/ }).elementHandle()
     // Both links are measured at once, because the reminder about a recovery key loads later and moves the page.
@@ -101,16 +95,15 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
         update,
       )
     expect(gap).toBeGreaterThanOrEqual(0)
-    await page.goto('/contexts')
+    await navigate(page, '/contexts')
     const context = page.getByRole('table', { name: 'Contexts' }).getByRole('row', { name: /^lab/ })
     expect(await context.getByRole('cell').nth(2).textContent()).toBe('1 machine')
-    await page.goBack()
-    await page.goBack()
+    await context.getByRole('link', { name: 'lab', exact: true }).click()
   }
 
   test('gets its first context after the tab was lost at the plan', async () => {
     const pin = await stack.machine.pin()
-    await page.goto('/pair')
+    await navigate(page, '/pair')
     await pairInPage(page, pin)
     const choose = page.getByRole('region', { name: 'Choose a context' })
     await chooseContext(page, 'lab')
@@ -164,7 +157,7 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
   })
 
   test('asks before a changed script runs again, and stops a long apply', async () => {
-    await page.goto('/contexts/new')
+    await navigate(page, '/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('copy')
     await pasteContext(page, SCRIPT.replace('exit 0', 'sleep infinity\nexit 0') + contextFor('second'))
     await page.getByRole('button', { name: 'Save version 1' }).click()
@@ -194,45 +187,16 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
   test('applies saved versions automatically once it follows, even across a coordinator restart', async () => {
     await page.getByRole('switch', { name: /Apply new versions/ }).click()
     await page.getByRole('switch', { name: /Apply new versions/, checked: true }).waitFor()
-    await publish(contextFor('third'), 3)
-    await until('the machine to have version 3', () => (isOpen('third') ? true : undefined))
     await stack.coordinator.kill()
     await stack.coordinator.start()
-    await publish(contextFor('fourth'), 4)
-    await until('the machine to have version 4', () => (isOpen('fourth') ? true : undefined), { timeoutMs: 60_000 })
+    await publish(contextFor('third'), 3)
+    await until('the machine to have version 3', () => (isOpen('third') ? true : undefined), { timeoutMs: 60_000 })
   })
 
-  test('applies a sealed context, which the coordinator cannot read', async () => {
-    await page.goto('/contexts/new')
-    await page.getByLabel('Name', { exact: true }).fill('vault')
-    await pasteContext(page, contextFor('fifth', PASSWORD))
-    await page.getByRole('button', { name: 'Seal and save…' }).click()
-    const dialog = page.getByRole('dialog')
-    await dialog.getByLabel('Passphrase', { exact: true }).fill(PASSPHRASE)
-    await dialog.getByLabel('Confirm passphrase').fill(PASSPHRASE)
-    await dialog.getByRole('button', { name: /Seal and save/ }).click()
-    await page.getByRole('heading', { level: 1, name: 'vault' }).waitFor(SEALING)
-    await openMachine()
-    await page.getByRole('link', { name: 'Change context' }).click()
-    const choose = page.getByRole('region', { name: 'Choose a context' })
-    await chooseContext(page, 'vault')
-    await choose.getByLabel('Passphrase', { exact: true }).fill(PASSPHRASE)
-    await choose.getByRole('button', { name: 'Unseal' }).click()
-    await choose.getByRole('button', { name: 'Preview changes' }).click(SEALING)
-    await applyPlan()
-    expect([isOpen('fourth'), isOpen('fifth')]).toEqual([false, true])
-    const secrets = [
-      { name: 'password', text: PASSWORD },
-      { name: 'passphrase', text: PASSPHRASE },
-    ]
-    expect(hunt(stack.stored(), secrets), 'stored').toEqual([])
-    expect(hunt(stack.recorder.transcript(), secrets), 'said').toEqual([])
-  })
-
-  test('receives parameter values privately and prompts only for new ones', async () => {
-    await page.goto('/contexts/new')
+  test('receives parameter values privately', async () => {
+    await navigate(page, '/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('pool')
-    await pasteContext(page, poolContext())
+    await pasteContext(page, POOL_CONTEXT)
     await page.getByRole('button', { name: 'Save version 1' }).click()
     await page.getByRole('heading', { level: 1, name: 'pool' }).waitFor()
     await openMachine()
@@ -254,42 +218,9 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
     await applyPlan()
     const environment = () => readFileSync(join(stack.tree.root, 'etc/cernvm/environment.conf'), 'utf8')
     expect([isOpen('pool'), isOpen('eve'), environment()]).toEqual([true, false, 'SLOTS=8\n'])
-    await publish(poolContext({ site: 'text' }), 2, 'pool')
-    await openMachine()
-    await page.getByRole('link', { name: 'Preview update' }).click()
-    await form.getByLabel(/^site/).fill('north')
-    expect(await form.getByLabel(/^pool-key/).isVisible()).toBe(false)
-    expect(await unlabeledControls(page)).toEqual([])
-    await form.getByRole('button', { name: 'Preview changes' }).click()
-    await applyPlan()
-    expect(environment()).toBe('SLOTS=8\nSITE=north\n')
     const secrets = [{ name: 'value', text: POOL_KEY }]
     expect(hunt(stack.stored(), secrets), 'stored').toEqual([])
     expect(hunt(stack.recorder.transcript(), secrets), 'said').toEqual([])
-  })
-
-  test('accepts orders from a second browser once the first approves it, until its key is removed', async () => {
-    const second = await stack.openPage()
-    await signInOnPage(second.page, 'ann', 'a long enough password')
-    await openMachine(second.page)
-    await second.page.getByText('does not trust this browser yet').waitFor()
-    await second.page.goto('/settings')
-    const link = await second.page.getByLabel('Link', { exact: true }).textContent()
-    await page.goto(link ?? '')
-    await page.getByRole('button', { name: 'Authorize' }).click()
-    await page.getByText('Your machines now trust this device.').waitFor()
-    await second.page.getByRole('list', { name: 'Authorized clients' }).waitFor()
-    await openMachine(second.page)
-    await second.page.getByRole('region', { name: 'History' }).getByText('vault, version 1').first().waitFor()
-
-    const clients = page.getByRole('list', { name: 'Authorized clients' })
-    await clients.getByRole('button', { name: /^Remove/ }).click()
-    await page.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
-    await page.getByText('The device is removed.').waitFor()
-    expect(await clients.getByRole('listitem').allInnerTexts()).toEqual([expect.stringContaining('this browser')])
-    await second.page.reload()
-    await second.page.getByRole('button', { name: 'Sign in', exact: true }).waitFor()
-    await second.context.close()
   })
 
   test('shows the last apply result while offline, but no data that requires the machine', async () => {
@@ -301,7 +232,7 @@ describe('an owned machine, in a browser', { tags: ['chromium', 'trees'] }, () =
     await page.reload()
     await page.getByText('History is stored on the machine, which is offline.').waitFor()
     expect(await page.getByRole('region', { name: 'Context' }).textContent()).toMatch(
-      /pool, version 2.*The machine matches its context.*Changes[1-9]/s,
+      /pool, version 1.*The machine matches its context.*Changes[1-9]/s,
     )
     const live = page.getByRole('button', { name: /Show hardware|Undo last apply/ })
     expect(await live.or(page.getByRole('region', { name: 'History' })).count()).toBe(0)

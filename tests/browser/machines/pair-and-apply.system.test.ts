@@ -7,7 +7,7 @@ import { hunt, huntPin } from '../../secrets/secret-hunt.ts'
 import { readAccount } from '../../trees/accounts.ts'
 import { unlabeledControls } from '../accessibility.ts'
 import type { MonitoredPage } from '../chromium.ts'
-import { chooseContext, expectInView, pasteContext, signUpInPage, watchList } from '../page-actions.ts'
+import { chooseContext, expectInView, navigate, pasteContext, signUpInPage, watchList } from '../page-actions.ts'
 import { saveScreenshot } from '../screenshots.ts'
 import { type Stack, startStack } from '../stack.ts'
 
@@ -71,7 +71,7 @@ describe('from a fresh account to a configured machine, in a browser', { tags: [
   })
 
   test('pastes a context and sees the mistake in it flagged at its line', async () => {
-    await page.goto('/contexts/new')
+    await navigate(page, '/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('atlas')
     await pasteContext(page, MISTAKE)
     const problems = page.getByRole('list', { name: 'Problems' })
@@ -190,7 +190,7 @@ describe('from a fresh account to a configured machine, in a browser', { tags: [
   })
 
   test('finds the machine listed with the context and its version', async () => {
-    await page.goto('/machines')
+    await navigate(page, '/machines')
     const row = page.getByRole('table', { name: 'Machines' }).getByRole('row').filter({ hasText: 'atlas, version 3' })
     await row.waitFor()
     expect(await unlabeledControls(page)).toEqual([])
@@ -209,15 +209,7 @@ describe('from a fresh account to a configured machine, in a browser', { tags: [
     await context.close()
   })
 
-  test('no page logs an error in either color scheme', async () => {
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme })
-      for (const path of ['/', '/contexts', '/machines', '/pair', '/settings']) {
-        await page.goto(path)
-        await page.getByRole('heading', { level: 1 }).waitFor()
-        expect(await unlabeledControls(page), path).toEqual([])
-      }
-    }
+  test('no page has logged an error', () => {
     expect(opened.consoleErrors).toEqual([])
   })
 

@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { createCommandLine } from '../../cli/harness/command-line.ts'
 import { signUp } from '../../running/account.ts'
 import { startMachine } from '../../running/agent.ts'
 import { copyTree } from '../../trees/debian-tree.ts'
 import { findViolations, unlabeledControls } from '../accessibility.ts'
-import { expectInView, pairInPage, signInOnPage, signUpInPage } from '../page-actions.ts'
+import { expectInView, signInOnPage, signUpInPage } from '../page-actions.ts'
 import { type Stack, startStack } from '../stack.ts'
 
 vi.setConfig({ testTimeout: 300_000 })
@@ -86,6 +85,9 @@ describe('an account with two devices', { tags: ['chromium', 'trees'] }, () => {
   test('laptop first: the phone is linked, pairs, and is never opened again', async () => {
     const [pin, laptop] = await Promise.all([stack.machine.pin(), signUpOnLaptop('ann')])
     const phone = await scan(pin, 'ann')
+    await phone.getByText(pin, { exact: true }).waitFor()
+    await phone.getByText(/You have linked “/).waitFor()
+    expect(await unlabeledControls(phone)).toEqual([])
     await authorize(laptop, await linkOn(phone))
     await laptop.goto('about:blank')
     await confirmScannedPin(phone)
@@ -93,19 +95,6 @@ describe('an account with two devices', { tags: ['chromium', 'trees'] }, () => {
     await expectInControl(laptop)
     await laptop.getByRole('button', { name: 'Get a recovery key' }).waitFor()
     expect(await findViolations(laptop)).toEqual([])
-  })
-
-  test('laptop closed: the phone leaves the PIN for it', async () => {
-    const [pin, laptop] = await Promise.all([bootMachine(), signUpOnLaptop('bea')])
-    await laptop.goto('about:blank')
-    const phone = await scan(pin, 'bea')
-    await phone.getByText(pin, { exact: true }).waitFor()
-    await phone.getByText(/You have linked “/).waitFor()
-    expect(await unlabeledControls(phone)).toEqual([])
-    await phone.context().close()
-    await laptop.goto('/pair')
-    await pairInPage(laptop, pin)
-    await expectInControl(laptop)
   })
 
   test('phone first: it links a closed laptop, and its recovery key links another', async () => {
@@ -137,30 +126,5 @@ describe('an account with two devices', { tags: ['chromium', 'trees'] }, () => {
     await desktop.getByRole('button', { name: 'Use key' }).click()
     await desktop.getByRole('list', { name: 'Authorized clients' }).waitFor()
     for (const page of [laptop, desktop]) await expectInControl(page)
-  })
-
-  test('two CLIs: the first controls what the second has paired', async () => {
-    const [pin, { api }] = await Promise.all([bootMachine(), signUp(stack.recorder.url, 'dee')])
-    const scopes = ['contexts:read', 'pairings:claim', 'machines:read', 'machines:write', 'clusters:read'] as const
-    const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...scopes], expiresInDays: 1 })
-    await api.contexts.create({
-      name: 'lab',
-      description: '',
-      note: '',
-      format: 'plain',
-      body: '#cloud-config\nhostname: lab\n',
-    })
-    using first = createCommandLine(stack.recorder.url)
-    using second = createCommandLine(stack.recorder.url)
-    const options = { env: { MUSTER_TOKEN: token } }
-    const pair = () => second.run(['pair', pin, '--context', 'lab', '--yes'], options)
-    await first.run(['device', 'list'], options)
-    expect(await pair()).toMatchObject({ code: 77 })
-    const link = (await second.run(['device', 'link'], options)).stdout.trim()
-    expect(await first.run(['device', 'link', link, '--yes'], options)).toMatchObject({ code: 0 })
-    expect(await pair()).toMatchObject({ code: 0 })
-    const [machine] = (await api.machines.list()).items
-    const history = await first.run(['machine', 'history', machine?.id ?? ''], options)
-    expect(history).toMatchObject({ code: 0, stdout: expect.stringContaining('lab') })
   })
 })

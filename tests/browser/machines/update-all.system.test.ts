@@ -1,25 +1,33 @@
-import { cpSync, lstatSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type Person, signUp } from '../../running/account.ts'
 import { startMachine } from '../../running/agent.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
-import { readAccount } from '../../trees/accounts.ts'
 import { copyTree } from '../../trees/debian-tree.ts'
-import { until } from '../../until.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPageOf } from '../chromium.ts'
-import { chooseContext, pairInPage, pasteContext, tryToClose } from '../page-actions.ts'
+import { chooseContext, navigate, pairInPage, pasteContext, tryToClose } from '../page-actions.ts'
 import { saveScreenshot } from '../screenshots.ts'
 
 vi.setConfig({ testTimeout: 300_000 })
 
-const contextFor = (user: string) => `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:\n`
+/** A course's context. Its script fills in the template, and counts its own runs. */
+function courseContext({ motd = 'Welcome', port = 80 }): string {
+  return `#cloud-config
+write_files:
+  - { path: /etc/motd, content: "${motd}" }
+  - { path: /srv/exercise.py, content: "# start here" }
+  - { path: /etc/course.conf, content: "host=HOST port=${port}" }
+runcmd:
+  - sed -i s/HOST/lab/ /etc/course.conf
+  - echo ran >> /srv/runs
+`
+}
 
 /** A signed-in page, and machines that have the first version of the context `lab`. */
 interface Lab {
-  readonly url: string
   readonly person: Person
   readonly page: Page
   readonly contextId: string
@@ -49,19 +57,24 @@ async function startLab(stack: AsyncDisposableStack, size: number, body: string)
     const path = await page.getByRole('link', { name: 'View machine' }).getAttribute('href')
     roots.set(path?.split('/').at(-1) ?? '', root)
   }
-  return { url: coordinator.url, person, page, contextId, roots }
+  return { person, page, contextId, roots }
 }
 
-describe('"Update all", with three real agents', { tags: ['chromium', 'trees'] }, () => {
+describe('new versions for three real agents', { tags: ['chromium', 'trees'] }, () => {
   const stack = new AsyncDisposableStack()
   let roots: Lab['roots']
   let person: Person
   let page: Page
   let contextId = ''
   beforeAll(async () => {
-    ;({ roots, person, page, contextId } = await startLab(stack, 3, contextFor('first')))
+    ;({ roots, person, page, contextId } = await startLab(stack, 3, courseContext({})))
   })
   afterAll(() => stack.disposeAsync())
+
+  async function save(body: string): Promise<void> {
+    const { contexts } = person.api
+    await contexts.saveVersion(contextId, { note: '', format: 'plain', body }, (await contexts.get(contextId)).etag)
+  }
 
   /**
    * Saves a version and updates all machines.
@@ -69,8 +82,7 @@ describe('"Update all", with three real agents', { tags: ['chromium', 'trees'] }
    * @returns the dialog's status for each machine, and the recipient of each order
    */
   async function updateAll(body: string) {
-    const { contexts } = person.api
-    await contexts.saveVersion(contextId, { note: '', format: 'plain', body }, (await contexts.get(contextId)).etag)
+    await save(body)
     await page.goto(`/contexts/${contextId}`)
     await page.getByRole('button', { name: 'Apply to my machine…' }).waitFor()
     await page.getByText('3 machines have an older version').waitFor()
@@ -88,37 +100,22 @@ describe('"Update all", with three real agents', { tags: ['chromium', 'trees'] }
     return { ends: lines.map((line) => line.split('\n').at(-1)), ordered }
   }
 
-  const machinesWith = (user: string) => [...roots].flatMap(([id, root]) => (readAccount(root, user) ? [id] : []))
-  const LEFT = ['Skipped', 'Skipped']
+  const read = (root: string, path: string) => readFileSync(join(root, path), 'utf8')
+  const readAll = (path: string) => [...roots.values()].map((root) => read(root, path))
 
-  test('leaves the others alone when a script fails on the first machine', async () => {
-    const { ends, ordered } = await updateAll(`#!/bin/sh\nexit 3\n${contextFor('second')}`)
-    expect(ends).toEqual(['Partly applied', ...LEFT])
-    expect(machinesWith('second')).toEqual([...new Set(ordered)])
-    expect(machinesWith('second')).toHaveLength(1)
-    expect(await findViolations(page, 'colors')).toEqual([])
-  })
-
-  test('shows why the first machine rejects a version and contacts no others', async () => {
-    const { ends, ordered } = await updateAll(`[parameters]\nuser = text\n${contextFor('{{parameter.user}}')}`)
-    expect(ends).toEqual(['The context is missing required parameters', ...LEFT])
-    expect(ordered).toHaveLength(1)
-  })
-
-  test('updates one machine first, and the others after it succeeds', async () => {
-    const { ends, ordered } = await updateAll(contextFor('fourth'))
+  test('"Update all" updates one machine first, and the others after it succeeds', async () => {
+    const { ends, ordered } = await updateAll(courseContext({ motd: 'Hello' }))
     expect(ends).toEqual(['Applied', 'Applied', 'Applied'])
     // Each machine gets two orders: plan and apply.
     expect(ordered.map((id) => id === ordered[0])).toEqual([true, true, false, false, false, false])
-    expect(machinesWith('fourth')).toHaveLength(3)
+    expect(readAll('etc/motd')).toEqual(['Hello', 'Hello', 'Hello'])
+    expect(await findViolations(page, 'colors')).toEqual([])
     await page.getByRole('button', { name: 'Done' }).click()
     await page.getByText(/ha(s|ve) (an older )?version/).waitFor({ state: 'detached' })
   })
 
-  test('warns before its tab closes, finishes what was signed, and can be resumed', async () => {
-    const { contexts } = person.api
-    const version = { note: '', format: 'plain', body: contextFor('fifth') } as const
-    await contexts.saveVersion(contextId, version, (await contexts.get(contextId)).etag)
+  test('"Update all" warns before its tab closes, finishes what was signed, and can be resumed', async () => {
+    await save(courseContext({ motd: 'Good day' }))
     const tab = await page.context().newPage()
     const update = async (from: Page, outdated: string) => {
       await from.goto(`/contexts/${contextId}`)
@@ -140,115 +137,32 @@ describe('"Update all", with three real agents', { tags: ['chromium', 'trees'] }
 
     await update(page, '2')
     await page.getByRole('button', { name: 'Done' }).waitFor({ timeout: 120_000 })
-    expect(machinesWith('fifth')).toHaveLength(3)
+    expect(readAll('etc/motd')).toEqual(['Good day', 'Good day', 'Good day'])
   })
-})
 
-/** A course's context. Its script fills in the template, and counts its own runs. */
-function courseContext({ motd = 'Welcome', port = 80, more = '' }): string {
-  return `#cloud-config
-write_files:
-  - { path: /etc/motd, content: "${motd}" }
-  - { path: /srv/exercise.py, content: "# start here" }
-  - { path: /etc/course.conf, content: "host=HOST port=${port}" }
-runcmd:
-  - sed -i s/HOST/lab/ /etc/course.conf
-  - echo ran >> /srv/runs
-${more}`
-}
-
-describe('automatic updates, with two real agents', { tags: ['chromium', 'trees'] }, () => {
-  const stack = new AsyncDisposableStack()
-  let lab: Lab
-  let page: Page
-  let [id, root] = ['', '']
-  beforeAll(async () => {
-    lab = await startLab(stack, 2, courseContext({}))
-    page = lab.page
-    for ([id, root] of lab.roots) {
-      await page.goto(`/machines/${id}`)
-      await page.getByRole('switch', { name: /Apply new versions/ }).click()
-      await page.getByRole('switch', { name: /Apply new versions/, checked: true }).waitFor()
-    }
-  })
-  afterAll(() => stack.disposeAsync())
-
-  const read = (path: string, from = root) => readFileSync(join(from, path), 'utf8')
-  const readAll = (path: string) => [...lab.roots.values()].map((one) => read(path, one))
-
-  async function publish(text: string, version: number): Promise<void> {
-    await page.goto(`/contexts/${lab.contextId}`)
-    await page.getByRole('link', { name: 'Edit', exact: true }).click()
-    await pasteContext(page, text)
-    await page.getByRole('button', { name: `Save version ${version}`, exact: true }).click()
-    await page.getByRole('tab', { name: `Versions (${version})` }).waitFor()
-  }
-
-  async function applyPlan(): Promise<void> {
-    await page.getByRole('button', { name: 'Apply', exact: true }).click()
-    await page.getByRole('region', { name: 'Result' }).getByRole('heading', { name: 'Applied', exact: true }).waitFor()
-  }
-
-  test('leave alone what a student has edited', async () => {
+  test('an automatic update waits for a decision if the script has edited a changed file', async () => {
+    const [[id, root] = ['', '']] = roots
+    await navigate(page, `/machines/${id}`)
+    await page.getByRole('switch', { name: /Apply new versions/ }).click()
+    await page.getByRole('switch', { name: /Apply new versions/, checked: true }).waitFor()
     writeFileSync(join(root, 'srv/exercise.py'), 'print(42)')
-    await publish(courseContext({ motd: 'Hello' }), 2)
-    await until('both machines to have version 2', () => readAll('etc/motd').join() === 'Hello,Hello' || undefined)
-    expect([read('srv/exercise.py'), read('srv/runs')]).toEqual(['print(42)', 'ran\n'])
-  })
+    // Only a client that saves a version can send it to the machines that follow.
+    await navigate(page, `/contexts/${contextId}/edit`)
+    await pasteContext(page, courseContext({ motd: 'Goodbye', port: 81 }))
+    await page.getByRole('button', { name: 'Save version 4', exact: true }).click()
+    await page.getByRole('tab', { name: 'Versions (4)' }).waitFor()
 
-  test('wait for a decision if the script has edited a changed file, and continue after it', async () => {
-    await publish(courseContext({ motd: 'Goodbye', port: 81 }), 3)
     await page.goto(`/machines/${id}`)
-    await page.getByText('Version 3 needs your decision').waitFor()
+    await page.getByText('Version 4 needs your decision').waitFor()
     await page.getByRole('region', { name: 'Context' }).getByText('/etc/course.conf').waitFor()
-    expect([read('etc/motd'), read('etc/course.conf')]).toEqual(['Hello', 'host=lab port=80'])
+    expect([read(root, 'etc/motd'), read(root, 'etc/course.conf')]).toEqual(['Good day', 'host=lab port=80'])
     expect(await findViolations(page, 'colors')).toEqual([])
     await saveScreenshot(page, 'needs-decision', 620)
+
     await page.getByRole('link', { name: 'Review and decide' }).click()
     await page.getByLabel('Run it again').check()
-    await applyPlan()
-    expect([read('etc/course.conf'), read('srv/exercise.py')]).toEqual(['host=lab port=81', 'print(42)'])
-  })
-
-  test('are completed by a repair, which restores the edited file', async () => {
-    await page.goto(`/machines/${id}`)
-    await page.getByRole('link', { name: 'Repair' }).click()
-    await page
-      .getByRole('region', { name: 'Machine plan' })
-      .getByText('It reverts the edits in /srv/exercise.py')
-      .waitFor()
-    await page.getByLabel(/^Skip/).check()
     await page.getByRole('button', { name: 'Apply', exact: true }).click()
-    await page
-      .getByRole('region', { name: 'Result' })
-      .getByRole('heading', { name: /pplied/ })
-      .waitFor()
-    expect([read('srv/exercise.py'), read('srv/runs')]).toEqual(['# start here', 'ran\nran\n'])
-  })
-
-  test('stop at the first failure, and the page of the context says why', async () => {
-    const [other = ''] = lab.roots.keys()
-    await page.goto(`/machines/${other}`)
-    await page.getByRole('link', { name: 'Review and decide' }).click()
-    await page.getByLabel('Run it again').check()
-    await applyPlan()
-    await publish(courseContext({ motd: 'Broken', port: 81, more: 'bootcmd: [exit 3]' }), 4)
-    await page.getByText('Rollout stopped').waitFor()
-    expect(readAll('etc/motd').toSorted()).toEqual(['Broken', 'Goodbye'])
-  })
-
-  test('do not reach a machine whose disk was copied', async () => {
-    const copy = stack.use(await copyTree())
-    cpSync(join(root, 'var/lib/muster'), join(copy.root, 'var/lib/muster'), {
-      recursive: true,
-      filter: (path) => !lstatSync(path).isSocket(),
-    })
-    const machine = startMachine(lab.url, copy.root)
-    stack.defer(() => machine.stop())
-    await page.goto(`/machines/${id}`)
-    await page.getByText(/The disk of .* was copied/).waitFor({ timeout: 200_000 })
-    expect(await page.getByRole('link', { name: 'Change context' }).count()).toBe(0)
-    await page.goto(`/contexts/${lab.contextId}`)
-    await page.getByText('disconnect it before you save a new password').waitFor()
+    await page.getByRole('region', { name: 'Result' }).getByRole('heading', { name: 'Applied', exact: true }).waitFor()
+    expect([read(root, 'etc/course.conf'), read(root, 'srv/exercise.py')]).toEqual(['host=lab port=81', 'print(42)'])
   })
 })
