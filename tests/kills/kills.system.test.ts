@@ -21,7 +21,8 @@ function started(): KillWorld & { readonly north: KillCloud; readonly south: Kil
   return { ...world, north, south }
 }
 
-test.each([1, 2, 3, 4, 5])(
+// Between them, these seeds kill each agent, a machine and the coordinator.
+test.each([4, 8])(
   'whatever is killed, a cluster reaches its desired state and can be deleted (seed %i)',
   async (seed) => {
     const steps = await runWithKills(started(), seed)

@@ -11,7 +11,7 @@ test('everything runs once: two clusters at a time beside the smaller tests, and
   const loads: [name: string, load: { clusters: number; others: number }][] = []
   const busy = { clusters: 0, others: 0 }
   const occupy = async (names: readonly string[], lanes: number) => {
-    const kind = names.every((name) => [MARKET, 'postgres'].includes(name)) ? 'others' : 'clusters'
+    const kind = names.every((name) => name === MARKET) ? 'others' : 'clusters'
     busy[kind] += lanes
     await new Promise(setImmediate)
     for (const name of names) loads.push([name, { ...busy }])

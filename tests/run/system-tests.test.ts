@@ -15,11 +15,11 @@ test('without a name, one tier runs, and a name selects from both', () => {
   const files = [TOUR, bake]
   expect(selectSystemTests([], files)).toMatchObject({
     files: [TOUR],
-    suites: [{ name: 'postgres' }],
+    suites: [],
   })
   expect(selectSystemTests([], files, 'release')).toMatchObject({
     files: [bake],
-    suites: { length: SUITES.length - 1 },
+    suites: { length: SUITES.length },
   })
   expect(selectSystemTests(['tour', 'bake'], files)).toMatchObject({ files })
 })

@@ -81,12 +81,14 @@ export const RELEASE_TIER = [
   'tests/stock-images/packages-dnf',
   'firewalld',
   'native-network',
+  'postgres',
+  'tests/clouds/drivers/incus',
   'tests/lhc/slurm-lhc',
   'tests/up/acceptance',
 ]
 
-/** These emulate several machines or drive several browsers, and miss their timeouts if they have to share the processors. */
-export const ALONE = ['tests/demo/every-control', 'native-network', 'openstack-boot', 'tests/real-kernel/']
+/** These emulate several machines, and miss their timeouts if they have to share the processors. */
+export const ALONE = ['native-network', 'openstack-boot', 'tests/real-kernel/']
 
 /** The suite's tests that boot whole clusters or stock images, in the order in which they start. */
 const CLUSTERS = [
@@ -113,6 +115,7 @@ export const LONGEST = [
   'tests/slurm/',
   'tests/up/',
   'tests/real-work/',
+  'tests/demo/',
 ]
 
 /** Whether an entry of the lists above covers a suite or a file. */
