@@ -1,5 +1,6 @@
 // @module-tag slow
 import { join } from 'node:path'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createPersonAtTerminal } from '../clouds/person-at-terminal.ts'
 import { until } from '../until.ts'
@@ -24,7 +25,7 @@ async function startWorld() {
   const agent = stack.use(await startFakeAgent(coordinator.url, (await person.muster('cloud', 'add', 'north')).trim()))
   const start = (...args: readonly string[]) =>
     stack.adopt(person.cli.start(args, { env: { MUSTER_TOKEN: person.token } }), async (one) => void (await one.stop()))
-  return { ...person, agent, start }
+  return { ...person, coordinator, agent, start }
 }
 
 test('up waits for the deletion that a killed down has started', async () => {
@@ -48,6 +49,25 @@ test('up waits for the deletion that a killed down has started', async () => {
   expect((await up.ended).code, up.stderr()).toBe(0)
   expect(up.stderr()).toContain('The previous machines of lab are still being deleted')
   expect(agent.state).toMatchObject({ isEnding: false })
+})
+
+test('up refers to down if that deletion cannot finish, because the agent is gone', async () => {
+  const { coordinator, api, cli, muster, agent, start } = await startWorld()
+  const file = cli.file('lab.yaml', DEFINITION)
+  await muster('up', file, '--yes')
+  await agent[Symbol.asyncDispose]()
+  const down = start('down', 'lab', '--yes')
+  await until('the deletion to begin', () => down.stderr().includes('worker 0/0') || undefined)
+  await down.stop('SIGKILL')
+
+  const [{ id } = { id: '' }] = (await api.clouds.list()).items
+  const up = start('up', file, '--yes')
+  // The coordinator writes when it has last seen an agent a few seconds late, which undoes an early backdating.
+  await until('up to give up', async () => {
+    await coordinator.store.write((tx) => tx.clouds.seen([id], Date.now() - DAY_MS))
+    return up.child.exitCode ?? undefined
+  })
+  expect((await up.ended).stderr).toContain('Run "muster down lab"')
 })
 
 test('status --watch follows the queue until it is interrupted', async () => {

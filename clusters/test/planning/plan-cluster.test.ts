@@ -194,6 +194,17 @@ test("the image is checked against the context's software", async () => {
   expect(await problemsOf('muster/slurm-head')).toContain('Slurm 23.11 lacks fixes')
 })
 
+test('a cloud whose machines are only processes refuses a context that installs packages', async () => {
+  const refusal = {
+    severity: 'error',
+    message: expect.stringContaining('only processes, and cannot install apptainer'),
+  }
+  const problemsIn = async (driver: string) =>
+    (await draft([{ ...survey('a', 10), driver }], { context: 'muster/apptainer' })).plan.problems
+  expect(await problemsIn('process')).toContainEqual(expect.objectContaining(refusal))
+  expect(await problemsIn('openstack')).not.toContainEqual(expect.objectContaining(refusal))
+})
+
 test('unknown contexts and parameters are refused', async () => {
   await expect(draft([survey('a', 10)], { context: 'my-worker' })).rejects.toMatchObject({ code: 'unknown-context' })
   const planned = await draft([survey('a', 10)], { context: 'muster/apptainer', parameters: { packages: 'jq' } })

@@ -60,6 +60,13 @@ test('when the owner declares a machine lost, it starts in another cloud or wher
   expect(replace(waiting, 'b')).toEqual(['a2!', 'b', 'c3!'])
 })
 
+test('the replacement of a lost machine gets the per-cloud services in a cloud that was closed', () => {
+  const definition = { services: [...services, { name: 'squid', kind: 'per-cloud' } as const] }
+  const machines = machinesOf('head 1 0 0', 'squid 1 0 0')
+  const replaced = replaceLostMachine({ revision: 1, definition, machines }, { service: 'head' })
+  expect(cloudsOf(replaced, 'squid')).toEqual(['a', 'b'])
+})
+
 test.each([
   ['head', 'a', 'count-refused'],
   ['head', 'd', 'machines-missing'],
