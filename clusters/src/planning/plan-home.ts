@@ -15,7 +15,8 @@ export interface HomeInputs {
   readonly running: { readonly definition: Pick<ClusterDefinition, 'home'> | undefined } | undefined
 }
 
-const list = new Intl.ListFormat('en-US')
+/** The first use of `Intl` takes 20 ms, which a command that plans nothing should not pay. */
+const formatList = (names: readonly string[]): string => new Intl.ListFormat('en-US').format(names)
 
 /** Finds what the owner should know about the shared home before deploying. */
 export function planHome(definition: ClusterDefinition, inputs: HomeInputs): readonly PlanProblem[] {
@@ -42,8 +43,8 @@ function distanceProblems(
   if (server === undefined) {
     const message =
       home?.share === undefined
-        ? `Machines in ${list.format(used)} must all have the same folder mounted on /home`
-        : `Machines in ${list.format(used)} must all reach ${home.share}, and some may be far from it`
+        ? `Machines in ${formatList(used)} must all have the same folder mounted on /home`
+        : `Machines in ${formatList(used)} must all reach ${home.share}, and some may be far from it`
     return [{ severity: 'warning', message, hint: 'A worker that lacks the home takes no jobs.' }]
   }
   const near = machines.find(({ service, count }) => service === server && count > 0)?.cloud
@@ -56,7 +57,7 @@ function distanceProblems(
   if (near === undefined || far.length === 0) return []
   const distance: PlanProblem = {
     severity: 'warning',
-    message: `Workers in ${list.format(far)} are far from their home in ${near}: each small file costs them about three round trips`,
+    message: `Workers in ${formatList(far)} are far from their home in ${near}: each small file costs them about three round trips`,
     hint: 'Keep software and temporary files in /scratch, a container image or CernVM-FS.',
   }
   const incus = definition.clouds.filter((cloud) => driverOf(cloud) === 'incus').map(({ name }) => name)
@@ -64,19 +65,19 @@ function distanceProblems(
   const hint =
     'Use virtual machines (the setting image_type=virtual-machine), or "home: { mounted: true }" if both sites mount the same /home.'
   if (containers.some(({ service, cloud }) => service === server && cloud === near)) {
-    const message = `${server} is a container in ${near}, so it cannot serve the home to ${list.format(far)} over NFS`
+    const message = `${server} is a container in ${near}, so it cannot serve the home to ${formatList(far)} over NFS`
     return [{ severity: 'error', message, hint }]
   }
   const unable = used.filter((name) => containers.some(({ cloud }) => cloud === name))
   if (unable.length === 0) return [distance]
-  const message = `The containers in ${list.format(unable)} can mount the home only if they are privileged, and take no jobs otherwise`
+  const message = `The containers in ${formatList(unable)} can mount the home only if they are privileged, and take no jobs otherwise`
   return [distance, { severity: 'warning', message, hint }]
 }
 
 function ownerProblems(used: readonly string[]): PlanProblem[] {
   if (used.length === 0) return []
   const owned = used.map((name) => (name === OWN_CLOUD ? 'a paired machine' : name))
-  const message = `Whoever owns or operates ${list.format(owned)} could read and change every file in the home`
+  const message = `Whoever owns or operates ${formatList(owned)} could read and change every file in the home`
   return [{ severity: 'warning', message, hint: 'Use only clouds that you trust with this data.' }]
 }
 
