@@ -78,9 +78,19 @@ export async function finishProgram(
   { bundle, outfile, agent }: ProgramParts,
 ): Promise<BuiltProgram> {
   const { inputs, parts, version } = bundle
-  const { flags, assets, unpacksAssets } = program
+  const { flags, assets, unpacksAssets, cachesChunks = false } = program
   const file = join(out, program.name)
-  await makeExecutable({ root, bundle: outfile, architecture, flags, assets, unpacksAssets, parts, outfile: file })
+  await makeExecutable({
+    root,
+    bundle: outfile,
+    architecture,
+    flags,
+    assets,
+    unpacksAssets,
+    parts,
+    cachesChunks,
+    outfile: file,
+  })
   if (agent !== undefined) {
     const delta = await writeDelta(agent, dirname(outfile))
     attachFiles(file, [[basename(delta), delta]])

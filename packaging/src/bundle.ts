@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type BuildOptions, build, type Plugin } from 'esbuild'
+import type { BuildOptions, Plugin } from 'esbuild'
 import { leanPackages } from './lean-packages.ts'
 import type { ShippedProgram } from './shipped-program.ts'
-import { bundleInParts, type SplitBundle } from './split-bundle.ts'
+import { bundleInParts, type SplitBundle, splitIntoScripts } from './split-bundle.ts'
 
 /** Input and output of a bundle. */
 export interface BundleInput {
@@ -30,23 +30,26 @@ const INSIDE = join(import.meta.dirname, 'inside/unpacked-assets.ts')
  */
 export async function bundleProgram(input: BundleInput): Promise<Bundle> {
   const version = input.version ?? versionOf(input)
-  const options = optionsOf(input, version)
-  const bundle = await bundleInParts({ ...options, plugins: [...(options.plugins ?? []), ...leanPackages] }, input)
+  const bundle = await bundleInParts(optionsOf(input, version), input)
   return { ...bundle, version }
 }
 
-/** Bundles a program into ES modules for an installed Node, with `main.js` as the entry. @returns its version */
+/**
+ * Bundles a program for an installed Node, with `main.js` as the entry. The modules are CommonJS, because Node's loader
+ * for ES modules takes a third of a command's time.
+ *
+ * @returns its version
+ */
 export async function bundleModules(input: Omit<BundleInput, 'outfile'>, outdir: string): Promise<string> {
   const version = input.version ?? versionOf(input)
-  await build({
+  const { scripts } = await splitIntoScripts({
     ...optionsOf(input, version),
     entryPoints: { main: input.program.entry },
     outdir,
-    format: 'esm',
-    splitting: true,
-    // CommonJS dependencies load Node's built-in modules with `require`.
-    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    define: { 'import.meta.dirname': '__dirname' },
   })
+  mkdirSync(outdir, { recursive: true })
+  for (const [name, script] of scripts) writeFileSync(join(outdir, name), script)
   return version
 }
 
@@ -63,7 +66,7 @@ function optionsOf({ root, program }: Omit<BundleInput, 'outfile'>, version: str
     legalComments: 'none',
     // Optional native PostgreSQL driver. The JavaScript one is used instead.
     external: ['pg-native'],
-    plugins: [embedVersion(root, program, version), ...(program.unpacksAssets ? [pagesOfApi] : [])],
+    plugins: [embedVersion(root, program, version), ...(program.unpacksAssets ? [pagesOfApi] : []), ...leanPackages],
     ...(program.unpacksAssets && {
       inject: [INSIDE],
       define: { 'import.meta.url': 'bundleUrl', __dirname: 'bundleFolder' },

@@ -1,5 +1,7 @@
+import { readFileSync, writeFileSync } from 'node:fs'
 import { runExecutable } from './architecture.ts'
 import { BuildError } from './build-error.ts'
+import type { BundledPart } from './split-bundle.ts'
 
 /**
  * V8 seeds its string hashes randomly, so code caches are not reproducible. A fixed seed makes them reproducible, but
@@ -13,6 +15,30 @@ export const FIXED_HASH_SEED = '--hash-seed=1'
 const FLAGS_OFFSET = 12
 const MAGIC_BYTES = 8
 const HEADER_SCRIPT = 'new vm.Script("0").createCachedData().toString("hex", 0, 16)'
+const CACHE_SCRIPT = `for (const file of process.argv.slice(1))
+  fs.writeFileSync(file + '.cache', new vm.Script(fs.readFileSync(file, 'utf8')).createCachedData())`
+
+/**
+ * Writes a code cache beside each chunk. Compiling the chunks is otherwise over a third of a short command's time.
+ *
+ * @param node - the binary that will run them, with `flags`
+ * @returns the caches, as `inside/run-parts.ts` looks for them
+ */
+export function cacheParts(
+  parts: readonly BundledPart[],
+  node: string,
+  flags: readonly string[],
+): readonly BundledPart[] {
+  runExecutable(node, [...flags, FIXED_HASH_SEED, '--eval', CACHE_SCRIPT, ...parts.map(({ file }) => file)])
+  const desired = cacheHeader(node, flags)
+  const caches = parts.map(({ key, file }) => ({ key: `${key}.cache`, file: `${file}.cache` }))
+  for (const { file } of caches) {
+    const bytes = readFileSync(file)
+    desired.copy(bytes, FLAGS_OFFSET, FLAGS_OFFSET)
+    writeFileSync(file, bytes)
+  }
+  return caches
+}
 
 /**
  * Patches the code cache in a blob so that Node accepts it with these flags and a random hash seed.

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
 import { DELTA_SUFFIX, encodeDelta, readDelta } from '@muster/runtime/files/executable-delta.ts'
 import { type Architecture, canRun, runExecutable } from './architecture.ts'
-import { FIXED_HASH_SEED, unseedCodeCache } from './code-cache.ts'
+import { cacheParts, FIXED_HASH_SEED, unseedCodeCache } from './code-cache.ts'
 import { injectBlob } from './inject.ts'
 import { hostNodeBinary, nodePin, writeStandaloneNode } from './node-binary.ts'
 import { runTool } from './run-tool.ts'
@@ -25,6 +25,7 @@ export interface ExecutableInput {
   readonly unpacksAssets: boolean
   /** Lazily loaded chunks to embed. */
   readonly parts: readonly BundledPart[]
+  readonly cachesChunks: boolean
   readonly outfile: string
 }
 
@@ -37,6 +38,7 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
   // Only the embedded binary can create its code cache. The rest of a blob depends only on the major version.
   const useCodeCache = canRun(architecture)
   const assets = input.assets.flatMap((path) => filesOf(input.root, path))
+  const caches = useCodeCache && input.cachesChunks ? cacheParts(input.parts, node, flags) : []
   const name = basename(bundle)
   const config = {
     // This path ends up in the blob, so keep it relative for reproducibility.
@@ -46,7 +48,7 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
     useCodeCache,
     execArgv: flags,
     assets: Object.fromEntries([
-      ...input.parts.map(({ key, file }) => [key, file]),
+      ...[...input.parts, ...caches].map(({ key, file }) => [key, file]),
       ...(input.unpacksAssets ? [] : assets),
     ]),
   }

@@ -35,13 +35,20 @@ const CACHE = join(ROOT, '.cache/npm')
 /** Cached packages that were not used for this long are deleted. */
 const IN_USE_MS = 3_600_000
 
-/** npm only warns about `engines`, and an older Node would fail with a syntax error. */
+/**
+ * npm only warns about `engines`, and an older Node would fail with a syntax error. Node's default folder for compiled
+ * code is in /tmp, where another user could have put code of her own.
+ */
 const LAUNCHER = `#!/usr/bin/env node
 if (Number.parseInt(process.versions.node, 10) < 26) {
   console.error('muster needs Node.js 26 or newer, and this is ' + process.version + '. See https://nodejs.org/en/download')
   process.exit(78)
 }
-import('./${CODE_FOLDER}/main.js')
+const { isAbsolute, join } = require('node:path')
+const { XDG_CACHE_HOME = '' } = process.env
+const cache = isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : join(require('node:os').homedir(), '.cache')
+if (isAbsolute(cache)) require('node:module').enableCompileCache(join(cache, 'muster-cli'))
+require('./${CODE_FOLDER}/main.js')
 `
 
 type CliInput = Pick<BundleInput, 'root' | 'commit' | 'version'>
@@ -84,7 +91,7 @@ async function layCliPackage(input: CliInput, folder: string): Promise<string> {
     name: CLI_PACKAGE,
     version,
     description: program.summary,
-    type: 'module',
+    type: 'commonjs',
     bin: { muster: 'muster.js' },
     engines: { node: '>=26' },
   })

@@ -32,7 +32,7 @@ export function digestOfProgram(input: {
   const { root, program, architecture, main, parts } = input
   const hash = createHash('sha256')
   const node = { ...nodePin(architecture), hasCodeCache: canRun(architecture) }
-  hash.update(JSON.stringify([node, program.name, program.flags, input.agentDigest]))
+  hash.update(JSON.stringify([node, program.name, program.flags, program.cachesChunks, input.agentDigest]))
   addFile(hash, 'main', main)
   for (const { key, file } of parts) addFile(hash, key, file)
   for (const maker of BUILD_SOURCES) addFile(hash, maker, join(import.meta.dirname, maker))

@@ -15,6 +15,8 @@ export interface ShippedProgram {
   readonly carriesAgent?: true
   /** Dynamic imports that a normal start needs. They are inlined, and all others become chunks; see `split-bundle.ts`. */
   readonly startsWith: readonly string[]
+  /** Whether its chunks get a code cache too. That pays for a program whose commands are all chunks, and adds 3 MB. */
+  readonly cachesChunks?: true
   /** Other programs that it runs, as Debian and RPM distributions name their packages. */
   readonly depends?: { readonly debian: readonly string[]; readonly rpm: readonly string[] }
   /** Embedded V8 flags. */
@@ -80,9 +82,10 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     unpacksAssets: false,
     // Inlining the commands would start them faster, but cost `vm listen` 9 MB all day.
     startsWith: [],
+    cachesChunks: true,
     depends: { debian: ['openssh-client', 'rsync'], rpm: ['openssh-clients', 'rsync'] },
     flags: [],
-    maxBytes: 128 * MB,
+    maxBytes: 132 * MB,
     summary: 'CLI for managing contexts, machines and clusters',
   },
   {

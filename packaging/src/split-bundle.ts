@@ -18,6 +18,12 @@ export interface SplitBundle {
   readonly parts: readonly BundledPart[]
 }
 
+interface SplitScripts {
+  readonly metafile: Metafile
+  /** The code of each module, by the name under which the others require it. */
+  readonly scripts: ReadonlyMap<string, string>
+}
+
 /** Subfolder for the chunks, and the prefix of their asset keys. */
 const ASSETS = 'code'
 const MAIN = join(import.meta.dirname, 'inside/run-parts.ts')
@@ -33,22 +39,13 @@ export async function bundleInParts(
   options: BuildOptions,
   { program, outfile }: { readonly program: ShippedProgram; readonly outfile: string },
 ): Promise<SplitBundle> {
-  const { metafile, outputFiles } = await build({
+  const { metafile, scripts } = await splitIntoScripts({
     ...options,
     entryPoints: [program.entry],
     outdir: dirname(outfile),
-    format: 'esm',
-    splitting: true,
-    write: false,
-    metafile: true,
   })
   const paths = Object.keys(metafile.outputs)
   const main = new Set([program.entry, ...program.startsWith].flatMap((entry) => neededFor(metafile, entry)))
-  const scripts = new Map<string, string>()
-  for (const { path, text } of outputFiles) {
-    const isShared = basename(path).startsWith('chunk-')
-    scripts.set(`./${basename(path)}`, await scriptOf(isShared ? withInlinableExports(text) : text))
-  }
   const names = paths.map((path) => `./${basename(path)}`)
   const inMain = names.filter((_, position) => main.has(paths[position] ?? ''))
   const entry = `./${basename(outputOf(metafile, program.entry))}`
@@ -57,6 +54,23 @@ export async function bundleInParts(
     inputs: Object.keys(metafile.inputs).sort(),
     parts: names.filter((name) => !inMain.includes(name)).map((name) => writePart(dirname(outfile), name, scripts)),
   }
+}
+
+/** Bundles a program into CommonJS modules that require each other, with one for each dynamic import. */
+export async function splitIntoScripts(options: BuildOptions): Promise<SplitScripts> {
+  const { metafile, outputFiles } = await build({
+    ...options,
+    format: 'esm',
+    splitting: true,
+    write: false,
+    metafile: true,
+  })
+  const scripts = new Map<string, string>()
+  for (const { path, text } of outputFiles) {
+    const isShared = basename(path).startsWith('chunk-')
+    scripts.set(`./${basename(path)}`, await scriptOf(isShared ? withInlinableExports(text) : text))
+  }
+  return { metafile, scripts }
 }
 
 /** Returns an entry's output and, transitively, its static imports. */
@@ -93,11 +107,15 @@ function withInlinableExports(text: string): string {
   })
 }
 
-/** Wraps a chunk in a CommonJS module function. */
+/** Converts a chunk to CommonJS. */
 async function scriptOf(text: string): Promise<string> {
   // Load Node's built-in modules with `require` too. `import()` would start the ESM loader and evaluate every export.
   const { code } = await transform(text, { ...CJS, supported: { 'dynamic-import': false } })
-  return `(function(exports,require,module){${code}})`
+  return `"use strict";${code}`
+}
+
+function asFunction(script = ''): string {
+  return `(function(exports,require,module){${script}})`
 }
 
 async function mainFile(
@@ -105,7 +123,7 @@ async function mainFile(
   names: readonly string[],
   entry: string,
 ): Promise<string> {
-  const parts = names.map((name) => `${JSON.stringify(name)}:${scripts.get(name)}`)
+  const parts = names.map((name) => `${JSON.stringify(name)}:${asFunction(scripts.get(name))}`)
   const { code } = await transform(readFileSync(MAIN, 'utf8'), { ...CJS, loader: 'ts', minifyIdentifiers: false })
   const constants = `const ENTRY=${JSON.stringify(entry)},ASSETS=${JSON.stringify(ASSETS)},PARTS={${parts.join(',\n')}};`
   return `"use strict";${constants}\n${code}`
@@ -115,6 +133,6 @@ function writePart(folder: string, name: string, scripts: ReadonlyMap<string, st
   const key = `${ASSETS}/${name.slice(2)}`
   const file = join(folder, key)
   mkdirSync(dirname(file), { recursive: true })
-  writeFileSync(file, scripts.get(name) ?? '')
+  writeFileSync(file, asFunction(scripts.get(name)))
   return { key, file }
 }

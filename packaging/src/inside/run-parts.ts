@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { getAsset, isSea } from 'node:sea'
+import { getAsset, getAssetKeys, isSea } from 'node:sea'
 import { Script } from 'node:vm'
 
 /**
@@ -16,6 +16,7 @@ declare const ENTRY: string
 /** Folder of the assets. */
 declare const ASSETS: string
 
+const assets = new Set(isSea() ? getAssetKeys() : [])
 const started = new Map<string, { exports: object }>()
 
 function load(name: string): unknown {
@@ -32,7 +33,8 @@ function load(name: string): unknown {
 function read(name: string): Part {
   const key = `${ASSETS}/${name.slice(2)}`
   const text = isSea() ? getAsset(key, 'utf8') : readFileSync(join(__dirname, key), 'utf8')
-  return new Script(text, { filename: key }).runInThisContext()
+  const cachedData = assets.has(`${key}.cache`) ? new Uint8Array(getAsset(`${key}.cache`)) : undefined
+  return new Script(text, { filename: key, cachedData }).runInThisContext()
 }
 
 load(ENTRY)
