@@ -409,6 +409,13 @@ describe('a setup', () => {
     expect(await readGatewayRecord(deps, ID)).toMatchObject(expected)
   })
 
+  test('that fails while it enrolls the agent again does not count as complete', async () => {
+    const { deps, ensure, fail } = await createGateway({ enrollment: ENROLLMENT }, [{ ...CLOUD, isEnrolled: false }])
+    fail('connect')
+    await expect(ensure()).rejects.toMatchObject({ code: 'gateway-failed' })
+    expect(await readGatewayRecord(deps, ID)).toMatchObject({ phase: 'enrolling' })
+  })
+
   test('goes on without a new credential only if the cloud denies it, and warns of the old one', async () => {
     const { job, warnings, ensure } = await createGateway({ isCredentialExpiring: true })
     job.infrastructure.issueCredential = () => Promise.reject(new CloudError('quota', 'Too many credentials'))
