@@ -52,7 +52,7 @@ export interface FakeResponse {
 export interface PlayedServer {
   readonly url: string
   /**
-   * Injects a fault into the response to the next request whose target or body matches. Resolves once that request has
+   * Injects a fault into the response to the next request whose target, `METHOD TARGET` or body matches. Resolves once that request has
    * been executed.
    */
   failNext(fault: Fault, which: RegExp): Promise<void>
@@ -83,7 +83,9 @@ export async function startPlayedServer(
       const { status, type, text, headers } = respond(request, now)
       if (JSON.stringify(foreignResources()) !== before)
         reportForeignChange(`${request.method} ${request.target} ${request.body}`)
-      const at = faults.findIndex(({ which }) => which.test(request.target) || which.test(request.body))
+      const at = faults.findIndex(({ which }) =>
+        [`${request.method} ${request.target}`, request.target, request.body].some((part) => which.test(part)),
+      )
       const [planned] = at < 0 ? [] : faults.splice(at, 1)
       response.setHeader('date', new Date(now).toUTCString())
       if (planned === undefined) response.writeHead(status, { ...headers, 'content-type': type }).end(text)
