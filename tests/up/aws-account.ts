@@ -32,6 +32,8 @@ const QUOTAS: Readonly<Record<string, number>> = {
 }
 const NO_CAPACITY =
   '<Response><Errors><Error><Code>InsufficientInstanceCapacity</Code><Message>Insufficient capacity.</Message></Error></Errors></Response>'
+/** Their responses never change, and moto takes seconds to render them. */
+const CATALOG_ACTIONS = ['DescribeInstanceTypes', 'DescribeInstanceTypeOfferings']
 
 /** The types that the free plan allows. */
 export const FREE_TYPES = ['t3.micro', 't3.small', 'm7i-flex.large']
@@ -56,6 +58,7 @@ export interface AccountHooks {
 /** Starts a proxy that adds what moto lacks: prices, quotas, rules and capacity errors. */
 export async function startAwsAccount(moto: string, { soldOut, rules, onAction }: AccountHooks) {
   const counts = { requests: 0, connections: 0 }
+  const catalog = new Map<string, Awaited<ReturnType<typeof forward>>>()
   const server = createServer(async (request, response) => {
     const body = await text(request).catch(() => '')
     counts.requests += 1
@@ -70,13 +73,11 @@ export async function startAwsAccount(moto: string, { soldOut, rules, onAction }
       for (const [index, type] of FREE_TYPES.entries()) parameters.set(`Filter.1.Value.${index + 1}`, type)
     }
     if (parameters.get('InstanceType') === soldOut) return void response.writeHead(500).end(NO_CAPACITY)
-    const result = await fetch(moto, {
-      method: 'POST',
-      headers: { authorization, 'content-type': type },
-      body: String(parameters),
-    })
-    if (result.ok) onAction(parameters.get('Action') ?? '')
-    response.writeHead(result.status).end(await result.text())
+    const [action, query] = [parameters.get('Action') ?? '', String(parameters)]
+    const result = catalog.get(query) ?? (await forward(moto, { authorization, 'content-type': type }, query))
+    if (result.status === 200 && CATALOG_ACTIONS.includes(action)) catalog.set(query, result)
+    if (result.status === 200) onAction(action)
+    response.writeHead(result.status).end(result.body)
   })
   server.on('connection', () => counts.connections++)
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -85,6 +86,11 @@ export async function startAwsAccount(moto: string, { soldOut, rules, onAction }
     counts,
     stop: () => void server.close().closeAllConnections(),
   }
+}
+
+async function forward(url: string, headers: Readonly<Record<string, string>>, body: string) {
+  const response = await fetch(url, { method: 'POST', headers, body })
+  return { status: response.status, body: await response.text() }
 }
 
 function respondInJson(
