@@ -5,7 +5,7 @@ import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 
 /** The cluster of this folder, and the person who changes it. */
 export interface BatchCluster
-  extends Pick<ClusterWorld, 'api' | 'muster' | 'musterJson' | 'file' | 'coordinator' | 'listedIn'>,
+  extends Pick<ClusterWorld, 'api' | 'muster' | 'musterJson' | 'file' | 'coordinator'>,
     AsyncDisposable {
   /** Saves the contexts of all its services. @param campaign - see `contextsOf` */
   publish(campaign: string): Promise<void>

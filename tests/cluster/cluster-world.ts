@@ -1,14 +1,10 @@
-import { requestAgent } from '@muster/cloud-agent/commands/request-agent.ts'
-import type { ListedMachine } from '@muster/cloud-agent/control/machine-list.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
-import type { Browser } from 'playwright-core'
-import { type MonitoredPage, openPageOf } from '../browser/chromium.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
 import type { LxdCloud } from '../clouds/lxd/lxd-clouds.ts'
 import { privateNetworkOf } from '../clouds/lxd/private-networks.ts'
-import { type Ended, PROJECT_ROOT } from '../program.ts'
+import type { Ended } from '../program.ts'
 import { forwardPort, OWN_NAMESPACE, startingIn } from '../rig/forward-port.ts'
 import { signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
@@ -20,30 +16,14 @@ import type { Bed } from './bed.ts'
 export interface ClusterWorld extends AsyncDisposable {
   readonly api: ApiClient
   readonly coordinator: Pick<Coordinator, 'url' | 'kill' | 'start'>
-  /** Opens a page of the coordinator as the person, in a signed-in browser. */
-  openPage(browser: Browser): Promise<MonitoredPage>
   /** Runs `muster` to completion and forwards its progress output. @returns its results @throws if it fails */
   muster(...args: readonly string[]): Promise<string>
   /** The same, but silent and in this process, for polling. */
   musterJson(...args: readonly string[]): Promise<string>
-  /** What a cloud's agent lists on its host, which works without the coordinator. */
-  listedIn(cloud: string): Promise<readonly ListedMachine[]>
   /** Writes a file for it. @returns its path */
   file(name: string, text: string): string
   /** The person's home folder, in which `muster` finds ssh keys and writes its ssh configuration. */
   readonly home: string
-  /** The variables with which `muster` is signed in. */
-  readonly env: Readonly<Record<string, string>>
-  /** Command for a shell in this network, in which `muster` is signed in. */
-  readonly shell: string
-}
-
-/** Options of `startClusterWorld`. */
-export interface WorldOptions {
-  /** The coordinator's configuration. */
-  readonly configFile?: string
-  /** The price of a machine in each cloud, in EUR per hour. */
-  readonly prices?: readonly number[]
 }
 
 /** Machine flavors. Slurm gets one worker per CPU. Disks are in memory, so whatever a machine installs counts too. */
@@ -54,24 +34,16 @@ const SILENT_SECONDS = '30'
 const START_LIMIT = { timeoutMs: 120_000 }
 
 /** Starts the coordinator and the agents in the clouds' control network, and waits until both clouds can be used. */
-export async function startClusterWorld(
-  bed: Bed,
-  report: (line: string) => void,
-  { prices = [], ...options }: WorldOptions = {},
-): Promise<ClusterWorld> {
+export async function startClusterWorld(bed: Bed, report: (line: string) => void): Promise<ClusterWorld> {
   await using stack = new AsyncDisposableStack()
   const { namespace, address } = bed.control
   const port = await freePort()
   await forwardPort(stack, port, { clients: OWN_NAMESPACE, server: namespace })
-  const coordinator = await startCoordinator({ ...options, port, meshAddress: address, start: startingIn(namespace) })
+  const coordinator = await startCoordinator({ port, meshAddress: address, start: startingIn(namespace) })
   stack.defer(() => coordinator.stop())
-  const person = await signUp(coordinator.url)
-  const { api } = person
+  const { api } = await signUp(coordinator.url)
   const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const cli = stack.use(createCommandLine(coordinator.url))
-
-  const server = `export HOME=${cli.folder} XDG_CONFIG_HOME=${cli.folder}/config MUSTER_SERVER=${coordinator.url} MUSTER_TOKEN=${token} PATH=${PROJECT_ROOT}/bin:$PATH`
-  const shell = `ip netns exec ${bed.control.namespace} sh ${cli.file('shell', `${server}\nexec "\${SHELL:-sh}"\n`)}`
 
   const env = { MUSTER_TOKEN: token, HOME: cli.folder }
   const muster = async (...args: readonly string[]) => {
@@ -83,14 +55,12 @@ export async function startClusterWorld(
   // Starting a process every two seconds would take half a CPU away from the machines.
   const musterJson = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
 
-  const stateFolders = new Map<string, string>()
   await Promise.all(
     bed.clouds.map(async (cloud, index) => {
-      const agent = stack.use(configureFor(cloud, bed, FIRST_PORT + index, prices[index]))
+      const agent = stack.use(configureFor(cloud, bed, FIRST_PORT + index))
       const enrollment = agent.file('token', (await api.clouds.create({ name: cloud.name })).token)
       const enrolled = await agent.run('enroll', '--coordinator', coordinator.url, '--token-file', enrollment)
       if (enrolled.code !== 0) throw new Error(`the agent of ${cloud.name} cannot enroll:\n${enrolled.stderr}`)
-      stateFolders.set(cloud.name, agent.stateFolder)
       const running = agent.start()
       stack.defer(async () => void (await running.stop()))
       await until(`the offer of ${cloud.name}`, () => catalogOf(api, cloud.name), START_LIMIT)
@@ -98,17 +68,7 @@ export async function startClusterWorld(
   )
   const started = stack.move()
   return {
-    ...{ api, coordinator, muster, musterJson, file: cli.file, home: cli.folder, env, shell },
-    async openPage(browser) {
-      const opened = await openPageOf(person, browser, coordinator.url)
-      await opened.page.emulateMedia({ reducedMotion: 'reduce' })
-      return opened
-    },
-    async listedIn(cloud) {
-      const decode = (message: object) => message as { type: string; machines: ListedMachine[] }
-      const settings = { stateFolder: stateFolders.get(cloud) ?? '' }
-      return (await requestAgent(settings, 'instances', decode, new AbortController().signal))?.machines ?? []
-    },
+    ...{ api, coordinator, muster, musterJson, file: cli.file, home: cli.folder },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   }
 }
@@ -118,12 +78,7 @@ function resultsOf(args: readonly string[], { code, stdout, stderr }: Omit<Ended
   return stdout
 }
 
-function configureFor(
-  cloud: LxdCloud,
-  { control, image, isBehindNat }: Bed,
-  port: number,
-  price?: number,
-): ConfiguredAgent {
+function configureFor(cloud: LxdCloud, { control, image, isBehindNat }: Bed, port: number): ConfiguredAgent {
   const { name, url, credentials, fingerprint } = cloud
   const networks = isBehindNat ? { network: privateNetworkOf(name), public_network: name } : {}
   return configureAgent(
@@ -136,7 +91,7 @@ function configureFor(
         credentials,
         fingerprint,
         image_servers: 'none',
-        flavors: `${FLAVORS} ${price ?? ''}`,
+        flavors: FLAVORS,
         ...networks,
       },
     }),

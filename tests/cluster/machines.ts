@@ -29,12 +29,6 @@ export function runIn(
   return runInInstance({ folder: bed.folder, project: cloud, instance }, ['sh', '-c', command])
 }
 
-/** Lists the instances of all projects. */
-export async function instancesOf(bed: Bed): Promise<readonly string[]> {
-  const { stdout } = await lxc(bed, ['list', '--all-projects', '--format', 'csv', '--columns', 'n'])
-  return stdout.split('\n').filter((line) => line !== '')
-}
-
 /** Sets the quota of a cloud, in machines of the usual size. */
 export async function setQuota(bed: Bed, cloud: string, machines: number): Promise<void> {
   const limits = [`limits.instances=${machines}`, `limits.cpu=${machines}`, `limits.memory=${machines}GiB`]

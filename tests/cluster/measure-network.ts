@@ -1,8 +1,10 @@
+import { mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { kibibytes } from '../bench/process-usage.ts'
+import { runTool } from '../image/run-tool.ts'
 import { until } from '../until.ts'
 import { readBed } from './bed.ts'
 import { startClusterWorld } from './cluster-world.ts'
-import { createLaptop } from './laptop.ts'
 import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 
 /*
@@ -40,9 +42,11 @@ const MPI_JOB = 'cd /opt; runuser -u emmy -- srun --quiet --nodes=2 --constraint
 const report = (line: string) => process.stderr.write(`${line}\n`)
 const bed = readBed()
 await using world = await startClusterWorld(bed, report)
-const laptop = createLaptop(world, bed.control.namespace)
-await laptop.generateKey('id_ed25519')
-const key = await laptop.generateKey('emmy')
+const keys = join(world.home, '.ssh')
+mkdirSync(keys, { recursive: true, mode: 0o700 })
+for (const name of ['id_ed25519', 'emmy'])
+  await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', name, '-f', join(keys, name)])
+const key = readFileSync(join(keys, 'emmy.pub'), 'utf8').trim()
 const deployed = await deploy('wireguard', [
   { agent: 'cloud-a', min: 2 },
   { agent: 'cloud-b', min: 1 },

@@ -20,7 +20,7 @@ import { type CondorMachine, startCondorMachine } from './condor-machine.ts'
 
 const CLUSTER = 'htcondor-workers'
 const TIMEOUT_MS = 15 * 60_000
-const LONG = { timeoutMs: 8 * 60_000, everyMs: 2000 }
+const LONG = { timeoutMs: 8 * 60_000, everyMs: 4000 }
 const POOL = `CONDOR_HOST = ${CONTROL_ADDRESS}
 NETWORK_INTERFACE = ${CONTROL_ADDRESS}
 use ROLE : CentralManager, Submit
@@ -46,7 +46,9 @@ describe('workers for a pool that exists already', { tags: ['lxd-clouds', 'htcon
     return Promise.all(instances.map(async (one) => ({ ...one, hostname: await hostNameOf({ site }, one) })))
   }
   const workers = async () => (await machines()).filter(({ hostname }) => hostname !== 'scaler-0')
-  const untilNoWorkers = () => until('no workers', async () => (await workers()).length === 0 || undefined, LONG)
+  // The gateway and the scaler remain.
+  const untilNoWorkers = () =>
+    until('no workers', async () => (await listInstances({ site })).length === 2 || undefined, LONG)
   const status = async () => (await laptop.start('muster status 2>&1').ended).stdout.replaceAll(/\s+/g, ' ')
   const untilStatus = (text: string) =>
     until(`the status to say "${text}"`, async () => (await status()).includes(text) || undefined, LONG)
@@ -90,7 +92,7 @@ describe('workers for a pool that exists already', { tags: ['lxd-clouds', 'htcon
     await untilNoWorkers()
   })
 
-  test('a job launches one worker from zero, runs there, and the worker goes away', async () => {
+  test('a job launches one worker from zero, and runs there', async () => {
     for (const more of [
       'requirements = OpSys == "WINDOWS"',
       'request_cpus = 64',
@@ -100,13 +102,13 @@ describe('workers for a pool that exists already', { tags: ['lxd-clouds', 'htcon
     await pool.submit(job('hostname; id -un', 'requirements = Cloud == "cloud-a"\noutput = /tmp/out'))
     const output = async () => ((await pool.output(['cat', '/tmp/out'])) ?? '') || undefined
     expect(await until('the output of the job', output, LONG)).toMatch(/^worker-cloud-a-\d\ncondor-slot1\n$/)
-    await untilNoWorkers()
+    // This job keeps the worker for the next test.
+    await pool.submit(job('until [ -e /run/go ]; do sleep 1; done; echo done', 'output = /tmp/long'))
     await untilStatus("60 idle jobs whose requirements this cluster's workers do not meet")
     expect((await launches()).join('\n')).not.toMatch(/→ [2-9]/)
   })
 
   test('if the pool refuses the token or is unreachable, the busy worker stays and no other is launched', async () => {
-    await pool.submit(job('until [ -e /run/go ]; do sleep 1; done; echo done', 'output = /tmp/long'))
     const isRunning = async () => (await pool.run('condor_q -allusers -run -af ClusterId')) !== '' || undefined
     await until('the job to run', isRunning, LONG)
     const busy = await workers()
@@ -138,7 +140,8 @@ describe('workers for a pool that exists already', { tags: ['lxd-clouds', 'htcon
     expect(await until("the job's history", readStarts, LONG)).toBe('1\n')
   })
 
-  test("down leaves the pool's jobs alone", async () => {
+  test("the idle worker goes away, and down leaves the pool's jobs alone", async () => {
+    await untilNoWorkers()
     await laptop.run('muster down --yes')
     expect(await listInstances({ site })).toEqual([])
     expect(await pool.run('condor_q -allusers -idle -af ClusterId | wc -l')).toBe('60\n')

@@ -55,6 +55,7 @@ export const SUITES: readonly Suite[] = [
     'nspawn/workstation',
   ]),
   defineVariant('firewalld', 'working-day with firewalld and Docker instead of ufw', ['up/working-day']),
+  defineVariant('long-year', 'year with every operation', ['up/year/year']),
   defineVariant('native-network', "real-kernel without WireGuard, and with a site's share", [
     'real-kernel/real-kernel',
   ]),
@@ -83,8 +84,10 @@ export const RELEASE_TIER = [
   'native-network',
   'postgres',
   'tests/clouds/drivers/incus',
-  'tests/lhc/slurm-lhc',
-  'tests/up/acceptance',
+  'tests/lhc/htcondor-lhc',
+  'tests/up/restricted-incus',
+  // What the suite runs only briefly.
+  'long-year',
 ]
 
 /** These emulate several machines, and miss their timeouts if they have to share the processors. */
@@ -92,18 +95,12 @@ export const ALONE = ['native-network', 'openstack-boot', 'tests/real-kernel/']
 
 /** The suite's tests that boot whole clusters or stock images, in the order in which they start. */
 const CLUSTERS = [
-  'tests/up/year/',
   'tests/up/working-day',
-  'tests/lhc/',
-  'tests/htcondor/remote-pool',
-  'tests/up/maintenance',
   'tests/up/upgrade',
-  'tests/up/cut-upgrade',
-  'tests/up/own-upgrade',
-  'tests/up/own-gateway',
   'tests/up/server',
-  'tests/up/restricted-incus',
-  'tests/cluster/',
+  'tests/up/year/',
+  'tests/htcondor/remote-pool',
+  'tests/lhc/',
   'tests/stock-images/',
 ]
 

@@ -1,7 +1,7 @@
 import type { Release } from '../image/recipe.ts'
 
 /** A second configuration of some system tests. The suite runs their default, and the release tier runs this. */
-export type Variant = 'bare-workstation' | 'debian-12' | 'firewalld' | 'native-network' | 'on-htcondor'
+export type Variant = 'bare-workstation' | 'debian-12' | 'firewalld' | 'long-year' | 'native-network' | 'on-htcondor'
 
 /** Whether the runner has selected this variant. */
 export function isVariant(variant: Variant): boolean {

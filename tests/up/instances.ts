@@ -1,4 +1,4 @@
-import { runInInstance } from '../clouds/lxd/run-in-instance.ts'
+import { queryProject, runInInstance } from '../clouds/lxd/run-in-instance.ts'
 import type { Site } from './site.ts'
 
 /** An instance, as LXD reports it. */
@@ -6,7 +6,15 @@ export interface Instance {
   readonly name: string
   readonly isRunning: boolean
   readonly isGateway: boolean
+  /** The ID of the gateway that it is. */
+  readonly gateway: string | undefined
   readonly cpus: number
+}
+
+interface Row {
+  readonly name: string
+  readonly status?: string
+  readonly config: Readonly<Record<string, string>>
 }
 
 interface OnSite {
@@ -18,17 +26,28 @@ export function inCloud({ site }: OnSite, command: string, ...args: readonly str
   return site.lxc([command, '--project', 'cloud-a', ...args])
 }
 
+async function listRows({ site }: OnSite, path: string) {
+  const rows = await queryProject({ folder: site.folder, project: 'cloud-a' }, `/1.0/${path}?recursion=1`)
+  return (rows as readonly Row[]).map((row) => ({
+    ...row,
+    gateway: /"(gw\w{10})own"/.exec(JSON.stringify(row.config))?.[1],
+  }))
+}
+
 /** Lists the instances of the first cloud. */
-export async function listInstances({ site }: OnSite): Promise<readonly Instance[]> {
-  const rows: { name: string; status: string; config: Record<string, string> }[] = JSON.parse(
-    await site.lxc(['query', '/1.0/instances?recursion=1&project=cloud-a']),
-  )
-  return rows.map(({ name, status, config }) => ({
+export async function listInstances(rig: OnSite): Promise<readonly Instance[]> {
+  return (await listRows(rig, 'instances')).map(({ name, status, config, gateway }) => ({
     name,
     isRunning: status === 'Running',
-    isGateway: Object.values(config).some((value) => /^gw\w{10}own$/.test(value)),
+    isGateway: gateway !== undefined,
+    gateway,
     cpus: Number(config['limits.cpu']),
   }))
+}
+
+/** Lists the volumes of the first cloud. A gateway's state volume has its ID in `gateway`. */
+export function listVolumes(rig: OnSite) {
+  return listRows(rig, 'storage-pools/default/volumes/custom')
 }
 
 /** Finds `gateway`, or a running machine by its host name, without asking Muster. */

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { fallSilent } from '../../running/fall-silent.ts'
 import { findViolations, findViolationsInEachLayout } from '../accessibility.ts'
 import { expectInView, navigate } from '../page-actions.ts'
+import { saveScreenshot } from '../screenshots.ts'
 import { startLargeCluster } from './large-cluster.ts'
 
 describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
@@ -34,6 +35,7 @@ describe('a cluster of 500 machines', { tags: ['chromium'] }, () => {
     expect(await region('This month').textContent()).toContain('84.00 EUR of 100.00 EUR a month')
     expect(await region('Cloud south').textContent()).toMatch(/200 busy4\d idle.*5 starting1 failed/)
     await page.getByText('north ↔ south direct, public address, 18 ms').waitFor()
+    await saveScreenshot(page, 'overview', 820)
     expect(await findViolationsInEachLayout(page, [390, 1280])).toEqual({})
   })
 

@@ -12,7 +12,7 @@ export function privateNetworkOf(cloud: string): string {
 }
 
 /** Returns the network namespace of a cloud's NAT router. @param gateway - the namespace that routes between the clouds */
-export function routerOf(gateway: string, cloud: string): string {
+function routerOf(gateway: string, cloud: string): string {
   return `${gateway}-${cloud}`
 }
 

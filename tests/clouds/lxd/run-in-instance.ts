@@ -44,9 +44,20 @@ async function takeLog(address: InstanceAddress, path: string | undefined): Prom
   return content
 }
 
-async function call({ folder, project }: InstanceAddress, method: string, path: string, body = ''): Promise<string> {
+/** Reads from the API without the client, whose start would cost a poll more than the request does. */
+export async function queryProject(project: Omit<InstanceAddress, 'instance'>, path: string): Promise<unknown> {
+  return JSON.parse(await call(project, 'GET', path)).metadata
+}
+
+async function call(
+  { folder, project }: Omit<InstanceAddress, 'instance'>,
+  method: string,
+  path: string,
+  body = '',
+): Promise<string> {
   const socketPath = join(folder, 'lxd/unix.socket')
-  const sent = request({ socketPath, method, path: `${path}?project=${project}`, agent: false }).end(body)
+  const url = `${path}${path.includes('?') ? '&' : '?'}project=${project}`
+  const sent = request({ socketPath, method, path: url, agent: false }).end(body)
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   const content = await text(response)
   if ((response.statusCode ?? 0) >= 400) throw new Error(`${method} ${path} failed: ${content.trim()}`)

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import type { Workstation } from '../../machines/workstation.ts'
 import type { RigDefinition } from '../../scenario/scenario.ts'
 import { createLaptop, type Laptop } from '../laptop.ts'
 import { type Site, startSite } from '../site.ts'
@@ -8,18 +9,20 @@ export interface ClusterRig {
   /** Holds what a step starts for the later ones. */
   readonly stack: AsyncDisposableStack
   readonly site: Site
-  /** The computer from which she manages the cluster. A step may replace it. */
-  laptop: Laptop
+  /** The computer from which she manages the cluster. */
+  readonly laptop: Laptop
   /** The site's inventory before the first step. */
   readonly before: readonly string[]
-  /** What must outlast the head and the cluster: a colleague's uid, her first job, and the head's host key. */
+  /** What must outlast the cluster: a colleague's uid, her first job, and the head's host key. */
   readonly first: { uid: string; job: string; hostKey: string }
+  /** A workstation that a step has lent to the cluster. */
+  lent?: Workstation
   /** Returns another computer of hers, and creates it on first use. */
   computer(hostname: string): Promise<Laptop>
 }
 
-/** Far more than an idle host needs, so that a slow one does not fail. */
-export const LONG = { timeoutMs: 10 * 60_000, everyMs: 2000 }
+/** Far more than an idle host needs, so that a slow one does not fail. Most polls start the CLI, so they are rare. */
+export const LONG = { timeoutMs: 10 * 60_000, everyMs: 4000 }
 
 const DIAGNOSTICS = ['muster cluster events lab', 'muster status lab', 'ssh lab sudo journalctl --lines=60']
 

@@ -3,7 +3,7 @@ import type { ListedJob } from '@muster/protocol/wire/clusters/jobs.ts'
 import { expect } from 'vitest'
 import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
-import { inCloud, runOn } from '../instances.ts'
+import { findInstance, inCloud, runOn } from '../instances.ts'
 import { type ClusterRig, hostKey, LONG, ssh, waitFor } from './cluster-rig.ts'
 import { NEAR_PORT } from './strict-rig.ts'
 
@@ -24,14 +24,7 @@ async function addUser({ laptop }: ClusterRig, name: string): Promise<void> {
     muster cluster ssh-config $(grep ^muster-invitation: added) --host ${name}`)
 }
 
-async function instanceOf({ laptop }: ClusterRig, machine: string): Promise<string> {
-  const { machines }: { machines: { name: string; instance: string }[] } = JSON.parse(
-    await laptop.run('muster machine list --cloud cloud-a --json'),
-  )
-  return machines.find(({ name }) => name === machine)?.instance ?? ''
-}
-
-/** From the first `muster up` to a group's jobs, and the loss of the head. */
+/** From the first `muster up` to a group's jobs. */
 export const STEPS: Steps<ClusterRig> = {
   up: {
     title: 'up starts a cluster on Debian 13, and ssh works without a question',
@@ -83,24 +76,35 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
-  doctor: {
-    title: 'doctor follows the path to a job, and its report has logs but no token',
+  'list-jobs': {
+    title: 'status shows the way in, the gateway and the jobs, and removing their user cancels them',
     after: ['up'],
-    async run({ laptop }) {
-      const screen = await laptop.run('muster doctor --yes --report')
-      process.stdout.write(`${screen}\n`)
-      expect(screen.match(/(?<=^ok +)\w+/gm)?.join(' ')).toBe(
-        'computer cloud gateway coordinator cluster login queue job machines',
+    async run(rig) {
+      const { laptop } = rig
+      await addUser(rig, 'grace')
+      await ssh(
+        rig,
+        'grace',
+        `sbatch --job-name=fit --wrap 'touch started; sleep 9000'; sbatch --hold --wrap true; ${waitFor('[ -e started ]')}`,
       )
-      const report = await laptop.run('cat muster-report-*.txt')
-      expect(report).toMatch(
-        /\[\d+:\d\d\] Deploying lab.*= Events.*head-0.*= Head.*slurmctld\[.*= Gateway.*muster-cloud-agent\[.*= Console/s,
-      )
-      expect(report).not.toContain('Not available')
-      const secrets = await laptop.run(
-        `grep -hoE '[A-Za-z0-9_-]{40,}' .config/muster/credentials* .config/lxc/client.key`,
-      )
-      for (const secret of secrets.split('\n')) expect(report).not.toContain(secret)
+      const screen = await laptop.run('muster status')
+      expect(screen).toMatch(/^connect +ssh lab$/m)
+      expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
+      expect(screen).toMatch(/grace +fit +running +\d+ \w+ +worker-cloud-a-/)
+      expect(screen).toMatch(/grace +wrap +pending .*held until it is released/)
+      const findReport = async () => {
+        const { overview, deployment } = JSON.parse(await laptop.run('muster status --json'))
+        expect(JSON.stringify([overview, deployment])).not.toMatch(/"fit"|sleep 9000/)
+        return overview.jobs?.list?.jobs.find((job: ListedJob) => job.user === 'grace' && job.state === 'running')
+      }
+      expect(await until('the coordinator to list the job', findReport, LONG)).toMatchObject({
+        where: expect.stringMatching(/^worker-/),
+      })
+      await laptop.run('muster cluster user remove lab grace --yes')
+      expect(await ssh(rig, 'lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
+      await expect(ssh(rig, 'grace', 'true')).rejects.toThrow('ended with 255')
+      // She was the only user with limits.
+      expect(await ssh(rig, 'lab', 'sudo nft list tables')).not.toContain('muster_users')
     },
   },
 
@@ -171,122 +175,13 @@ export const STEPS: Steps<ClusterRig> = {
     },
   },
 
-  'list-jobs': {
-    title: 'status shows the way in, the gateway and the jobs, and removing their user cancels them',
-    after: ['up'],
-    async run(rig) {
-      const { laptop } = rig
-      await addUser(rig, 'grace')
-      await ssh(
-        rig,
-        'grace',
-        `sbatch --job-name=fit --wrap 'touch started; sleep 9000'; sbatch --hold --wrap true; ${waitFor('[ -e started ]')}`,
-      )
-      const screen = await laptop.run('muster status')
-      expect(screen).toMatch(/^connect +ssh lab$/m)
-      expect(screen).toMatch(/^gateway .* in cloud-a, .*online/m)
-      expect(screen).toMatch(/grace +fit +running +\d+ \w+ +worker-cloud-a-/)
-      expect(screen).toMatch(/grace +wrap +pending .*held until it is released/)
-      const findReport = async () => {
-        const { overview, deployment } = JSON.parse(await laptop.run('muster status --json'))
-        expect(JSON.stringify([overview, deployment])).not.toMatch(/"fit"|sleep 9000/)
-        return overview.jobs?.list?.jobs.find((job: ListedJob) => job.user === 'grace' && job.state === 'running')
-      }
-      expect(await until('the coordinator to list the job', findReport, LONG)).toMatchObject({
-        where: expect.stringMatching(/^worker-/),
-      })
-      await laptop.run('muster cluster user remove lab grace --yes')
-      expect(await ssh(rig, 'lab', 'squeue --noheader --states=PENDING,RUNNING')).toBe('')
-      await expect(ssh(rig, 'grace', 'true')).rejects.toThrow('ended with 255')
-    },
-  },
-
-  'stop-service': {
-    title: 'status recognizes a service that an administrator has stopped, and says why the cluster is awake',
-    after: ['add-user'],
-    async run(rig) {
-      // A cluster without prices does not sleep by default.
-      await rig.laptop.run(`echo 'sleepAfter: 2h' >>lab.yaml; muster up --yes`)
-      const untilStatus = (pattern: RegExp) =>
-        until(`${pattern}`, async () => pattern.test(await rig.laptop.run('muster status || true')) || undefined, LONG)
-      await ssh(rig, 'lab', 'sudo systemctl stop slurmctld')
-      await untilStatus(/does not repair a service that was stopped.*enable --now slurmctld/)
-      await untilStatus(/^awake for .* because of /m)
-      await ssh(rig, 'lab', 'sudo systemctl start slurmctld')
-      await untilStatus(/lab: ready/)
-    },
-  },
-
-  diagnose: {
-    title: 'status and doctor name a crashed service, an unreadable queue, an edited file and a refused login',
-    after: ['stop-service'],
-    async run(rig) {
-      const output = (command: string) => rig.laptop.run(`${command} 2>&1 || true`)
-      const untilStatus = (pattern: RegExp) =>
-        until(`${pattern}`, async () => pattern.test(await output('muster status')) || undefined, LONG)
-      const onHead = (script: string) => runOn(rig, 'head-0', script)
-      const config = '/etc/slurm/slurmdbd.conf'
-      await onHead(`cp -a ${config} /root; echo Nonsense=1 >>${config}; systemctl restart slurmdbd || true`)
-      await untilStatus(/^lab: degraded.*\n +head-0: slurmdbd.service is failing.*\n[\s\S]*\| .*Nonsense/)
-      expect(await output('muster doctor')).toMatch(/Changed on head-0 .*\n +changed: .*slurmdbd.conf/)
-      await onHead(`cp -a /root/slurmdbd.conf ${config}; systemctl reset-failed; systemctl restart slurmdbd`)
-      await untilStatus(/lab: ready/)
-
-      const slurm = '/etc/slurm/slurm.conf'
-      await onHead(`cp -aL ${slurm} /root; echo PluginDir=/missing >>${slurm}`)
-      await untilStatus(/^lab: degraded.*\n +head-0: squeue cannot read the queue: .*PluginDir/)
-      const status = await output('muster status')
-      expect(status.match(/cannot read the queue/g)).toHaveLength(1)
-      const checks = await output('muster doctor --yes')
-      expect(checks).toMatch(/^failed +cluster +lab: degraded. head-0: squeue cannot/m)
-      expect(checks).toMatch(/changed: .*slurm.conf[\s\S]*machine\s+replace\s+lab\/head-0/)
-      expect(checks).not.toMatch(/^\w+ +(login|job) /m)
-      expect(checks).not.toMatch(/Errors that head-0 .*(\n .*)*udev/)
-      await onHead(`cat /root/slurm.conf >${slurm}`)
-      await untilStatus(/lab: ready/)
-
-      await onHead('usermod --expiredate 1 ada')
-      const screen = await output('muster doctor').finally(() => onHead('usermod --expiredate -1 ada'))
-      expect(screen).toMatch(/^failed +login[\s\S]*Errors that head-0 has logged[\s\S]*ada/m)
-    },
-  },
-
   'restart-worker': {
     title: 'a restarted worker has the home again',
     after: ['add-user'],
     async run(rig) {
-      await inCloud(rig, 'restart', await instanceOf(rig, NEAR))
+      await inCloud(rig, 'restart', (await findInstance(rig, NEAR)).name)
       const read = () => ssh(rig, `${NEAR}.emmy`, 'pidof -q slurmd; cat data').catch(() => undefined)
       expect(await until('the worker', read, LONG)).toBe('input')
-    },
-  },
-
-  'destroy-head': {
-    title: 'a destroyed head is replaced: its job carries on, and its host key is the same',
-    after: ['add-user'],
-    async run(rig) {
-      const { laptop } = rig
-      const job = await ssh(
-        rig,
-        'emmy',
-        `sbatch --parsable --output=long --open-mode=append --wrap 'echo before; until [ -e go ]; do sleep 1; done; echo after'`,
-      )
-      // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
-      await ssh(rig, 'emmy', `${waitFor('[ -s long ]')}; scontrol update JobId=${job} Comment=has-started`)
-      await ssh(rig, 'lab', `sudo ${waitFor('grep -qa has-started /srv/home/state/slurm/slurmctld/job_state')}`)
-      await inCloud(rig, 'delete', '--force', await instanceOf(rig, 'head-0'))
-      const isReplaced = async () => {
-        const { stderr } = await laptop.start('ssh -o BatchMode=yes -o ConnectTimeout=2 lab true').ended
-        expect(stderr).not.toMatch(/host key|permission denied/i)
-        const { status } = JSON.parse(await laptop.run('muster status --json'))
-        return (
-          (status.machines[0]?.name === 'head-0' && status.machines[0].generation > 1 && status.state === 'ready') ||
-          undefined
-        )
-      }
-      await until('a new head', isReplaced, LONG)
-      expect(await hostKey(rig)).toBe(rig.first.hostKey)
-      expect(await ssh(rig, 'emmy', `touch go; ${waitFor('grep -q after long')}; cat long`)).toBe('before\nafter')
     },
   },
 }

@@ -29,10 +29,15 @@ export async function startLendable(
   return machine
 }
 
-/** Runs the installer that `muster pair --cluster` prints. @returns the PIN that it shows */
-export async function showPin(laptop: Laptop, machine: Workstation, cluster: string): Promise<string> {
+/** Returns the installer's command that `muster pair --cluster` prints, for a root shell. */
+export async function readInstaller(laptop: Laptop, cluster: string): Promise<string> {
   const command = /curl .* \| sudo sh/.exec(await laptop.run(`muster pair --cluster ${cluster}`))?.[0] ?? 'false'
-  const output = await machine.must(command.replace('sudo ', ''))
+  return command.replace('sudo ', '')
+}
+
+/** Runs that installer. @returns the PIN that it shows */
+export async function showPin(laptop: Laptop, machine: Workstation, cluster: string): Promise<string> {
+  const output = await machine.must(await readInstaller(laptop, cluster))
   match(output, /root in both directions/)
   return lastPin(output) ?? ''
 }

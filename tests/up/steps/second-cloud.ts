@@ -9,7 +9,6 @@ import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
 import { findInstance, inCloud, runOn } from '../instances.ts'
 import { type ClusterRig, hostKey, LONG, listCreated, ssh, waitFor } from './cluster-rig.ts'
-import { interruptAtEachStep } from './interrupt.ts'
 import { FAR_PORT, listOpenPorts } from './strict-rig.ts'
 
 const [NEAR, FAR] = ['worker-cloud-a-0', 'worker-cloud-b-0']
@@ -140,12 +139,12 @@ export const STEPS: Steps<ClusterRig> = {
   },
 
   'delete-all': {
-    title: 'down removes both gateways although it is interrupted at each step, and deleting the volume leaves nothing',
+    title: 'down removes both gateways, and deleting the volume leaves nothing',
     after: ['two-clouds'],
     async run(rig) {
       const { site, laptop, before } = rig
       await expect(laptop.run('muster down --cloud cloud-b --yes')).rejects.toThrow('not only on cloud-b')
-      expect((await interruptAtEachStep(rig, 'muster down --yes')).interruptions).toBeGreaterThan(3)
+      await laptop.run('muster down --yes')
       await expect(laptop.run('muster volume delete lab.home --cloud cloud-a --yes')).rejects.toThrow('--delete-data')
       await laptop.run('muster volume delete lab.home --cloud cloud-a --yes --delete-data')
       expect(await site.inventory()).toEqual(before)

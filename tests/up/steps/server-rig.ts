@@ -18,8 +18,8 @@ export interface ServerRig {
   readonly ws1: Workstation
   readonly stack: AsyncDisposableStack
   readonly lab: Lab
-  /** Boots another workstation. Each home is a network behind NAT. See `startLendable` for `parts`. */
-  add(network: 'lab' | 'home1' | 'home2', name: string, parts?: Partial<MachineParts>): Promise<Workstation>
+  /** Boots another workstation. `home1` is a network behind NAT. See `startLendable` for `parts`. */
+  add(network: 'lab' | 'home1', name: string, parts?: Partial<MachineParts>): Promise<Workstation>
   /** Runs commands in a terminal of the laptop, where Ada agrees to everything. @returns what it has shown */
   type(commands: string): Promise<string>
 }
@@ -30,7 +30,7 @@ const PROMPTS = /(\[y\/n\]|password for [^:]*:) /gi
 export const SERVER_RIG: RigDefinition<ServerRig> = {
   needs: ['workstations'],
   async start(stack) {
-    const lab = createLab([{ name: 'lab' }, ...['home1', 'home2'].map((name) => ({ name, isBehindNat: true }))])
+    const lab = createLab([{ name: 'lab' }, { name: 'home1', isBehindNat: true }])
     stack.defer(lab.remove)
     const { laptop, admit } = await startAdasLaptop(stack, lab)
     const home = stack.use(mkdtempDisposableSync(join(tmpdir(), 'muster-home-'))).path

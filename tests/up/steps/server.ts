@@ -1,11 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { parse } from 'yaml'
 import { CONTAINERS } from '../../image/container-base.ts'
 import type { Workstation } from '../../machines/workstation.ts'
 import { PROJECT_ROOT } from '../../program.ts'
 import type { Steps } from '../../scenario/step-runner.ts'
 import { until } from '../../until.ts'
+import { editDefinition } from '../edit-definition.ts'
+import type { Laptop } from '../laptop.ts'
 import { LONG, waitFor } from './cluster-rig.ts'
 import { pairByPin, runSweep, shortenWorkerTimeout } from './lending.ts'
 import type { ServerRig } from './server-rig.ts'
@@ -43,6 +46,14 @@ async function expectWorking({ laptop }: ServerRig): Promise<void> {
   const script = `cat ${THESIS}; timeout 20 srun --nodelist=worker-own-0 hostname | grep -x worker-own-0`
   const output = await until('a job', () => laptop.run(`timeout 60 ssh lab '${script}'`).catch(() => undefined), LONG)
   expect(output).toBe('draft\nworker-own-0')
+}
+
+/** Gives the definition the services' settings of the HTCondor template. */
+function switchToHtcondor({ home }: Laptop): void {
+  const { services } = parse(readFileSync(join(PROJECT_ROOT, 'clusters/library/htcondor.yaml'), 'utf8'))
+  for (const index of [0, 1])
+    for (const key of ['context', 'demand', 'provides', 'parameters'])
+      editDefinition(join(home, 'lab.yaml'), ['services', index, key], services[index][key])
 }
 
 export const STEPS: Steps<ServerRig> = {
@@ -94,24 +105,18 @@ export const STEPS: Steps<ServerRig> = {
     },
   },
 
-  'two-nats': {
-    title: 'a sweep fills the server and two machines behind separate NATs, although one loses its power',
+  'power-cut': {
+    title: 'a machine behind NAT joins by its PIN, and a sweep completes although it loses its power',
     after: ['workstation'],
-    async run({ laptop, ws1, add, type }) {
-      await ws1.must('muster-agent pause')
+    async run({ laptop, add, type }) {
       shortenWorkerTimeout(laptop)
       await type('muster up')
-      const [first, second] = [await add('home1', 'desktop1'), await add('home2', 'desktop2')]
-      for (const machine of [first, second]) await pairByPin(laptop, machine)
-      const unplug = async () => {
-        const isBusy = waitFor('squeue --noheader --states=RUNNING --nodelist=worker-own-3 | grep -q .')
-        await laptop.run(`ssh lab "${isBusy}"`)
-        await second.cutPower()
-      }
+      const desktop = await add('home1', 'desktop')
+      await pairByPin(laptop, desktop)
+      const isBusy = waitFor('squeue --noheader --states=RUNNING --nodelist=worker-own-2 | grep -q .')
+      const unplug = () => laptop.run(`ssh lab "${isBusy}"`).then(() => desktop.cutPower())
       const [workers] = await Promise.all([runSweep(laptop, 8, 20), unplug()])
-      expect(new Set(workers)).toEqual(new Set(['worker-own-0', 'worker-own-2']))
-      await first.shutDown()
-      await ws1.must('muster-agent resume')
+      expect(new Set(workers)).toEqual(new Set(['worker-own-0', 'worker-own-1']))
     },
   },
 
@@ -138,17 +143,6 @@ export const STEPS: Steps<ServerRig> = {
     },
   },
 
-  'replace-head': {
-    title: 'a new head gets the volume',
-    after: ['up'],
-    async run(rig) {
-      const before = await rig.server.must('ls /var/lib/muster/containers/fixed')
-      await rig.type('muster machine replace lab/head-0 --delete-data')
-      await expectWorking(rig)
-      expect(await rig.server.must('ls /var/lib/muster/containers/fixed')).not.toBe(before)
-    },
-  },
-
   down: {
     title: 'down removes all containers, and keeps the volume',
     after: ['workstation'],
@@ -162,24 +156,13 @@ export const STEPS: Steps<ServerRig> = {
   },
 
   'up-again': {
-    title: 'up returns to the same server, and brings the files back',
+    title: 'up returns to the same server with its files, and both machines run a sweep with HTCondor',
     after: ['down'],
-    async run(rig) {
-      await rig.type('muster up')
-      await expectWorking(rig)
-    },
-  },
-
-  htcondor: {
-    title: 'the server and a workstation run a sweep with HTCondor',
-    after: ['up-again'],
-    async run(rig) {
-      const { laptop, type } = rig
-      await takeDown(rig, [rig.server])
-      await laptop.run(`rm lab.yaml; muster cluster new --from htcondor
-        sed -i 's/^home:.*/home: { mounted: true }/' htcondor.yaml`)
-      expect(await type('muster up htcondor.yaml --cloud ssh://server')).toContain('htcondor is up')
-      expect(await type('muster pair ssh://ws1 --cluster htcondor')).toMatch(/worker-own-1 .*has run a job/)
+    async run({ laptop, type }) {
+      switchToHtcondor(laptop)
+      expect(await type('muster up')).toContain('lab is up')
+      expect(await laptop.run(`ssh lab cat ${THESIS}`)).toBe('draft')
+      expect(await type(PAIR)).toMatch(/worker-own-1 .*has run a job/)
       expect(new Set(await runSweep(laptop, 6, 20))).toEqual(new Set(['worker-own-0', 'worker-own-1']))
     },
   },

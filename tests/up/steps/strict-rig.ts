@@ -25,7 +25,6 @@ const FIREWALLS = {
     atFirstBoot: 'sysctl net.ipv4.ip_forward=0',
     commands: {
       'firewall-status': 'firewall-cmd --state && systemctl is-active docker',
-      'firewall-trust': 'firewall-cmd --zone=trusted --add-source=$1',
     },
   },
 }

@@ -1,15 +1,21 @@
+import { join } from 'node:path'
+import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import type { Workstation } from '../../machines/workstation.ts'
 import { until } from '../../until.ts'
-import { hostNameOf, type Instance, listInstances } from '../instances.ts'
-import type { Laptop } from '../laptop.ts'
+import { editDefinition } from '../edit-definition.ts'
+import { hostNameOf, type Instance, listInstances, listVolumes } from '../instances.ts'
+import { createLaptop, type Laptop } from '../laptop.ts'
 import type { Site } from '../site.ts'
 
 /** The cluster of the `year` test, and everything that must stay true of it. */
 export interface Lab {
+  /** Holds what an operation starts for the later ones. */
+  readonly stack: AsyncDisposableStack
   readonly site: Site
   /** The owner's laptop. */
-  readonly ada: Laptop
+  ada: Laptop
   /** A colleague's, which has only her key and an invitation. */
   readonly emmy: Laptop
   /** The uid of each account. */
@@ -25,11 +31,16 @@ export interface Lab {
   readonly instances: Set<string>
   readonly random: Random
   version: string
+  /** The workstations that run workers, by name. */
+  readonly lent: Map<string, Workstation>
 }
 
 export const MAX_WORKERS = 2
-/** Covers the two minutes for which Slurm holds back a requeued job, and a new worker on a busy host. */
-export const PATIENCE = { timeoutMs: 6 * 60_000, everyMs: 2000 }
+/**
+ * The timeout covers the two minutes for which Slurm holds back a requeued job, and a new worker on a busy host. Most
+ * polls start the CLI, so they are rare.
+ */
+export const PATIENCE = { timeoutMs: 6 * 60_000, everyMs: 4000 }
 
 /** Runs a script on the head, or on `WORKER.lab`. It fails rather than ask about a host key. */
 export function ssh(laptop: Laptop, script: string, host = 'lab'): Promise<string> {
@@ -41,18 +52,51 @@ export function waitFor(command: string, seconds = PATIENCE.timeoutMs / 1000): s
   return `timeout ${seconds} sh -c 'until ${command}; do sleep 1; done'`
 }
 
-/** Repeats a check until it passes. @throws its last failure */
-export async function eventually(check: () => Promise<unknown>): Promise<void> {
+/** Repeats a check until it passes. @returns its result @throws its last failure */
+export async function eventually<T>(check: () => Promise<T>): Promise<T> {
   let failure: unknown
   const attempt = () =>
     check().then(
-      () => true,
+      (result) => ({ result }),
       (error: unknown) => {
         failure = error
         return undefined
       },
     )
-  await until('a check', attempt, PATIENCE).catch(() => Promise.reject(failure))
+  return (await until('a check', attempt, PATIENCE).catch(() => Promise.reject(failure))).result
+}
+
+/** Runs `muster up` on Ada's laptop. @returns all that it has printed */
+export function up({ ada }: Lab, options = ''): Promise<string> {
+  return ada.run(`muster up --yes ${options} 2>&1`)
+}
+
+/** Sets one value in Ada's definition file, or removes it. */
+export function editLab({ ada }: Lab, path: FilePath, value: unknown): void {
+  editDefinition(join(ada.home, 'lab.yaml'), path, value)
+}
+
+/** Creates a computer that has the CLI and the cloud's credentials, but no state of Muster. */
+export async function addComputer({ stack, site }: Lab, hostname: string): Promise<Laptop> {
+  const computer = stack.use(await createLaptop(site, hostname))
+  await computer.install()
+  return computer
+}
+
+/** The users whom Ada recognizes when she reviews who has access. */
+export function listOtherUsers({ accounts }: Lab): readonly string[] {
+  return [...accounts.keys()].filter((name) => name !== 'ada')
+}
+
+/** Adds a student, whose key stays on Ada's laptop. @returns her name */
+export async function addUser(lab: Lab): Promise<string> {
+  const name = `student${lab.accounts.size}`
+  await lab.ada.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
+    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes
+    muster cluster ssh-config lab --user ${name} --host ${name}`)
+  expect(await ssh(lab.ada, 'id -un', name)).toBe(name)
+  await rememberAccount(lab, name)
+  return name
 }
 
 export async function readStatus({ ada }: Lab) {
@@ -143,12 +187,13 @@ async function checkStatus(lab: Lab): Promise<void> {
   expect(status.state, status.reason).toBe('ready')
   const instances = await listInstances(lab)
   const names = await Promise.all(instances.map((one) => (one.isGateway ? 'gateway' : hostNameOf(lab, one))))
-  expect(names.sort()).toEqual(['gateway', ...status.machines.map(({ name }: Instance) => name)].sort())
+  const lent = Array.from(lab.lent, (_, slot) => `worker-own-${slot}`)
+  expect([...names, ...lent].sort()).toEqual(['gateway', ...status.machines.map(({ name }: Instance) => name)].sort())
 }
 
 /** Checks all that must hold after an operation. Once `status` is green, nothing gets a second try. */
 export async function checkLab(lab: Lab): Promise<void> {
-  const { ada, emmy, site, accounts, packages } = lab
+  const { ada, emmy, accounts, packages } = lab
   await eventually(() => checkStatus(lab))
   const facts = [...accounts.keys()].map((name) => `echo $(id -u ${name}) $(sudo stat -c %u /home/${name}/notes)`)
   expect(await ssh(ada, facts.join('\n'))).toBe(Array.from(accounts.values(), (uid) => `${uid} ${uid}`).join('\n'))
@@ -159,7 +204,7 @@ export async function checkLab(lab: Lab): Promise<void> {
   expect(await ssh(ada, 'sudo muster-agent --version')).toContain(lab.version)
   await checkJobs(lab)
   // The home, and the gateway's state.
-  expect((await site.inventory()).filter((line) => line.startsWith('volume '))).toHaveLength(2)
+  expect(await listVolumes(lab)).toHaveLength(2)
 }
 
 /** Gives a user a file, and remembers her uid. */

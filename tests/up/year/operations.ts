@@ -1,25 +1,38 @@
-import { join } from 'node:path'
 import type { FilePath } from '@muster/clusters/definition/edit-definition.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
+import type { Need } from '../../needs/catalog.ts'
 import { CURRENT_VERSION } from '../../releases/previous-release.ts'
 import { until } from '../../until.ts'
-import { editDefinition } from '../edit-definition.ts'
-import { allowForUpgrade, findInstance, inCloud, listInstances, runOn } from '../instances.ts'
+import { allowForUpgrade, findInstance, inCloud, inInstance, listInstances, listVolumes, runOn } from '../instances.ts'
+import { restoreBackup } from './backup.ts'
 import {
+  destroyGateway,
+  loseGatewayState,
+  renewCredentials,
+  takeOver,
+  updateSystems,
+  workFromDesktop,
+} from './gateway.ts'
+import {
+  addUser,
+  editLab,
   endangerJobs,
   eventually,
   finishJobs,
   invite,
   type Lab,
+  listOtherUsers,
   PATIENCE,
   readStatus,
-  rememberAccount,
   ssh,
   submitBatchJob,
+  up,
   waitFor,
 } from './lab.ts'
+import { lendMachines, withOwnAgent } from './own-machines.ts'
+import { stealLaptop } from './theft.ts'
 
 /** Small packages that the image lacks and the mirror has. */
 export const PACKAGES = ['bc', 'ed', 'tree', 'time']
@@ -28,15 +41,11 @@ const JOB_STATE = '/srv/home/state/slurm/slurmctld/job_state'
 /** About how long a new worker applies its context. */
 const APPLY_MS = 10_000
 
-/** Does something to the cluster, and checks its direct effect. The cluster may be asleep if `WHILE_ASLEEP` lists it. */
+/** Does something to the cluster, and checks its direct effect. Only `run`, `log-in`, `upgrade` and `WHILE_ASLEEP` may find it asleep. */
 type Operation = (lab: Lab, isAsleep: boolean) => Promise<unknown>
 
-function up({ ada }: Lab, options = ''): Promise<string> {
-  return ada.run(`muster up --yes ${options} 2>&1`)
-}
-
 function upWith(lab: Lab, path: FilePath, value: unknown): Promise<string> {
-  editDefinition(join(lab.ada.home, 'lab.yaml'), path, value)
+  editLab(lab, path, value)
   return up(lab)
 }
 
@@ -47,15 +56,15 @@ async function occupyWorker(lab: Lab) {
   return { id, name, worker, release: () => ssh(lab.ada, `touch go-${name}`) }
 }
 
-/** Runs an operation under a job, which must neither end nor start again. */
-function underJob(operation: Operation): Operation {
+/** Runs an operation under a job, which must neither end nor start again. The operation gets that job's worker. */
+function underJob(operation: (lab: Lab, worker: string) => Promise<unknown>): Operation {
   return async (lab, isAsleep) => {
-    if (isAsleep) return operation(lab, true)
+    if (isAsleep) return operation(lab, '')
     const { id, name, worker, release } = await occupyWorker(lab)
     // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
     const isSaved = `grep -qa saved-${name} ${JOB_STATE}`
     await ssh(lab.ada, `scontrol update JobId=${id} Comment=saved-${name}; sudo ${waitFor(isSaved)}`)
-    await operation(lab, false)
+    await operation(lab, worker)
     await eventually(release)
     return expect(await ssh(lab.ada, `${waitFor(`[ -e results/${name} ]`)}; cat starts/${name}`)).toBe(worker)
   }
@@ -97,8 +106,7 @@ async function resizeHead(lab: Lab): Promise<void> {
 async function growHome(lab: Lab): Promise<void> {
   const size = Number(/sizeGiB: (\d+)/.exec(await lab.ada.run('cat lab.yaml'))?.[1]) + 1
   await upWith(lab, ['services', 0, 'volumes', 0, 'sizeGiB'], size)
-  const volumes = await lab.site.lxc(['query', '/1.0/storage-pools/default/volumes/custom?recursion=1&project=cloud-a'])
-  expect(volumes).toContain(`"${size}GiB"`)
+  expect(JSON.stringify(await listVolumes(lab))).toContain(`"${size}GiB"`)
 }
 
 function setPackages({ ada }: Lab, packages: readonly string[]): Promise<string> {
@@ -124,19 +132,10 @@ async function misspellPackage(lab: Lab): Promise<void> {
   await up(lab)
 }
 
-async function addUser(lab: Lab): Promise<void> {
-  const name = `student${lab.accounts.size}`
-  await lab.ada.run(`ssh-keygen -q -t ed25519 -N '' -f .ssh/${name}
-    muster cluster user add lab ${name} --key .ssh/${name}.pub --yes
-    muster cluster ssh-config lab --user ${name} --host ${name}`)
-  expect(await ssh(lab.ada, 'id -un', name)).toBe(name)
-  await rememberAccount(lab, name)
-}
-
 /** Ada disowns one of her ssh keys when she removes a device. No machine accepts it afterward, even one that was asleep. */
 async function removeDevice(lab: Lab): Promise<void> {
-  const { ada, accounts } = lab
-  const others = [...accounts.keys()].filter((name) => name !== 'ada')
+  const { ada, lent } = lab
+  const others = [...listOtherUsers(lab), ...lent.keys()]
   await ada.run(`rm -f old old.pub old.key; ssh-keygen -q -t ed25519 -N '' -f old
     muster cluster user add lab ada --key old.pub --yes; muster device export --new-key old old.key
     muster device remove old --keep ${others.join()} --yes`)
@@ -177,8 +176,8 @@ async function downAndUp(lab: Lab, isAsleep: boolean): Promise<void> {
 async function sleep(lab: Lab): Promise<void> {
   await upWith(lab, ['sleepAfter'], '30s')
   await finishJobs(lab)
-  await eventually(async () => expect((await readStatus(lab)).status.state).toBe('asleep'))
   await eventually(async () => expect((await listInstances(lab)).filter(({ isRunning }) => isRunning)).toHaveLength(1))
+  await eventually(async () => expect((await readStatus(lab)).status.state).toBe('asleep'))
   for (const laptop of [lab.ada, lab.emmy]) expect(await laptop.run('muster status 2>&1')).toContain('asleep')
   await lab.ada.run('sed -i /^sleepAfter:/d lab.yaml')
   expect((await listInstances(lab)).filter(({ isGateway }) => !isGateway)).toMatchObject([{ isRunning: false }])
@@ -198,6 +197,8 @@ async function listWorkers(lab: Lab): Promise<readonly string[]> {
 /** @returns a function that counts the instances that have been launched since the last worker was deleted */
 async function emptyCluster(lab: Lab): Promise<() => number> {
   await finishJobs(lab)
+  // The cloud is cheaper to poll than the CLI.
+  await eventually(async () => expect(await listInstances(lab)).toHaveLength(2))
   await eventually(async () => expect(await listWorkers(lab)).toEqual([]))
   const before = lab.instances.size
   return () => lab.instances.size - before
@@ -247,13 +248,14 @@ async function stallJob(lab: Lab): Promise<void> {
 function duringApply(operation: (lab: Lab, worker: string) => Promise<unknown>): Operation {
   return async (lab) => {
     await emptyCluster(lab)
+    const before = (await listInstances(lab)).map(({ name }) => name)
     const { name } = await submitBatchJob(lab, 'sleep 20', '--exclusive --no-requeue')
     const findApplying = async () => {
-      const [worker] = await listWorkers(lab)
-      const hasAssignment = () => runOn(lab, worker ?? '', 'test -e /var/lib/muster/assignment.json').then(() => worker)
-      return worker === undefined ? undefined : await hasAssignment().catch(() => undefined)
+      const readName = 'test -e /var/lib/muster/assignment.json; uname -n | grep ^worker'
+      const [newest] = (await listInstances(lab)).filter(({ name }) => !before.includes(name))
+      return newest && (await inInstance(lab, newest.name, readName).catch(() => undefined))
     }
-    const worker = await until('a worker with an assignment', findApplying, { ...PATIENCE, everyMs: 200 })
+    const worker = await until('a worker with an assignment', findApplying, { ...PATIENCE, everyMs: 1000 })
     await systemClock.sleep(lab.random.integer(APPLY_MS), new AbortController().signal)
     await operation(lab, worker)
     await ssh(lab.ada, waitFor(`[ -e results/${name} ]`))
@@ -301,6 +303,29 @@ async function loseHeadAfterJob(lab: Lab): Promise<void> {
   expect(await ssh(lab.ada, 'cat /home/shared/starts')).toBe('started')
 }
 
+/** The new head has the same host key, and no login in between fails for a key. */
+async function destroyHead(lab: Lab): Promise<void> {
+  const { ada } = lab
+  const readHostKey = () => ssh(ada, 'ssh-keyscan -t ed25519 localhost 2>/dev/null | grep -v "^#"')
+  const hostKey = await readHostKey()
+  await lose(lab, 'delete', 'head-0')
+  const logIn = async () => {
+    const { code, stderr } = await ada.start('ssh -o BatchMode=yes -o ConnectTimeout=2 lab true').ended
+    expect(stderr).not.toMatch(/host key|permission denied/i)
+    return code === 0 || undefined
+  }
+  await until('a new head', logIn, { ...PATIENCE, everyMs: 2000 })
+  expect(await readHostKey()).toBe(hostKey)
+}
+
+/** A worker is launched for a job although no laptop is connected. */
+async function disconnectLaptops(lab: Lab): Promise<void> {
+  await emptyCluster(lab)
+  const { id, name } = await submitBatchJob(lab, 'true', '--hold')
+  using _offline = lab.ada.disconnect()
+  await runOn(lab, 'head-0', `scontrol release ${id}; ${waitFor(`[ -e /home/ada/results/${name} ]`)}`)
+}
+
 export const OPERATIONS = {
   'drain-new-worker': duringApply(cordonWorker),
   'replace-new-worker': duringApply(replaceWorker),
@@ -314,10 +339,10 @@ export const OPERATIONS = {
   'resize-workers': resizeWorkers,
   'resize-head': underJob(resizeHead),
   'grow-home': growHome,
-  'add-package': addPackage,
+  'add-package': underJob(addPackage),
   'misspell-package': misspellPackage,
   'add-user': addUser,
-  'remove-device': underJob(removeDevice),
+  'remove-device': underJob(withOwnAgent('replaced', removeDevice)),
   upgrade: underJob(upgrade),
   'shut-down-worker': loseWorker('stop'),
   'reboot-worker': loseWorker('restart'),
@@ -328,13 +353,22 @@ export const OPERATIONS = {
     expect(await lab.emmy.run('ssh lab "sinfo && cat notes" 2>&1')).not.toContain('asleep')
     expect((await findInstance(lab, 'head-0')).name).toBe(name)
   }),
-  'destroy-head': underJob((lab) => lose(lab, 'delete', 'head-0')),
+  'destroy-head': underJob(destroyHead),
   'power-off-gateway': underJob((lab) => lose(lab, 'stop', 'gateway').then(() => up(lab))),
   'destroy-gateway': underJob(async (lab) => {
-    await lose(lab, 'delete', 'gateway')
+    await destroyGateway(lab)
     await up(lab)
     await invite(lab)
   }),
+  'lose-gateway-state': underJob(withOwnAgent('kept', loseGatewayState)),
+  'renew-credentials': renewCredentials,
+  'update-systems': underJob(updateSystems),
+  'work-from-desktop': underJob(workFromDesktop),
+  'disconnect-laptops': disconnectLaptops,
+  'restore-backup': restoreBackup,
+  'steal-laptop': underJob(stealLaptop),
+  'take-over': underJob(takeOver),
+  'lend-machines': lendMachines,
   'down-and-up': downAndUp,
   sleep,
   'log-in': logInTenTimes,
@@ -343,9 +377,21 @@ export const OPERATIONS = {
 
 export type OperationName = keyof typeof OPERATIONS
 
+/** What operations need of the host, beyond the clouds. */
+export const NEEDS: Partial<Record<OperationName, readonly Need[]>> = {
+  'work-from-desktop': ['chromium'],
+  'restore-backup': ['conda-channel'],
+  'lend-machines': ['workstations'],
+}
+
+/** The losses that no other real cluster in the suite has, and a sleep. */
+const SHORT_YEAR: readonly (readonly OperationName[])[] = [['destroy-head'], ['lose-gateway-state'], ['sleep', 'run']]
+
+/** These change the laptop or the cluster for good, and not every other operation works afterward. */
+const FINAL: readonly OperationName[] = ['steal-laptop', 'take-over', 'lend-machines']
+
 /** The changes that may follow `sleep`. */
 const WHILE_ASLEEP: readonly OperationName[] = [
-  'run',
   'resize-head',
   'grow-home',
   'add-package',
@@ -356,24 +402,26 @@ const WHILE_ASLEEP: readonly OperationName[] = [
   'down-and-up',
 ]
 
+/** Chooses the order of the suite's few operations. */
+export function chooseShortYear(random: Random): readonly OperationName[] {
+  return shuffle(random, SHORT_YEAR).flat()
+}
+
 /**
- * Chooses a sequence. It starts with the upgrade, of a cluster that is awake or asleep. Then every other operation has
- * its turn before any is repeated, and the cluster sleeps three times in each round.
+ * Chooses a sequence with every operation. It starts with the upgrade, of a cluster that is awake or asleep. In the middle,
+ * the order is random and the cluster sleeps three times. At the end, the gateway is renewed and lost with lent machines.
  */
-export function chooseOperations(random: Random, length: number): readonly OperationName[] {
-  const draw = <T>(items: T[]) => items.splice(random.integer(items.length), 1)
-  const awake = (Object.keys(OPERATIONS) as OperationName[]).filter(
-    (name) => !['sleep', 'log-in', 'run', 'upgrade'].includes(name),
-  )
-  const chosen: OperationName[] = random.integer(2) === 0 ? ['upgrade'] : ['sleep', 'upgrade']
-  let round: (readonly OperationName[])[] = []
-  while (chosen.length < length) {
-    if (round.length === 0) {
-      const changes = [...WHILE_ASLEEP]
-      const wakers = ['log-in' as const, ...draw(changes), ...draw(changes)]
-      round = [...awake.map((name) => [name]), ...wakers.map((name) => ['sleep' as const, name])]
-    }
-    chosen.push(...draw(round).flat())
-  }
-  return chosen
+export function chooseLongYear(random: Random): readonly OperationName[] {
+  const ending: readonly OperationName[] = [...FINAL, 'remove-device', 'lose-gateway-state']
+  const placed: readonly OperationName[] = ['sleep', 'log-in', 'run', 'upgrade', ...ending]
+  const awake = (Object.keys(OPERATIONS) as OperationName[]).filter((name) => !placed.includes(name))
+  const wakers = ['log-in' as const, 'run' as const, ...shuffle(random, WHILE_ASLEEP).slice(0, 1)]
+  const middle = [...awake.map((name) => [name]), ...wakers.map((name) => ['sleep' as const, name])]
+  const beginning: readonly OperationName[] = random.integer(2) === 0 ? ['upgrade'] : ['sleep', 'upgrade']
+  return [...beginning, ...shuffle(random, middle).flat(), ...ending]
+}
+
+function shuffle<T>(random: Random, items: readonly T[]): readonly T[] {
+  const left = [...items]
+  return items.flatMap(() => left.splice(random.integer(left.length), 1))
 }

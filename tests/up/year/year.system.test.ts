@@ -1,22 +1,23 @@
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { keepIfRequested } from '../../real-work/cases.ts'
+import { isVariant } from '../../run/variant.ts'
 import { until } from '../../until.ts'
 import { listInstances } from '../instances.ts'
 import { createBareLaptop, createLaptop, installPreviousRelease } from '../laptop.ts'
 import { startSite } from '../site.ts'
 import { checkLab, finishJobs, invite, type Lab, MAX_WORKERS, rememberAccount, ssh, submitJobs } from './lab.ts'
-import { chooseOperations, OPERATIONS, type OperationName, PACKAGES } from './operations.ts'
+import { chooseLongYear, chooseShortYear, NEEDS, OPERATIONS, type OperationName, PACKAGES } from './operations.ts'
 
 /*
  * Tests the features against each other: what happens to a cluster in a year, in a random order, while two users keep
- * submitting jobs. MUSTER_SEED chooses the order. MUSTER_STEPS is the length, or a comma-separated list of operations.
+ * submitting jobs. The suite runs a few operations, and `long-year` all of them. MUSTER_SEED chooses the order, and
+ * MUSTER_STEPS replaces it with a comma-separated list.
  */
 
-const { MUSTER_SEED: seed = '1', MUSTER_STEPS: length = '30', MUSTER_KEEP_CLUSTER: keep } = process.env
-const steps = /^\d+$/.test(length)
-  ? chooseOperations(createSeededRandom(Number(seed)), Number(length))
-  : (length.split(',') as OperationName[])
+const { MUSTER_SEED: seed = '1', MUSTER_STEPS: listed, MUSTER_KEEP_CLUSTER: keep } = process.env
+const choose = isVariant('long-year') ? chooseLongYear : chooseShortYear
+const steps = (listed?.split(',') as OperationName[] | undefined) ?? choose(createSeededRandom(Number(seed)))
 const TIMEOUT_MS = 15 * 60_000
 /** The gateway, the head, the workers, and one more during a rolling update. */
 const MAX_INSTANCES = MAX_WORKERS + 3
@@ -29,13 +30,14 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
   let hasFailed = false
 
   beforeAll(async () => {
-    const site = stack.use(await startSite(PACKAGES))
+    const site = stack.use(await startSite([...PACKAGES, 'restic']))
     const ada = stack.use(await createLaptop(site))
     const emmy = stack.use(await createBareLaptop(site.control.namespace, 'other'))
     for (const laptop of [ada, emmy])
       await (steps.includes('upgrade') ? installPreviousRelease(site, laptop) : laptop.install())
     const version = await ada.run('muster --version')
     lab = {
+      stack,
       site,
       ada,
       emmy,
@@ -43,6 +45,7 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
       accounts: new Map(),
       packages: [],
       batchJobs: [],
+      lent: new Map(),
       runs: new Map(),
       endangered: new Set(),
       instances: new Set(),
@@ -75,7 +78,7 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
 
   test('Ada starts a cluster, and invites Emmy', async () => {
     const { ada, emmy } = lab
-    await ada.run(`muster up --cloud cloud-a --cpus 2 --max-workers ${MAX_WORKERS} --yes`)
+    await ada.run(`muster up --cloud cloud-a --cpus 2 --max-workers ${MAX_WORKERS} --init`)
     // With the default, each sleep would wait a quarter of an hour for the last worker.
     await ada.run(`sed -i 's/type: scalable/&, idleSeconds: 30/' lab.yaml; muster up --yes`)
     const key = await emmy.run(`mkdir -m 700 .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/*.pub`)
@@ -86,7 +89,7 @@ describe(`a year, seed ${seed}`, { tags: ['lxd-clouds'], timeout: TIMEOUT_MS }, 
   })
 
   for (const [index, name] of steps.entries()) {
-    test(`${index + 1}. ${name}`, async () => {
+    test(`${index + 1}. ${name}`, { tags: [...(NEEDS[name] ?? [])] }, async () => {
       const isAsleep = steps[index - 1] === 'sleep'
       if (!isAsleep) await submitJobs(lab)
       await OPERATIONS[name](lab, isAsleep)

@@ -1,11 +1,11 @@
 import { expect } from 'vitest'
-import type { ClusterRig } from './cluster-rig.ts'
+import type { Laptop } from '../laptop.ts'
 
 /**
  * Repeats a command until it ends by itself. Each run is interrupted at the first step that no run has reached before,
  * by `kill -9` and Ctrl-C in turn.
  */
-export async function interruptAtEachStep({ laptop }: ClusterRig, command: string) {
+export async function interruptAtEachStep(laptop: Laptop, command: string) {
   const steps = new Set<string>()
   for (let runs = 0; runs < 40; runs++) {
     const program = laptop.start(`exec ${command}`)
