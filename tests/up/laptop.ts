@@ -64,6 +64,9 @@ export async function createBareLaptop(namespace: string, hostname = 'laptop'): 
   await runTool('chown', ['-R', `${UID}:${UID}`, home])
   // OpenSSH takes the home folder from the account rather than from $HOME.
   writeFileSync(join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nada:x:${UID}:${UID}::${home}:/bin/bash\n`)
+  mkdirSync(join(folder, 'ssh_config.d'))
+  // The default key exchange takes a tenth of a CPU second, and a scenario logs in hundreds of times.
+  writeFileSync(join(folder, 'ssh_config.d/cheap.conf'), 'KexAlgorithms ^curve25519-sha256\n')
   writeFileSync(shell, shellScript(folder, namespace, hostname), { mode: 0o755 })
   const start = (command: string) => startProgram(shell, ['sh', '-ec', command], { cwd: '/' })
   function endLogins(): void {
@@ -144,6 +147,7 @@ function shellScript(folder: string, namespace: string, hostname: string): strin
 exec nsenter --net=/run/netns/${namespace} unshare --mount --uts sh -ec '
   echo ${hostname} > /proc/sys/kernel/hostname
   mount --bind "$0/passwd" /etc/passwd
+  mount --bind "$0/ssh_config.d" /etc/ssh/ssh_config.d
   install -d -m 700 -o ${UID} "$0/logins" /tmp/muster-${UID}
   mount --bind "$0/logins" /tmp/muster-${UID}
   cd "$0/home"
