@@ -16,8 +16,8 @@ test('slow tests run only on request, or when files are selected', () => {
   expect(plan('integration', 'tests/cli').args).toEqual(['tests/cli'])
 })
 
-test('a second run takes every file that the first did not complete', () => {
-  expect(plan('integration', '--skipped-in=results').args).toEqual(['root.test.ts', 'slow.test.ts'])
+test('a second run takes the tagged tests of every file that the first did not complete', () => {
+  expect(plan('integration', '--skipped-in=results').args).toEqual(['--tagsFilter=*', 'root.test.ts', 'slow.test.ts'])
 })
 
 test('CI=true makes only the system tests strict', () => {

@@ -53,7 +53,8 @@ export function planRun([tier = '', ...argv]: readonly string[], host: Host): Ru
   const earlier = argv.find((arg) => arg.startsWith(SKIPPED_IN))?.slice(SKIPPED_IN.length)
   if (earlier !== undefined) {
     const incomplete = host.readResults(earlier).filter(({ skips = [] }) => skips.length > 0)
-    args.push(...new Set(incomplete.map(({ name }) => name)))
+    // Only a tag leaves a test out, so the others in those files have run.
+    args.push('--tagsFilter=*', ...new Set(incomplete.map(({ name }) => name)))
   } else if (!isSystem && !hasFilter && !argv.includes('--slow')) {
     args.push(`--tagsFilter=${WITHOUT_SLOW}`)
   }

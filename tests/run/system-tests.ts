@@ -62,7 +62,7 @@ export const SUITES: readonly Suite[] = [
 ]
 
 /** What the suite, without the release tier, may take on two idle cores with warm caches. */
-export const BUDGET_MS = 2 * 3_600_000
+export const BUDGET_MS = 3_600_000
 
 /** The release tier, as names of suites and paths of files. Everything else is in the suite. */
 export const RELEASE_TIER = [
