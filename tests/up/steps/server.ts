@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { parse } from 'yaml'
@@ -164,6 +164,19 @@ export const STEPS: Steps<ServerRig> = {
       expect(await laptop.run(`ssh lab cat ${THESIS}`)).toBe('draft')
       expect(await type(PAIR)).toMatch(/worker-own-1 .*has run a job/)
       expect(new Set(await runSweep(laptop, 6, 20))).toEqual(new Set(['worker-own-0', 'worker-own-1']))
+    },
+  },
+
+  'pair-again': {
+    title: '"pair ssh://" gives a context to a machine that has left, and another one while it is paired',
+    after: ['up-again'],
+    async run({ laptop, ws1, type }) {
+      await ws1.must('muster-agent leave')
+      for (const name of ['first', 'second']) {
+        writeFileSync(join(laptop.home, name), `#cloud-config\nwrite_files: [{ path: /etc/note, content: ${name} }]\n`)
+        await type(`muster context save ${name} --name ${name}; muster pair ssh://ws1 --context ${name}`)
+        expect(await ws1.must('cat /etc/note')).toBe(name)
+      }
     },
   },
 }
