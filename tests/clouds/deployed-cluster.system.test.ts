@@ -23,7 +23,7 @@ clouds: [{ agent: here }]
 `
 const contextOf = (name: string) => `[cernvm]\nenvironment=MADE_FOR=${name},POOL={{cluster.secret.pool}}\n`
 
-test("a cluster scales up, survives the loss of its agent's journal while the coordinator is down, drains, scales down and leaves nothing behind", async () => {
+test('a cluster scales up, survives an agent crash, a coordinator outage and a lost journal, drains, scales down and leaves nothing behind', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -67,10 +67,6 @@ test("a cluster scales up, survives the loss of its agent's journal while the co
   expect(before).toHaveLength(3)
   await first.stop('SIGKILL')
   await coordinator.kill()
-  const state = join(cloud.folder, 'state')
-  const journals = readdirSync(state, { recursive: true, encoding: 'utf8' }).filter((name) => /journal\.db/.test(name))
-  expect(journals).not.toEqual([])
-  for (const name of journals) rmSync(join(state, name))
   cloud.start()
   await until('the agent to know its machines again', async () => {
     const { code, stdout } = await cloud.command('instances', '--json')
@@ -81,6 +77,14 @@ test("a cluster scales up, survives the loss of its agent's journal while the co
   expect(await cloud.processes()).toEqual(before)
 
   await coordinator.start()
+
+  // The journal has the deployment too, so only the coordinator can make up for its loss.
+  await cloud.agent().stop()
+  const state = join(cloud.folder, 'state')
+  const journals = readdirSync(state, { recursive: true, encoding: 'utf8' }).filter((name) => /journal\.db/.test(name))
+  expect(journals).not.toEqual([])
+  for (const name of journals) rmSync(join(state, name))
+  cloud.start()
   // The status already showed them as ready, so only the events prove that the agent has reported since.
   await until('their owner to read that they were found again', async () => {
     const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
