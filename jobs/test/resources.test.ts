@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest'
-import { explainMisfit, fits, formatWorkerSizes, parseTime, parseWorkerSize } from '../src/cluster/resources.ts'
+import {
+  explainMisfit,
+  fits,
+  formatWorkerSizes,
+  parseGpus,
+  parseTime,
+  parseWorkerSize,
+  requireWholeGpus,
+} from '../src/cluster/resources.ts'
 
 test('durations need units', () => {
   expect(['90s', '2h', '1d12h', '02:30:00', '1-00:00:01'].map(parseTime)).toEqual([2, 120, 2160, 150, 1441])
@@ -22,4 +30,14 @@ test('a request for GPUs is told when no worker has any', () => {
   })
   expect(explainMisfit({ gpus: '4' }, [plain, gpu]).problem).toBe('is large enough for this job')
   expect(explainMisfit({ cpus: 16 }, [plain]).problem).toBe('is large enough for this job')
+})
+
+test('a share of a GPU is above 0 and below 1', () => {
+  for (const text of ['0.25', '.5', 'a100:0.5']) expect(parseGpus(text)).toBe(text)
+  for (const text of ['0', '0.0', '1.5', '0,5', '1/4']) expect(() => parseGpus(text)).toThrow('such as 0.25')
+})
+
+test('a batch system refuses a share, and names what works', () => {
+  expect(() => requireWholeGpus('Slurm', { gpus: 'a100:0.5' })).toThrow('a share of a GPU from Slurm')
+  expect(() => requireWholeGpus('Slurm', { gpus: 'a100:2' })).not.toThrow()
 })

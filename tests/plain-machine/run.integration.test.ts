@@ -12,7 +12,7 @@ const NVIDIA_SMI = `#!/bin/sh
 case $* in
   '--query-gpu=index,uuid,name --format=csv,noheader')
     printf '%s\\n' '0, GPU-aaaa-0, NVIDIA A100-SXM4-40GB' '1, GPU-bbbb-1, NVIDIA GeForce RTX 4090' ;;
-  '--query-compute-apps=gpu_uuid,pid,process_name --format=csv,noheader') cat "$0.processes" ;;
+  '--query-compute-apps=gpu_uuid,pid,used_memory,process_name --format=csv,noheader') cat "$0.processes" ;;
   *) exit 2 ;;
 esac`
 
@@ -69,10 +69,12 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
   })
 
   test('refuses what could never start, and what only Slurm has', async () => {
-    const { start, cpus } = await setUp()
+    const { start, install, cpus } = await setUp()
     const refusal = async (...options: readonly string[]) => (await start('true', ...options).ended).stderr
     expect(await refusal('--cpus', `${cpus + 1}`)).toMatch(/too small.*muster pair --cluster/s)
-    expect(await refusal('--gpus', '1')).toContain('nvidia-smi')
+    expect(await refusal('--gpus', '1')).toContain('no GPU that nvidia-smi lists')
+    install('nvidia-smi', '#!/bin/sh\necho Failed to initialize NVML: Driver/library version mismatch; exit 18')
+    expect(await refusal('--gpus', '1')).toMatch(/driver does not work: .*version mismatch.*needs a reboot/s)
     expect(await refusal('--sbatch=--qos=long')).toMatch(/no batch system.*--qos/)
   })
 
@@ -99,10 +101,10 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     expect(await run('cat order')).toBe('first\nlarge\nsmall\n')
   })
 
-  test("two users share the GPUs, and anybody's compute process makes one busy", async () => {
+  test("two users share the GPUs, and anybody's large process makes one busy, except for a share", async () => {
     const { start, begin, install, open, cpus } = await setUp()
     install('nvidia-smi', NVIDIA_SMI)
-    install('nvidia-smi.processes', 'GPU-aaaa-0, 1, /opt/bin/train\n')
+    install('nvidia-smi.processes', 'GPU-aaaa-0, 1, 9000 MiB, /opt/bin/train\n')
     const show = 'echo "started [$CUDA_VISIBLE_DEVICES]"'
     const bob = await begin(`${show}; ${awaitGate('go')}`, '--gpus', '1', '--cluster', 'bob@gpubox')
     const emmy = start(show, '--gpus', '1', '--env', 'CUDA_VISIBLE_DEVICES=0')
@@ -114,6 +116,8 @@ describe('a machine without a batch system', { tags: [...PLAIN_MACHINE_NEEDS, 'p
     }
     open('go', 'bob')
     expect(await Promise.all([bob, emmy].map(outputOf))).toEqual(['started [1]\n', 'started [1]\n'])
+
+    expect(await outputOf(start(show, '--gpus', 'a100:0.5'))).toBe('started [0]\n')
 
     install('nvidia-smi.processes', '')
     expect(await outputOf(start(show, '--gpus', 'rtx_4090:1'))).toBe('started [1]\n')

@@ -35,7 +35,9 @@ describe("a job's environment", { tags: ['rsync', 'python3'] }, () => {
   ])('with a GPU whose processes are %j, it is reported as unused: %s', async (processes, isReported) => {
     const { write, run } = createCluster()
     write({ 'cluster/bin/nvidia-smi': `#!/bin/sh\n${processes}`, 'cluster/.profile': 'PATH=~/bin:$PATH' }, 0o755)
-    const script = 'echo $$ >~/pid; until ls "$MUSTER_RUN" | grep -q ^gpu-; do sleep 0.1; done'
+    // The mark stands for a first minute without any use.
+    const script = `touch "$MUSTER_RUN/gpu-watched"; echo $$ >~/pid
+      [ -z "$(nvidia-smi)" ] || until [ -e "$MUSTER_RUN/gpu-used" ]; do sleep 0.1; done`
     expect((await run(script, '--gpus', '1')).stderr.includes('never seen to use it')).toBe(isReported)
   })
 })

@@ -1,6 +1,7 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { BatchRequest, BatchSystem, Directives } from './batch-system.ts'
+import { requireWholeGpus } from './resources.ts'
 import { listSlurmOptions } from './slurm.ts'
 
 const OWN_LINES = 'Lines for the submit file go into ~/.config/muster/htcondor.sub on the cluster.'
@@ -11,6 +12,7 @@ export const htcondor: BatchSystem = {
   statusCommand: 'condor_q',
   submitOptions(request, directives) {
     refuseSlurmOptions(request, directives)
+    requireWholeGpus('HTCondor', request)
     const { name, cpus = 1, memory, gpus, time, account, isInteractive } = request
     // The only free text. It could add lines, or expand macros.
     if (!/^[\w.-]{0,200}$/.test(account ?? ''))

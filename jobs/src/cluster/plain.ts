@@ -21,5 +21,10 @@ export const plain: BatchSystem = {
     }
     return Object.entries({ cpus, memory, gpus, time }).flatMap(([name, value]) => (value ? `${name}=${value}` : []))
   },
-  explainRejection: (message) => ({ reason: printable(message.slice(0, 500)), hint: 'Request what the machine has.' }),
+  explainRejection: (message) => ({
+    reason: printable(message.slice(0, 500)),
+    hint: message.includes('driver does not work')
+      ? 'Run "nvidia-smi" there. After an upgrade of the driver, the machine needs a reboot.'
+      : 'Request what the machine has.',
+  }),
 }

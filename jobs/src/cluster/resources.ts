@@ -1,4 +1,5 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { InvalidArgumentError } from 'commander'
 
 /** What a job requests. */
@@ -6,7 +7,7 @@ export interface Resources {
   readonly cpus?: number
   /** In MiB. */
   readonly memory?: number
-  /** `COUNT` or `MODEL:COUNT`. */
+  /** `COUNT` or `MODEL:COUNT`. A count below 1 is a share of one GPU. */
   readonly gpus?: string
   /** In minutes. */
   readonly time?: number
@@ -35,8 +36,18 @@ export function parseTime(text: string): number {
 
 /** Validates `--gpus`. */
 export function parseGpus(text: string): string {
-  if (/^([a-z][\w.-]{0,63}:)?[1-9]\d{0,2}$/i.test(text)) return text
-  throw new InvalidArgumentError('Expected a count, or a model and a count such as a100:2.')
+  if (/^([a-z][\w.-]{0,63}:)?([1-9]\d{0,2}|0?\.(?!0+$)\d{1,6})$/i.test(text)) return text
+  throw new InvalidArgumentError(
+    'Expected a count, a share of one GPU such as 0.25, or a model and a count such as a100:2.',
+  )
+}
+
+/** For a batch system that hands out only whole GPUs. @throws {CliError} usage */
+export function requireWholeGpus(batchSystem: string, { gpus }: Resources): void {
+  if (gpus === undefined || Number.isInteger(Number(gpus.split(':').at(-1)))) return
+  throw new CliError('usage', `Muster cannot request a share of a GPU from ${batchSystem}`, {
+    hint: 'Use --gpus 1. Shares work on a machine without a batch system.',
+  })
 }
 
 /** Formats MiB as `--memory` takes them, rounded down. */

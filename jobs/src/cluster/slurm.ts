@@ -1,5 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { BatchRequest, BatchSystem, Directives } from './batch-system.ts'
+import { requireWholeGpus } from './resources.ts'
 
 /** Slurm. Its options are those of `sbatch`. */
 export const slurm: BatchSystem = {
@@ -59,6 +60,7 @@ function splitLine(line: string): string[] {
 
 /** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
 function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
+  requireWholeGpus('Slurm', request)
   const { name, cpus, memory, gpus, time, nodes, account, partition } = request
   const options = new Map([['job-name', name], ...directives.options])
   const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {

@@ -14,12 +14,10 @@ export async function admitToMachine(
 ): Promise<void> {
   await requireConsent(deps, host, flags.allowDirect === true)
   const gpus = sizes[0]?.gpus ?? 0
-  if (!sizes.some((size) => fits(flags, size))) {
-    const lacksGpus = flags.gpus !== undefined && gpus === 0
+  // The machine judges the GPUs when the job is submitted, because only it knows their models and the driver's state.
+  if (!sizes.some((size) => fits({ ...flags, gpus: '0' }, size))) {
     throw new CliError('job-rejected', `${host} is too small for this job. It has ${formatWorkerSizes(sizes)}`, {
-      hint: lacksGpus
-        ? 'Check that "nvidia-smi" lists a GPU there, or leave out --gpus.'
-        : 'Request less. To combine several machines into a cluster, see "muster pair --cluster".',
+      hint: 'Request less. To combine several machines into a cluster, see "muster pair --cluster".',
     })
   }
   if (flags.gpus === undefined && gpus > 0)

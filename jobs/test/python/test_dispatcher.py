@@ -140,7 +140,7 @@ def test_a_cpu_has_one_job_and_goes_to_the_one_that_has_waited_longest():
 
 def test_a_gpu_has_one_job_and_no_other_process(cluster):
     gpus = "".join(f"{number}, GPU-{number}, Tesla T4\n" for number in range(3))
-    cluster.prints("nvidia-smi", {"--query-gpu": gpus, "--query-compute": "GPU-0, 77, [Not Found]\n"})
+    cluster.prints("nvidia-smi", {"--query-gpu": gpus, "--query-compute": "GPU-0, 77, [N/A], [Not Found]\n"})
     one = Resources(cpus=0, gpus=1)
     first, large = Line(one).reserve(), Line(one._replace(gpus=2))
     with pytest.raises(Unavailable):

@@ -21,6 +21,7 @@ from muster.machine.processes import identify
 from muster.machine.reservations import Line, Resources, Unavailable, release
 from muster.private_folder import user_name
 from muster.run import Run
+from muster.worker.gpu_use import GpuWatch, has_unused_gpu
 
 PROGRAM = Path(hardware.__file__).parents[2]
 
@@ -135,7 +136,7 @@ def test_memory_is_not_reserved_twice() -> None:
     release(line.reserve().locks)
 
 
-@pytest.mark.parametrize("answer", ["echo 'GPU-a, 77, [Not Found]'", "exit 15"])
+@pytest.mark.parametrize("answer", ["echo 'GPU-a, 77, 9000 MiB, [Not Found]'", "exit 15"])
 def test_a_gpu_is_checked_again_before_a_job_gets_it(answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(time, "monotonic", lambda: 100.0)
     listing = 'case $1 in --query-gpu=*) echo "0, GPU-a, Tesla T4"; exit;; esac\n'
@@ -148,6 +149,56 @@ def test_a_gpu_is_checked_again_before_a_job_gets_it(answer: str, monkeypatch: p
     with pytest.raises(Unavailable, match="GPU 0 is used by (process 77|an unknown process)"):
         line.reserve()
     line.leave()
+
+
+def install_gpu(*processes: str) -> None:
+    listing = 'case $1 in --query-gpu=*) echo "0, GPU-a, Tesla T4"; exit;; esac\n'
+    install("nvidia-smi", listing + "".join(f"echo 'GPU-a, {process}'\n" for process in processes))
+
+
+@pytest.mark.parametrize("share, count", [(0.5, 2), (0.33, 3), (0.25, 4), (0.26, 3), (0.1, 10), (0.9, 1)])
+def test_shares_fill_a_gpu_and_never_exceed_it(share: float, count: int) -> None:
+    install_gpu("77, 9000 MiB, python")
+    resources = Resources(cpus=0, gpus=share)
+    running, line = [Line(resources).reserve() for _ in range(count)], Line(resources)
+    with pytest.raises(Unavailable, match="a share of a GPU"):
+        line.reserve()
+    release(running.pop().locks)
+    for reservation in [*running, line.reserve()]:
+        assert [gpu.number for gpu in reservation.gpus] == ["0"]
+        release(reservation.locks)
+
+
+@pytest.mark.parametrize("first, second", [(0.1, 1), (1, 0.1)])
+def test_a_whole_gpu_and_a_share_of_it_exclude_each_other(first: float, second: float) -> None:
+    install_gpu()
+    running, line = Line(Resources(cpus=0, gpus=first)).reserve(), Line(Resources(cpus=0, gpus=second))
+    with pytest.raises(Unavailable):
+        line.reserve()
+    release(running.locks)
+    release(line.reserve().locks)
+
+
+def test_a_desktop_leaves_a_gpu_free_and_a_waiting_job_names_the_way_out() -> None:
+    desktop = "7, 258 MiB, /usr/libexec/gnome-remote-desktop-daemon"
+    install_gpu(desktop, "8, 40 MiB, /usr/bin/nautilus")
+    release(Line(Resources(gpus=1)).reserve().locks)
+    install_gpu("9, 900 MiB, /opt/bin/train", desktop)
+    line = Line(Resources(gpus=1))
+    with pytest.raises(Unavailable, match=r"GPU 0 is used by train .* --gpus 0\.5"):
+        line.reserve()
+    line.leave()
+
+
+@pytest.mark.parametrize("seconds, is_unused", [(59, False), (60, True)])
+def test_a_gpu_counts_as_unused_after_a_minute(seconds: int, is_unused: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    install_gpu()
+    run = create_run()
+    monkeypatch.setattr(time, "monotonic", lambda: 0.0)
+    watch = GpuWatch(run)
+    monkeypatch.setattr(time, "monotonic", lambda: seconds)
+    watch.sample_if_due([])
+    assert has_unused_gpu(run) == is_unused
 
 
 @pytest.mark.parametrize(

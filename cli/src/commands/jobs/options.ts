@@ -40,7 +40,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       .addOption(
         memoryOption("Memory, such as 16G (default: the CPUs' share of the worker)", 1, '--mem, --memory <size>'),
       )
-      .option('--gpus <count>', 'GPUs, such as 1 or a100:2', parseGpus)
+      .option('--gpus <count>', 'GPUs, such as 1, a100:2, or 0.25 on a plain machine', parseGpus)
       .option(
         '--time <duration>',
         `Time limit, such as 30m or 1d12h, rounded up to minutes (default: ${defaultTime})`,

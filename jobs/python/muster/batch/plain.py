@@ -10,7 +10,7 @@ from muster.batch.system import Allocation, BatchSystem, JobState, OwnJob, Runne
 from muster.errors import ProgramFailure
 from muster.files import list_folder, read_cached_json, read_json, read_text, write_file, write_json
 from muster.locks import locked
-from muster.machine.hardware import list_cpus, list_gpus, total_memory_mib
+from muster.machine.hardware import list_cpus, list_gpus, query_gpus, total_memory_mib
 from muster.machine.logout import LOGOUT_WARNING, find_launcher
 from muster.machine.processes import find_process, identify, signal_process
 from muster.machine.reservations import Resources
@@ -159,15 +159,22 @@ def _parse_options(options: List[str]) -> Resources:
     given = {name: value for name, _, value in (option.partition("=") for option in options)}
     model, _, count = given.get("gpus", "0").rpartition(":")
     cpus, memory_mib, minutes = (int(given.get(name, 0)) for name in ("cpus", "memory", "time"))
-    return Resources(cpus or 1, memory_mib, int(count), model, 60 * minutes)
+    return Resources(cpus or 1, memory_mib, float(count), model, 60 * minutes)
 
 
 def _require_fit(resources: Resources) -> None:
     """A job that can never start would hold up all later ones."""
     if resources.cpus > len(list_cpus()) or resources.memory_mib > total_memory_mib():
         raise ProgramFailure("it has too few CPUs or too little memory")
-    if resources.gpus and resources.gpus > len(list_gpus(resources.gpu_model)):
-        raise ProgramFailure("its GPUs are: " + (", ".join(gpu.name for gpu in list_gpus()) or "none"))
+    if not resources.gpus:
+        return
+    try:
+        suitable = query_gpus(resources.gpu_model)
+    except ProgramFailure as failure:
+        raise ProgramFailure("its GPU driver does not work: " + str(failure).strip().partition("\n")[0]) from None
+    if resources.gpus > len(suitable):
+        names = ", ".join(gpu.name for gpu in list_gpus())
+        raise ProgramFailure(f"its GPUs are: {names}" if names else "it has no GPU that nvidia-smi lists")
 
 
 def _next_job_id(run: Run) -> str:

@@ -19,6 +19,8 @@ from muster.machine.hardware import Gpu, describe_gpu_users, list_cpus, list_gpu
 
 # Memory is reserved in this many equal shares.
 MEMORY_SHARES = 100
+# Likewise a GPU. Halves, thirds, quarters, fifths and tenths come out even.
+GPU_SHARES = 60
 # Maximum age of the list of compute processes, for the first job in line and for the others, which only name them.
 FIRST_POLL_SECONDS, LATER_POLL_SECONDS = 2, 30
 # What a job can wait for. Every job needs CPUs, so memory counts among those.
@@ -32,7 +34,8 @@ class Resources(NamedTuple):
 
     cpus: int = 1
     memory_mib: int = 0
-    gpus: int = 0
+    # A whole number, or else a share of one GPU.
+    gpus: float = 0
     gpu_model: str = ""
     seconds: int = 0
 
@@ -113,7 +116,7 @@ class Line:
             locks.update(taken)
             if len(taken) < count:
                 raise Unavailable(CPU, f"{what} that other jobs have reserved")
-        if gpus:
+        if resources.gpus >= 1:
             # A process may have started since the last poll.
             self._poll_gpus(max_age=0)
             busy = [gpu for gpu in gpus if gpu.uuid in self._gpu_users]
@@ -127,12 +130,29 @@ class Line:
         self._poll_gpus(LATER_POLL_SECONDS if is_behind else FIRST_POLL_SECONDS)
         if is_behind:
             raise self._explain_gpus([gpu for gpu in self._gpus if gpu.uuid in self._gpu_users], is_behind)
-        idle = [gpu.uuid for gpu in self._gpus if gpu.uuid not in self._gpu_users]
-        locks.update(_take(idle, self._resources.gpus))
-        taken = [gpu for gpu in self._gpus if gpu.uuid in locks]
-        if len(taken) < self._resources.gpus:
-            raise self._explain_gpus([gpu for gpu in self._gpus if gpu not in taken])
-        return taken
+        return self._take_gpu_share(locks) if self._resources.gpus < 1 else self._take_whole_gpus(locks)
+
+    def _take_whole_gpus(self, locks: Locks) -> List[Gpu]:
+        taken: List[Gpu] = []
+        for gpu in self._gpus:
+            card = {} if gpu.uuid in self._gpu_users else _take_whole_gpu(gpu)
+            locks.update(card)
+            taken += [gpu] if card else []
+            if len(taken) == self._resources.gpus:
+                return taken
+        raise self._explain_gpus([gpu for gpu in self._gpus if gpu not in taken])
+
+    def _take_gpu_share(self, locks: Locks) -> List[Gpu]:
+        """A share waits only for Muster's jobs, but prefers a card on which nobody else computes."""
+        count = math.ceil(round(GPU_SHARES * self._resources.gpus, 6))
+        for gpu in sorted(self._gpus, key=lambda gpu: gpu.uuid in self._gpu_users):
+            card = _take([gpu.uuid], 1)
+            shares = _take_shares(gpu, count) if card else {}
+            release(card)
+            if shares:
+                locks.update(shares)
+                return [gpu]
+        raise Unavailable(GPU, "a share of a GPU that other jobs have reserved")
 
     def _poll_gpus(self, max_age: float) -> None:
         if time.monotonic() - self._polled_at < max_age:
@@ -145,9 +165,30 @@ class Line:
 
     def _explain_gpus(self, busy: List[Gpu], is_behind: bool = False) -> Unavailable:
         uses = [f"GPU {gpu.number} is used by {self._gpu_users.get(gpu.uuid, 'another job')}" for gpu in busy]
-        what = "a GPU" if self._resources.gpus == 1 else f"{self._resources.gpus} GPUs"
+        count = self._resources.gpus
+        what = "a GPU" if count <= 1 else f"{count:g} GPUs"
         order = ", after an earlier job" if is_behind else ""
-        return Unavailable(GPU, what + order + (": " + ", ".join(uses) if uses else ""))
+        can_share = count == 1 and not is_behind and any(gpu.uuid in self._gpu_users for gpu in busy)
+        advice = ". To run beside that, cancel the job and request a share, such as --gpus 0.5" if can_share else ""
+        return Unavailable(GPU, what + order + (": " + ", ".join(uses) if uses else "") + advice)
+
+
+def _take_whole_gpu(gpu: Gpu) -> Locks:
+    """Shares are taken only under the card's lock, so the lock of a card without any stands for all of them."""
+    card = _take([gpu.uuid], 1)
+    shares = _take_shares(gpu, GPU_SHARES) if card else {}
+    if not shares:
+        release(card)
+    release(shares)
+    return card
+
+
+def _take_shares(gpu: Gpu, count: int) -> Locks:
+    """Takes that many, or else none."""
+    shares = _take((f"{gpu.uuid}/{number}" for number in range(GPU_SHARES)), count)
+    if len(shares) < count:
+        release(shares)
+    return shares
 
 
 def _prefix() -> str:

@@ -12,6 +12,8 @@ from muster.run import Run
 
 MAX_INTERVAL_SECONDS = 15
 TIMEOUT_SECONDS = 10
+# The samples can miss a short use, and a shorter run wastes little.
+UNUSED_AFTER_SECONDS = 60
 
 
 class GpuWatch:
@@ -38,7 +40,8 @@ class GpuWatch:
             users = [int(pid) for pid in re.findall(r"(?m)^\d+", output)]
             # In a container, the driver reports the host's process IDs, which may be this job's.
             is_used = any(pid in processes or not os.path.exists(f"/proc/{pid}") for pid in users)
-            (self._run.folder / ("gpu-used" if is_used else "gpu-watched")).touch()
+            if is_used or now - self._started_at >= UNUSED_AFTER_SECONDS:
+                (self._run.folder / ("gpu-used" if is_used else "gpu-watched")).touch()
             self._due_at = now + min(MAX_INTERVAL_SECONDS, (now - self._started_at) / 20)
 
 
