@@ -24,15 +24,22 @@ for await (const line of createInterface({ input: process.stdin })) {
   const command: AgentsCommand = JSON.parse(line)
   received += 1
   process.stderr.write(`received command ${received} (${command.type})\n`)
-  // Without these lines the event loop is blocked. A request in them is one that the thread pool has not finished.
-  const report = setInterval(() => {
-    process.stderr.write(`command ${received} is running, beside ${[...new Set(process.getActiveResourcesInfo())]}\n`)
-  }, REPORT_INTERVAL_MS)
+  const done = new AbortController()
+  void reportWhileRunning(received, done.signal)
   process.stdout.write(`${await execute(command)}\n`)
-  clearInterval(report)
+  done.abort()
 }
 // The mesh would keep the process alive, although no command can reach it any more.
 throw new Error('standard input was closed')
+
+/** Without these lines, the event loop is blocked. A request in them is one that the thread pool has not finished. */
+async function reportWhileRunning(command: number, done: AbortSignal): Promise<void> {
+  for (;;) {
+    await systemClock.sleep(REPORT_INTERVAL_MS, done).catch(() => undefined)
+    if (done.aborted) return
+    process.stderr.write(`command ${command} is running, beside ${[...new Set(process.getActiveResourcesInfo())]}\n`)
+  }
+}
 
 async function execute(command: AgentsCommand): Promise<string> {
   if (command.type === 'start') {
