@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
-import { slurmPackages } from './packages.ts'
+import { withSlurmInstalled } from './packages.ts'
 
 const CLIENTS = ['openmpi-bin', 'python3-mpi4py']
 const NAMES = ['head-0', 'worker-north-0', 'worker-north-1']
@@ -26,7 +26,7 @@ describe.each(TESTED_RELEASES)(
       home = mkdtempSync(join(tmpdir(), 'muster-home-'))
       cpSync(fileURLToPath(new URL('clients', import.meta.url)), home, { recursive: true })
       const binds = { '/srv/ada': home }
-      head = await startStockMachine({ release, installed: [...slurmPackages(release), ...CLIENTS], binds })
+      head = await startStockMachine({ ...withSlurmInstalled(release, CLIENTS), binds })
       const workers = await Promise.all([head.addMachine('first'), head.addMachine('second')])
       worker = workers[0]
       const machines = [head, ...workers]

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { until } from '../until.ts'
-import { slurmPackages } from './packages.ts'
+import { withSlurmInstalled } from './packages.ts'
 
 const CONTEXT = '[amiconfig]\nplugins=slurm\n[slurm]\nmunge_key=0123456789abcdef\n'
 const T4 = { count: 2, model: 't4' }
@@ -43,7 +43,7 @@ describe.each(TESTED_RELEASES)(
     const submit = (options: string) => head.must(`sbatch -D / -o /dev/null --mem=10M ${options} --wrap 'sleep 600'`)
 
     beforeAll(async () => {
-      head = await startStockMachine({ release, installed: slurmPackages(release) })
+      head = await startStockMachine(withSlurmInstalled(release))
       worker = await head.addMachine('second')
       const hosts = `${head.machine.address} head-0\n${worker.machine.address} ${SETUP.name}`
       await head.must(`hostname head-0; echo '${hosts}' >>/etc/hosts`)

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
 import { untilTrue } from '../stock-images/test-packages.ts'
-import { slurmPackages } from './packages.ts'
+import { withSlurmInstalled } from './packages.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 })
 
@@ -47,7 +47,7 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
   const read = () => queue.read({ source: 'slurm' }, signal)
 
   beforeAll(async () => {
-    head = await startStockMachine({ release, installed: slurmPackages(release) })
+    head = await startStockMachine(withSlurmInstalled(release))
     await head.must(`mount --bind /home /home; echo '127.0.1.1 head-0' >>/etc/hosts`)
     await apply('ada')
   })

@@ -11,7 +11,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readBackupStatus } from '@muster/vm-agent/storage/backup-status.ts'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { runTool } from '../image/run-tool.ts'
-import { slurmPackages } from '../slurm/packages.ts'
+import { withSlurmInstalled } from '../slurm/packages.ts'
 import { installS3Server, prepareS3Server, S3_PORT } from '../trees/s3-server.ts'
 import { until } from '../until.ts'
 import { type StockMachine, startStockMachine } from './stock-machine.ts'
@@ -37,8 +37,7 @@ describe('backups of a volume', { tags: ['nspawn-machines', 'conda'] }, () => {
     const s3Command = prepareS3Server(folder, SECRETS)
     await runTool('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'id')])
     first = await startStockMachine({
-      release: 'trixie',
-      installed: slurmPackages('trixie'),
+      ...withSlurmInstalled('trixie'),
       packages: ['restic', 'rsync'],
     })
     first.laptop.start(...s3Command(first.laptop.address))
