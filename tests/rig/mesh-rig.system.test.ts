@@ -24,6 +24,13 @@ async function isWithoutRelay(machine: RigMachine): Promise<true | undefined> {
   return members?.every(({ connection }) => connection?.isRelayed !== true) ? true : undefined
 }
 
+/** Waits until one machine of each public cloud has only direct connections. */
+async function untilDirect(): Promise<void> {
+  for (const machine of machinesOf(['proxy-a0', 'proxy-b0', 'proxy-i0'])) {
+    await until(`${machine.name} to need no relay`, () => isWithoutRelay(machine), PATIENCE)
+  }
+}
+
 /** Resolves a name in a host's own network. Returns `nothing` on error. */
 async function dnsOf({ host }: RigMachine, name: string): Promise<string> {
   const script = `const r=new (require('dns').promises.Resolver)();r.setServers(['${DNS_ADDRESS}']);r.resolve4('${name}').then(a=>console.log(a.join(' ')),()=>console.log('nothing'))`
@@ -101,6 +108,8 @@ describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () =>
     'stays stable while its coordinator is down, and reconnects to it',
     async () => {
       const { coordinator } = world.rig
+      // A connection that still leads through its relay would end with it.
+      await untilDirect()
       const since = systemClock.now()
       await coordinator.kill()
       await coordinator.start()
@@ -137,9 +146,7 @@ describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () =>
       world.lab.heal()
       await sees(world.machine('proxy-a0'), island, 'alive')
       // Some meet through the coordinator first, whose relay is quicker than a dial that began during the cut.
-      for (const machine of machinesOf(['proxy-a0', 'proxy-b0', 'proxy-i0'])) {
-        await until(`${machine.name} to need no relay`, () => isWithoutRelay(machine), PATIENCE)
-      }
+      await untilDirect()
     },
     TEST_LIMIT_MS,
   )

@@ -118,9 +118,15 @@ export async function allSee(machines: readonly RigMachine[]): Promise<void> {
  * @param since - epoch milliseconds
  */
 export async function mournedSince(machines: readonly RigMachine[], since: number): Promise<readonly string[]> {
-  const traces = await Promise.all(machines.map((machine) => machine.trace()))
-  const recent = traces.flat().filter(({ at, event }) => event === 'gone' && Date.parse(at) >= since)
-  return recent.map(({ at, peer, text }) => `${at} ${peer} ${text}`)
+  const describe = async (machine: RigMachine) => {
+    const members = (await machine.members())?.members ?? []
+    const recent = (await machine.trace()).filter(({ at, event }) => event === 'gone' && Date.parse(at) >= since)
+    return recent.map(({ at, peer, text }) => {
+      const member = members.find((one) => one.peer === peer)
+      return `${at} ${machine.name} lost ${member === undefined ? 'a stranger' : slotKey(member)} ${peer}: ${text}`
+    })
+  }
+  return (await Promise.all(machines.map(describe))).flat()
 }
 
 /** Resolves when a machine resolves a service to what `matches` accepts. */

@@ -103,7 +103,7 @@ describe('several people and their browsers', { tags: ['chromium'] }, () => {
     // Polling returns 400 until the code is approved.
     expect(consoleErrors.filter((complaint) => !complaint.includes('status of 400'))).toEqual([])
 
-    await here.getByRole('link', { name: 'Settings', exact: true }).click()
+    await here.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Settings' }).click()
     const newest = here.getByRole('list', { name: 'Sessions' }).getByRole('listitem').first()
     await newest.getByRole('button', { name: 'End session' }).click()
     await there.getByText('You are signed out').waitFor()
