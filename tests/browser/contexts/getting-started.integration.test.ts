@@ -4,7 +4,7 @@ import { readLibrary } from '../../library.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
-import { signUpInPage } from '../page-actions.ts'
+import { showEditorView, signUpInPage } from '../page-actions.ts'
 
 describe('a new user with an empty account', { tags: ['chromium', 'slow'] }, () => {
   let coordinator: Coordinator
@@ -96,6 +96,25 @@ describe('a new user with an empty account', { tags: ['chromium', 'slow'] }, () 
     await page.getByText('Imported a CernVM Online abstract context').waitFor()
     const editor = page.getByRole('textbox', { name: 'Context text' })
     await editor.getByText('organisations={{parameter.').waitFor()
+  })
+
+  test.each([
+    ['/contexts/new', 'Context text', '# Zürich\n[cernvm]\norganisations=ALICE\n'],
+    ['/clusters/new', 'Definition', '# Zürich\nname: lab\n'],
+  ])('uploads a file to %s, however it was saved', async (path, editor, text) => {
+    const upload = async (buffer: Buffer) => {
+      await page.goto(path)
+      await page.locator('input[type=file]').setInputFiles({ name: 'lab.txt', mimeType: 'text/plain', buffer })
+    }
+    const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
+    for (const buffer of [Buffer.from(windows), Buffer.from(windows, 'utf16le'), Buffer.from(text.replaceAll('\n', '\r'))]) {
+      await upload(buffer)
+      if (editor === 'Definition') await showEditorView(page, 'YAML')
+      const lines = page.getByRole('textbox', { name: editor }).locator('.cm-line')
+      await expect.poll(() => lines.allTextContents()).toEqual(text.split('\n'))
+    }
+    await upload(Buffer.from(text, 'latin1'))
+    await page.getByRole('alert').getByText('is not UTF-8: line 1').waitFor()
   })
 
   test('starts from a cluster, which needs no contexts of her own', async () => {
