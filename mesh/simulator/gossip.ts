@@ -18,8 +18,6 @@ export interface GossipMesh {
   /** Running peers that are connected to `peer` and follow the topic. */
   neighborsOf(peer: PeerId, topic: string): readonly PeerId[]
   transit(from: PeerId, to: PeerId): number | undefined
-  /** A copy arrives, the first or a further one; `degree` neighbors of the peer follow the topic. */
-  carried?(to: PeerId, degree: number): void
 }
 
 /** Arrival of a message at a peer. */
@@ -70,7 +68,6 @@ function flood(
       for (const neighbor of sample(near, fanout, random)) {
         const hop = mesh.transit(peer, neighbor)
         if (hop === undefined) continue
-        mesh.carried?.(neighbor, near.length)
         const known = reached.get(neighbor)
         if (known === undefined) next.push(neighbor)
         reached.set(neighbor, Math.min(known ?? Number.POSITIVE_INFINITY, at + hop))

@@ -26,12 +26,10 @@ export interface MemberNetwork<Request, Response, Message> {
 export type Handler<Request, Response, Message> = (event: TransportEvent<Request, Response, Message>) => void
 
 /** Dependencies of `createMemberNetwork`. */
-export interface MemberNetworkDeps<Message> {
+export interface MemberNetworkDeps {
   readonly random: Random
   readonly scheduler: Scheduler
   readonly cloudOf: (peer: PeerId) => string
-  /** A copy of a message arrives, the first or a further one; `degree` neighbors of the peer follow the topic. */
-  readonly carried?: (to: PeerId, message: Message, degree: number) => void
 }
 
 interface NetworkState<Request, Response, Message> {
@@ -47,9 +45,9 @@ interface NetworkState<Request, Response, Message> {
 
 /** Creates an empty network. */
 export function createMemberNetwork<Request, Response, Message>(
-  deps: MemberNetworkDeps<Message>,
+  deps: MemberNetworkDeps,
 ): MemberNetwork<Request, Response, Message> {
-  const { random, scheduler, carried } = deps
+  const { random, scheduler } = deps
   const handlers = new Map<PeerId, Handler<Request, Response, Message>>()
   const topics = new Map<string, Set<PeerId>>()
   const network = createNetwork({
@@ -62,8 +60,6 @@ export function createMemberNetwork<Request, Response, Message>(
     },
   })
   const mesh = { transit: network.links.transit, neighborsOf: cacheNeighbors(topics, network) }
-  const meshFor = (message: Message) =>
-    carried === undefined ? mesh : { ...mesh, carried: (to: PeerId, degree: number) => carried(to, message, degree) }
   const state: NetworkState<Request, Response, Message> = {
     scheduler,
     network,
@@ -72,7 +68,7 @@ export function createMemberNetwork<Request, Response, Message>(
     dialing: new Set(),
     pending: new Set(),
     publish(origin, topic, message) {
-      for (const { peer, afterMs } of spreadMessage(origin, topic, meshFor(message), random)) {
+      for (const { peer, afterMs } of spreadMessage(origin, topic, mesh, random)) {
         network.timer(peer, afterMs, () => handlers.get(peer)?.({ type: 'message', topic, message }))
       }
     },

@@ -123,7 +123,7 @@ const storm = scenario({
   },
 })
 
-/** Has its own benchmark, because it takes half as long as all other scenarios combined. */
+/** It takes half as long as all other scenarios combined. */
 export const dayApart = scenario({
   name: 'a cloud is partitioned for 26 hours, one way or both: its jobs keep running, and the cluster reunites a minute after healing',
   async play(cluster) {

@@ -2,12 +2,15 @@ import { expect, test } from 'vitest'
 import { createRealMesh } from './real-mesh.ts'
 import { SCENARIOS } from './scenarios.ts'
 
-// `npm run bench -- mesh-scenarios` runs all scenarios. With seed 3, the coordinator is down and the head's clock is
-// two minutes behind.
-test.each([SCENARIOS.lateCloud, SCENARIOS.blindAgent])(
+const REQUESTED_SEED = process.env['MUSTER_SEED']
+/** With seed 3, the coordinator is down and the head's clock is two minutes behind. */
+const SEED = Number(REQUESTED_SEED ?? 3)
+const SELECTED = REQUESTED_SEED === undefined ? [SCENARIOS.lateCloud, SCENARIOS.blindAgent] : Object.values(SCENARIOS)
+
+test.each(SELECTED)(
   'with the real mesh core: $name',
   { tags: ['slow'] },
   async ({ run }) => {
-    expect(await run(3, { createMesh: createRealMesh })).toEqual([])
+    expect(await run(SEED, { createMesh: createRealMesh })).toEqual([])
   },
 )

@@ -7,11 +7,11 @@ import { createSimulatedCluster } from './simulated-cluster.ts'
 
 /**
  * With these seeds, the head's clock is correct, ahead and behind. Only the first run uses JSON and replaces evicted
- * machines with on-demand ones. In each run, one cloud is not idempotent and the other is. `npm run bench -- scenarios`
- * runs more seeds.
+ * machines with on-demand ones. In each run, one cloud is not idempotent and the other is. MUSTER_SEED=4 runs
+ * the next three.
  */
-const SEEDS = [1, 2, 3] as const
-const [SEED] = SEEDS
+const SEEDS = [0, 1, 2].map((offset) => Number(process.env['MUSTER_SEED'] ?? 1) + offset)
+const SEED = 1
 /** Number of seeds to search. Not every run needs every safeguard, but at least one of these does. */
 const SEARCHED = 30
 

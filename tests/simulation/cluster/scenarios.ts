@@ -5,7 +5,7 @@ import { HEAD_SCENARIOS } from './head-scenarios.ts'
 import { NETWORK_SCENARIOS } from './network-scenarios.ts'
 import { year } from './year-scenario.ts'
 
-/** All scenarios except `dayApart`, which is slow and has its own benchmark. */
+/** All scenarios except `dayApart`, which is slow. */
 export const SCENARIOS = {
   ...HEAD_SCENARIOS,
   ...CLOUD_SCENARIOS,

@@ -16,9 +16,8 @@ import type { MemberNetwork } from '@muster/mesh/simulator/member-network.ts'
 import type { Scheduler } from '@muster/mesh/simulator/scheduler.ts'
 import { CLUSTER } from './plan.ts'
 import type { Seal } from './sealed.ts'
-import { createSizes, type SyncEnd, type SyncWire, syncBetween } from './sync.ts'
+import { type SyncEnd, type SyncWire, syncBetween } from './sync.ts'
 import type { Trace } from './trace.ts'
-import { countRequest, type Traffic } from './traffic.ts'
 
 /** One machine of the simulated cluster. */
 export interface SimNode {
@@ -37,7 +36,6 @@ export interface SimNode {
   wakeAt: number
   /** Time of the next tick that runs. Earlier ones would change nothing unless an event occurs. */
   dozesUntil: number
-  readonly traffic: Traffic
 }
 
 /** Something that a member noticed. */
@@ -185,7 +183,6 @@ export function createMachines(parts: MachineParts): Machines {
   return {
     receive: (id, event) =>
       withNode(id, (node) => {
-        if (event.type === 'requested' || event.type === 'responded') countRequest(node.traffic, event.body)
         trace.add(Math.round(scheduler.now()), id, event.type)
         if (event.type === 'message' && validate !== undefined) check(node, event.message.bytes, event.topic)
         else dispatch(node, event)
@@ -243,7 +240,6 @@ function perform(
 function wireOf({ network, seal }: MachineParts): SyncWire {
   return {
     certificate: seal.certificate,
-    sizeOf: createSizes(),
     send(from: PeerId, to: PeerId, arrive: () => void) {
       const afterMs = network.links.transit(from, to)
       if (afterMs !== undefined) network.timer(to, afterMs, arrive)
@@ -252,10 +248,9 @@ function wireOf({ network, seal }: MachineParts): SyncWire {
 }
 
 function endOf(node: SimNode, takeBytes: (node: SimNode, list: readonly Uint8Array[]) => void): SyncEnd {
-  const { id, traffic, member } = node
+  const { id, member } = node
   return {
     id,
-    traffic,
     topics: member.topics,
     recordsOf: (topic) => member.store.all().filter((stored) => isSameTopic(stored.topic, topic)),
     own: () => member.store.ofOwner(id),

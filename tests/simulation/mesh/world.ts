@@ -13,7 +13,6 @@ import { createMachines, type Notice, type SimNode, type Tampering, type Validat
 import { CLUSTER, EPOCH_MS, type IdOf, membershipOf, planCluster, rendezvousOf } from './plan.ts'
 import { createSeal, type Seal } from './sealed.ts'
 import { createTrace } from './trace.ts'
-import { countGossip, noTraffic } from './traffic.ts'
 
 export type { Notice, SimNode } from './machine.ts'
 
@@ -83,10 +82,6 @@ export function createWorld(options: WorldOptions): World {
     random,
     scheduler,
     cloudOf: (peer) => memberships.get(peer)?.slot.cloud ?? '',
-    carried: (to, message, degree) => {
-      const node = nodes.get(to)
-      if (node !== undefined) countGossip(node.traffic, message.bytes.length, degree)
-    },
   })
   const timesOf = (node: Pick<SimNode, 'skewMs'>): Times => ({
     // Clocks count whole milliseconds.
@@ -121,7 +116,7 @@ export function createWorld(options: WorldOptions): World {
     const fresh = { member, transport, remembered, bootId, skewMs, life: 'up', hasLeft: false } as const
     const never = Number.POSITIVE_INFINITY
     const times = { wakeAt: never, dozesUntil: never }
-    const node: SimNode = { id, membership, traffic: before?.traffic ?? noTraffic(), ...times, ...fresh }
+    const node: SimNode = { id, membership, ...times, ...fresh }
     nodes.set(id, before === undefined ? node : Object.assign(before, node))
     for (const topic of member.topics) transport.subscribe(topicName(CLUSTER, topic))
     machines.introduce(id)
