@@ -27,8 +27,7 @@ test('a reliable cloud converges on exactly the desired state, head first', () =
 test(`converges on the desired state despite lost responses, incomplete lists and agent crashes (${SEEDS} seeds)`, {
   tags: ['slow'],
 }, () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
-    expect(problemsOf(seed), `seed ${seed}`).toEqual([])
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) expect(problemsOf(seed), `seed ${seed}`).toEqual([])
 })
 
 test('an unreachable machine is replaced after three minutes and deleted after ten; a singleton is deleted first', () => {

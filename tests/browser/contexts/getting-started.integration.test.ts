@@ -107,7 +107,11 @@ describe('a new user with an empty account', { tags: ['chromium', 'slow'] }, () 
       await page.locator('input[type=file]').setInputFiles({ name: 'lab.txt', mimeType: 'text/plain', buffer })
     }
     const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
-    for (const buffer of [Buffer.from(windows), Buffer.from(windows, 'utf16le'), Buffer.from(text.replaceAll('\n', '\r'))]) {
+    for (const buffer of [
+      Buffer.from(windows),
+      Buffer.from(windows, 'utf16le'),
+      Buffer.from(text.replaceAll('\n', '\r')),
+    ]) {
       await upload(buffer)
       if (editor === 'Definition') await showEditorView(page, 'YAML')
       const lines = page.getByRole('textbox', { name: editor }).locator('.cm-line')

@@ -7,10 +7,6 @@ const REQUESTED_SEED = process.env['MUSTER_SEED']
 const SEED = Number(REQUESTED_SEED ?? 3)
 const SELECTED = REQUESTED_SEED === undefined ? [SCENARIOS.lateCloud, SCENARIOS.blindAgent] : Object.values(SCENARIOS)
 
-test.each(SELECTED)(
-  'with the real mesh core: $name',
-  { tags: ['slow'] },
-  async ({ run }) => {
-    expect(await run(SEED, { createMesh: createRealMesh })).toEqual([])
-  },
-)
+test.each(SELECTED)('with the real mesh core: $name', { tags: ['slow'] }, async ({ run }) => {
+  expect(await run(SEED, { createMesh: createRealMesh })).toEqual([])
+})
