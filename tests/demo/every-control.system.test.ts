@@ -148,7 +148,7 @@ describe('every control of the demo', { tags: ['apt', 'chromium'], timeout: CRAW
   test('works for a guest, in what is shared with her', async () => {
     const report = await crawl(guest, { ...common, skipped: SAME_FOR_ALL, signIn: () => signOn(guest, 'marie') })
     await guest.close()
-    expectClean(report, 40)
+    expectClean(report, 90)
   })
 
   test('works for the owner', async () => {

@@ -90,21 +90,6 @@ describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () =>
   )
 
   test(
-    'detects an unplugged machine and readmits it',
-    async () => {
-      const silent = world.machine('proxy-b0')
-      const witnesses = machinesOf(['proxy-a0', 'head', 'worker-b0'])
-      world.lab.unplug(world.host('proxy-b0'))
-      for (const witness of witnesses) await sees(witness, [silent], 'gone')
-      await resolves(world.machine('worker-b0'), 'proxy', (found) => found[0] !== silent.host.address)
-      world.lab.heal()
-      for (const witness of witnesses) await sees(witness, [silent], 'alive')
-      await sees(silent, machinesOf(NEAR), 'alive')
-    },
-    TEST_LIMIT_MS,
-  )
-
-  test(
     'stays stable while its coordinator is down, and reconnects to it',
     async () => {
       const { coordinator } = world.rig
@@ -129,6 +114,21 @@ describe('a cluster of real agents in separate clouds', { tags: ['lab'] }, () =>
       )
       const mourned = await mournedSince(all, since)
       expect(mourned.filter((line) => [...members].some((peer) => line.includes(peer)))).toEqual([])
+    },
+    TEST_LIMIT_MS,
+  )
+
+  test(
+    'detects an unplugged machine and readmits it',
+    async () => {
+      const silent = world.machine('proxy-b0')
+      const witnesses = machinesOf(['proxy-a0', 'head', 'worker-b0'])
+      world.lab.unplug(world.host('proxy-b0'))
+      for (const witness of witnesses) await sees(witness, [silent], 'gone')
+      await resolves(world.machine('worker-b0'), 'proxy', (found) => found[0] !== silent.host.address)
+      world.lab.heal()
+      for (const witness of witnesses) await sees(witness, [silent], 'alive')
+      await sees(silent, machinesOf(NEAR), 'alive')
     },
     TEST_LIMIT_MS,
   )

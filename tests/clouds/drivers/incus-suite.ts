@@ -168,7 +168,7 @@ function defineTests(product: Product): void {
     expect(volume.isShareable).toBe(false)
     const [first, second] = [await steps.launch(volume), await steps.launch(volume)]
     const { path = '' } = await steps.attach(volume.id, first.id)
-    await inProject('exec', first.id, '--', 'install', '-d', '-o', '4321', `${path}/alice`)
+    await runIn(cloud, first.id, 'sh', '-ec', `mkdir ${path}/alice; chown 4321 ${path}/alice`)
     await first.end()
     await steps.attach(volume.id, second.id)
     expect(await runIn(cloud, second.id, 'stat', '-c', '%u', `${path}/alice`)).toBe('4321\n')
