@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
@@ -15,6 +15,7 @@ import { createAgentParts } from '../../src/agent/agent-parts.ts'
 import { decodeAgentSettings, requireDriver } from '../../src/config/agent-settings.ts'
 import { generateAgentKeys, replaceAgentKeys } from '../../src/enrollment/agent-keys.ts'
 import { writeKeyringPin } from '../../src/enrollment/keyring-pins.ts'
+import { IDLE_FILE } from '../../src/gateway/layout.ts'
 import { openJournal } from '../../src/journal/journal.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
@@ -34,6 +35,7 @@ import { sampleMember, sampleRecord, stateWith } from '../lifecycle/sample-recor
 
 const GUEST = 'acc_01jd0000000000000000000002'
 const GUEST_CLUSTER = 'clu_01jd0000000000000000000002'
+const BASTION = `bastion = 192.0.2.1:22 ssh-ed25519 ${'A'.repeat(68)}`
 const size = { cpus: 1, memoryMiB: 1024, diskGiB: undefined, tags: [], price: undefined }
 const image = (id: string) => ({ id, name: id, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined })
 const CATALOG = {
@@ -108,16 +110,17 @@ async function createAgent(driverSettings = 'allow_guests = on', prepare = async
     })
     await Promise.race([ready.promise, ended])
   }
-  return { parts, launches, parties, tenants, ofGuest, deploy, start }
+  return { parts, folder, launches, parties, tenants, ofGuest, deploy, start }
 }
 
 /** The same, with these records in its journal. */
-function createAgentWith(records: readonly InstanceRecord[]) {
-  return createAgent('', async (folder) => {
+function createAgentWith(records: readonly InstanceRecord[], more = '') {
+  const saveRecords = async (folder: string) => {
     const journal = openJournal(join(folder, 'journal.db'))
     journal.save(EMPTY_STATE, stateWith(records))
     journal.close()
-  })
+  }
+  return createAgent('', saveRecords, more)
 }
 
 test("a signed deployment launches only what the catalog offers, and a guest's no private image", async () => {
@@ -205,6 +208,26 @@ test('a launch waits for the end of a pause, and for its volume', async () => {
   expect(limits.awaitedVolumeOf?.(sampleRecord({ slot: { service: 'head' } }))).toBe('farm.home')
 })
 
+test('no worker launches once the budget is spent, until a deployment lifts it', async () => {
+  const { parts, deploy } = await createAgent()
+  const whyBlocked = () => parts.launches.launchPolicy.limits().suspensionOf(CLUSTER, 'worker', undefined)
+  await deploy({ budget: { coreHours: 0, per: 'day' } })
+  expect(whyBlocked()).toContain('budget of 0 core-hours a day is spent')
+  await deploy({ revision: 2 })
+  expect(whyBlocked()).toBeUndefined()
+})
+
+test('without any coordinator, a cluster ends at its end time', async () => {
+  const { parts, deploy, start } = await createAgent()
+  const deployment = () => parts.clusters.deployments.all().get(CLUSTER)
+  await deploy({ endsAt: '2020-01-01T00:00:00Z' })
+  expect(deployment()?.isTerminating).toBe(false)
+  for (const { service } of [parts.mesh.clusterNodes, parts.machines.reconciler, parts.machines.catalogPoller])
+    await start(service)
+  await start(parts.controllers.clusterController)
+  await expect.poll(deployment, { timeout: 30_000 }).toMatchObject({ isTerminating: true, isExpired: true })
+})
+
 test('a silent worker is kept while its queue has a job on it', async () => {
   const workers = [sampleMember(0), sampleMember(1)]
   const { parts } = await createAgentWith(workers)
@@ -270,9 +293,20 @@ test("a cluster's targets and generations outlast a new revision, but not the cl
 })
 
 test('clusters sleep only behind a bastion, which can wake them', async () => {
-  const agents = [
-    await createAgent(),
-    await createAgent('', undefined, `bastion = 192.0.2.1:22 ssh-ed25519 ${'A'.repeat(68)}`),
-  ]
+  const agents = [await createAgent(), await createAgent('', undefined, BASTION)]
   expect(agents.map(({ parts }) => Boolean(parts.controllers.sleep))).toEqual([false, true])
+})
+
+test.each([
+  ['head', true],
+  ['worker', false],
+])('a gateway with a running %s may reboot for its updates: %s', async (service, mayReboot) => {
+  const record = sampleRecord({ cluster: CLUSTER, phase: 'joined', slot: { service } })
+  const { parts, folder, deploy, start } = await createAgentWith([record], BASTION)
+  const idleFile = join(folder, IDLE_FILE)
+  // The agent must change the file in both cases.
+  if (!mayReboot) writeFileSync(idleFile, '')
+  await deploy()
+  await start(parts.requests.upkeep.service)
+  await expect.poll(() => existsSync(idleFile)).toBe(mayReboot)
 })

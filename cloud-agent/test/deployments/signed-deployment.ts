@@ -10,7 +10,7 @@ import {
   signDefinition,
 } from '@muster/protocol/orders/signed-definition.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextBundle, DeployedMachines, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -124,13 +124,14 @@ export interface SignOptions extends Partial<Omit<DesiredState, 'machines'>> {
   readonly login?: string
   /** When the cluster is terminated automatically. */
   readonly endsAt?: string
+  readonly budget?: ClusterDefinition['budget']
 }
 
 /** Builds a signed deployment request, as the coordinator sends it. */
 export async function signOrder(parties: Parties, options: SignOptions = {}): Promise<DeploymentRequest> {
   const { revision = 1, agent = parties.recipient.self, login = 'alice', cluster = CLUSTER } = options
   const { by = parties.client, keyring = keyringOf(1, [by], options.owner), now = revision * 1000 } = options
-  const { bundle = { ...BUNDLE, cluster }, services = SERVICES, endsAt } = options
+  const { bundle = { ...BUNDLE, cluster }, services = SERVICES, endsAt, budget } = options
   const cloudOf = (name: string, peer: string) => ({
     name,
     agents: [{ peer, addresses: ['/ip4/192.0.2.1/tcp/4002'] }],
@@ -139,7 +140,7 @@ export async function signOrder(parties: Parties, options: SignOptions = {}): Pr
   const content = {
     services: [...services],
     clouds: [cloudOf('here', agent), ...others],
-    ...withoutUndefined({ endsAt }),
+    ...withoutUndefined({ endsAt, budget }),
   }
   const owner = { keyring, keyrings: [signKeyring(keyring, by.signer)] }
   const { signed, document } = signNextDefinition(
