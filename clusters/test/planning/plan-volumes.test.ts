@@ -3,7 +3,7 @@ import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { VolumeReport, VolumeSpec } from '@muster/protocol/wire/clusters/volumes.ts'
 import { expect, test } from 'vitest'
-import { planDeployment } from '../../src/planning/plan-deployment.ts'
+import { isDeployable, planDeployment } from '../../src/planning/plan-deployment.ts'
 import { createVolumePlanner } from '../../src/planning/plan-volumes.ts'
 
 const CATALOG: CloudCatalog = {
@@ -12,6 +12,7 @@ const CATALOG: CloudCatalog = {
   ...{ defaultImage: 'debian', quota: {}, maxUserDataBytes: 16_384 },
 }
 const KEPT = { name: 'lab.home', account: 'alice', state: 'kept', sizeGiB: 10, zone: 'a' } as VolumeReport
+const IN_USE: VolumeReport = { ...KEPT, name: 'old.home', state: 'in-use', cluster: { id: 'clu_old', name: 'old' } }
 
 /** Plans `lab` for an account with the clouds `big`, which is preferred and has 50 GiB left, and `small`. */
 function planOf(spec: Partial<VolumeSpec>, inSmall: readonly VolumeReport[] = [], on = ['big', 'small']) {
@@ -48,7 +49,25 @@ test.each([
   [planOf({ sizeGiB: 10 }, [KEPT], ['big']), 'error', 'cannot move: lab.home is in small'],
   [planOf({ use: 'old.home' }), 'error', 'You have no volume old.home'],
   [planOf({ sizeGiB: 10 }, [{ ...KEPT, state: 'lost' }], ['small']), 'error', 'no longer exists'],
+  [planOf({ use: 'old.home' }, [IN_USE]), 'error', 'old.home is in use by the cluster old'],
   [planOf({ sizeGiB: 5 }, [KEPT]), 'warning', 'keeps its 10 GiB'],
 ])('the plan names what is wrong with a volume (%#)', ({ problems }, severity, message) => {
   expect(problems).toMatchObject([{ severity, message: expect.stringContaining(message) }])
+})
+
+test("a guest's new volume must fit into what is left of her allowance", () => {
+  const definition: ClusterDefinition = {
+    services: [{ name: 'head', kind: 'singleton', volumes: [{ name: 'home', sizeGiB: 6 }] }],
+    clouds: [{ name: 'here', cloud: 'bob/here' }],
+  }
+  const catalogs = new Map([['here', { catalog: { ...CATALOG, volumes: { isSupported: true } } }]])
+  const planAfter = (usedGiB: number) => {
+    const users = [{ allowance: { storageGiB: 10 }, storageGiB: usedGiB }]
+    const clouds = [{ name: 'here', owner: 'bob', report: { users } }] as Cloud[]
+    const cluster = { name: 'lab', id: undefined, accountId: 'alice', running: undefined, reports: [] }
+    const volumes = createVolumePlanner({ ...cluster, definition, clouds, catalogs })
+    return planDeployment(definition, catalogs, { volumes })
+  }
+  expect([isDeployable(planAfter(4)), isDeployable(planAfter(5))]).toEqual([true, false])
+  expect(JSON.stringify(planAfter(5))).toContain('bob allows you 10 GiB of volumes, and this would make 11 GiB')
 })

@@ -12,6 +12,15 @@ import { deploy, endDeployment } from '../../test-signing.ts'
 const CLOUDS = '/api/v2/clouds'
 const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
 
+function reportedUser(account: string) {
+  return { account, allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [], isSigned: true }
+}
+
+function keptVolume(index: number, name: string, account: string) {
+  const id = `muster-vol-${'ab'.charAt(index).repeat(18)}`
+  return { id, name, account, sizeGiB: 1, state: 'kept', createdAt: '2026-01-01T00:00:00Z' }
+}
+
 /** Alice has a cloud and one client. */
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
@@ -30,8 +39,7 @@ async function start() {
     alice.call('PUT', `${path}/access`, { body: { version, statement } })
   /** The agent applies the list it received and reports that. */
   const follow = (version: number, ...accounts: string[]) => {
-    const use = { allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [], isSigned: true }
-    const users = accounts.map((account) => ({ account, ...use }))
+    const users = accounts.map(reportedUser)
     return sendReport(cloud, { report: { ...REPORT, access: version, users }, access: version })
   }
   return { testApp, alice, bob, phone, cloud, path, keyring, sign, put, follow }
@@ -119,6 +127,47 @@ test('a user can give up a cloud once no cluster has machines there, until its o
   await put(4, sign(4, [user]))
   expect([await namesFor(bob), await declined()]).toEqual([['north'], undefined])
   expect((await alice.call('DELETE', `${path}/share`)).status).toBe(400)
+})
+
+test("a guest sees only his own volumes, and the cloud's owner sees all", async () => {
+  const { testApp, alice, bob, cloud, path, sign, put } = await start()
+  const carol = await testApp.signUp('carol')
+  const guests = Object.entries({ bob, carol }).map(([account, { id }]) => ({ account, id, allowance: {} }))
+  await put(1, sign(1, guests))
+  const users = ['bob', 'carol'].map(reportedUser)
+  const volumes = [keptVolume(0, 'lab.home', alice.id), keptVolume(1, 'thesis.data', bob.id)]
+  await sendReport(cloud, { report: { ...REPORT, access: 1, users, volumes }, access: 1 })
+
+  const reportFor = async ({ call }: TestPerson) => (await call('GET', path)).json['report']
+  expect(await reportFor(alice)).toMatchObject({ volumes })
+  expect(await reportFor(bob)).toMatchObject({ volumes: [{ name: 'thesis.data' }] })
+  expect(await reportFor(carol)).toMatchObject({ users: [{ account: 'carol' }] })
+  expect(await reportFor(carol)).not.toHaveProperty('volumes')
+})
+
+test('the agent gets the devices of a guest who has only a volume left, to verify its deletion', async () => {
+  const { testApp, bob, phone, cloud, sign, put, follow } = await start()
+  const carol = await testApp.signUp('carol')
+  const uploadKeyring = async ({ id, call }: TestPerson) => {
+    const clients = [{ ...phone.keys, name: 'a phone', addedAt: '2026-01-01T00:00:00Z' }]
+    const statement = signKeyring({ accountId: id, version: 1, clients }, phone.signer)
+    expect((await call('PUT', '/api/v2/keyring', { body: { version: 1, statement } })).status).toBeLessThan(300)
+    return statement
+  }
+  const [ofGuest] = [await uploadKeyring(bob), await uploadKeyring(carol)]
+  await put(1, sign(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
+  await follow(1, 'bob')
+  const keyringsWith = async (owners: readonly TestPerson[]) => {
+    const volumes = owners.map(({ id }, index) => keptVolume(index, 'lab.home', id))
+    const report = { ...REPORT, access: 1, users: [reportedUser('bob')], volumes }
+    const keyrings = [bob, carol].map(({ id }) => ({ account: id, version: 0 }))
+    // The coordinator goes by the report that it has stored.
+    await sendReport(cloud, { report, access: 1 })
+    return (await sendReport(cloud, { report, access: 1, keyrings })).json['keyrings'] ?? []
+  }
+  expect(await keyringsWith([])).toEqual([])
+  // Carol is no guest, whatever the agent reports.
+  expect(await keyringsWith([bob, carol])).toEqual([ofGuest])
 })
 
 test('unknown names are reported and counted', async () => {
