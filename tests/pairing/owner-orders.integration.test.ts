@@ -121,6 +121,20 @@ test("a paired machine plans, applies, follows, updates and rolls back on its ow
     expect((await stat(join(agent.stateDir, name))).mode & 0o777).toBe(0o600)
 })
 
+test('the owner gets the usage lines from the machine, which does not report them to the coordinator', async () => {
+  const agent = await world.startAgent()
+  const alice = await linkedClientOf(await world.signUp('alice'))
+  const machine = await pairWith(alice, agent)
+  const text = 'http://localhost:8888/lab/private-path'
+  const done = await world.during('the apply', planAndApply(machine, proposalOf('lab', 1, `[usage]\nlab = ${text}\n`)))
+  const view = await world.during('the view', machine.inspect())
+  expect([done, view]).toMatchObject([{ usage: [{ text }] }, { usage: [{ text }] }])
+  const listed = await world.until('the report', async () =>
+    (await alice.api.machines.list()).items.find(({ status }) => status.lastApply !== undefined),
+  )
+  expect(JSON.stringify(listed)).not.toContain('private-path')
+})
+
 test('a version that fails on the first follower only withdraws access on the second, and the CLI says why', async () => {
   const agent = await world.startAgent()
   const alice = await linkedClientOf(await world.signUp('alice'))
