@@ -26,7 +26,9 @@ def install(cluster, requirement, failing):
     run, calls = cluster.add_run(), cluster.home / "calls"
     for name in ("requirements.txt", "probe.txt"):
         write_file(run.software / name, requirement)
-    plan = SimpleNamespace(has_gpus=False, needs_version=False, platform="", root="", arguments=[], tools={"digest": "1"})
+    plan = SimpleNamespace(
+        has_gpus=False, needs_version=False, platform="", root="", arguments=[], tools={"digest": "1"}
+    )
     env = {"PATH": "/usr/bin:/bin", "CALLS": str(calls), "FAILING": failing}
     tools, resolution = Tools(run, plan, cluster.home / "cache", env, ""), Resolution({})
     for name in ("uv", "micromamba"):
