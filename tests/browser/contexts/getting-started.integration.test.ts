@@ -103,6 +103,8 @@ describe('a new user with an empty account', { tags: ['chromium', 'slow'] }, () 
     ['/clusters/new', 'Definition', '# Zürich\nname: lab\n'],
   ])('uploads a file to %s, however it was saved', async (path, editor, text) => {
     const upload = async (buffer: Buffer) => {
+      // A draft would take the place of the starting points.
+      await page.evaluate('sessionStorage.clear()')
       await page.goto(path)
       await page.locator('input[type=file]').setInputFiles({ name: 'lab.txt', mimeType: 'text/plain', buffer })
     }

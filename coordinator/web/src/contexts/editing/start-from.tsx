@@ -28,7 +28,8 @@ export function StartFrom({ onText, onReady }: StartFromProps) {
       return
     }
     try {
-      const { text } = await readTransport(await file.bytes())
+      // The editor would keep each CR as a hidden character, and add lines without one.
+      const text = (await readTransport(await file.bytes())).text.replaceAll('\r\n', '\n')
       setProblem(undefined)
       const imported = importAbstract(text)
       onText(imported?.text ?? text, imported === undefined ? [] : [ABSTRACT, ...imported.notes])
