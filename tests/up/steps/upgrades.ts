@@ -200,7 +200,7 @@ export const STEPS: Steps<ClusterRig> = {
       await laptop.run('muster up --yes')
       await expectVersions(rig, { gateway: CURRENT_VERSION, machines: CURRENT_VERSION })
       expect(await laptop.run('muster status')).toContain(
-        `Muster ${CURRENT_VERSION} (gateway of cloud-a, head, worker)`,
+        `Muster ${CURRENT_VERSION} (gateway of cloud-a, head, worker, gateway of own)`,
       )
       await expectOverview(laptop)
       await expectNewJob(laptop, 'upgraded')
