@@ -4,7 +4,7 @@ import { isCluster, narrow, runsAlone, type Selection, type Suite } from './syst
  * How many tests of each kind run at once. Two cores carry no more than two clusters, but those wait for much of their
  * time, which the smaller tests use.
  */
-export const LANES = { clusters: 2, others: 3 } as const
+export const LANES = { clusters: 2, others: 2 } as const
 
 /** Runs one part of a selection to its end. */
 export interface Launcher {
