@@ -41,6 +41,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'job-rejected': EXIT.badInput,
   'job-failed': EXIT.failed,
   'setup-failed': EXIT.setupFailed,
+  'results-incomplete': EXIT.partial,
   'vm-failed': EXIT.failed,
   'no-credentials': EXIT.badConfig,
   'plan-refused': EXIT.failed,

@@ -41,8 +41,8 @@ test('nothing is deleted through a link that has taken the place of a folder', a
   expect(read('local/out/a.csv')).toBe('archived')
 })
 
-test('a file that she has changed stays, even with its old size and time, and the output says so', async () => {
-  const { root, write, read, upload, merge, printed } = createLaptop()
+test('a file that she has changed stays, even with its old size and time', async () => {
+  const { root, write, read, upload, merge } = createLaptop()
   const save = (text: string) => {
     write({ 'local/a.csv': text })
     utimesSync(join(root, 'local/a.csv'), 1, 1)
@@ -51,9 +51,8 @@ test('a file that she has changed stays, even with its old size and time, and th
   const given = await upload()
   // The disk's clock advances in ticks.
   while ((await upload()).versions.get('a.csv') === given.versions.get('a.csv')) save('new')
-  await merge(given, { deleted: ['a.csv'] })
+  expect((await merge(given, { deleted: ['a.csv'] })).undeleted).toEqual(['a.csv'])
   expect(read('local/a.csv')).toBe('new')
-  expect(printed()).toContain('Kept your a.csv, which you have changed')
 })
 
 test.each([

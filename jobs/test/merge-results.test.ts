@@ -2,6 +2,7 @@ import { chmodSync, readdirSync, statSync, symlinkSync, utimesSync } from 'node:
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { confirm } from '../src/results/accept-results.ts'
+import { reportResults } from '../src/results/report-results.ts'
 import { createLaptop } from './laptop.ts'
 
 test('a file is replaced only if it is unchanged since the upload, and a repeated merge adds nothing', async () => {
@@ -66,12 +67,15 @@ test('a cluster can neither write through a link, replace a folder, nor plant a 
   expect(readdirSync(join(root, 'local')).toSorted()).toEqual(['folder', 'folder.job-7', 'link', 'link.job-7'])
 })
 
-test('many pictures hide neither a replaced file nor one of an unknown kind', async () => {
-  const { write, upload, merge, printed } = createLaptop()
-  write({ 'local/z.csv': 'old', 'job/z.csv': 'new', 'job/new/z.unknown': '' })
-  write(Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`job/a${index}.png`, ''])))
-  await merge(await upload())
-  expect(printed()).toMatch(/^Fetched 22 files: new\/z\.unknown, a\*\.png \(20 files\), z\.csv\nReplaced: z\.csv\n$/)
+test('results are counted by top folder in one line, and many pictures hide no code', () => {
+  const { deps, printed } = createLaptop()
+  const pictures = Array.from({ length: 20 }, (_, index) => `a${index}.png`)
+  const fetched = [...pictures, 'out/a/1.csv', 'out/2.csv', 'z/fit.py']
+  const folder = deps.environment.workingFolder
+  reportResults(deps, { folder, fetched, replaced: pictures, deleted: ['old/1', 'old/2'], backup: '/b', trash: '/t' })
+  expect(printed()).toMatch(
+    /^Fetched 23 files: z\/fit\.py, out\/ \(2 files\), a0.* more\. Deleted old\/ \(2 files\) .*\/t\)\n$/,
+  )
 })
 
 test.each([
@@ -102,16 +106,6 @@ test("a message starts a new line after a job's unfinished one", () => {
   for (const piece of ['3.', '93']) deps.terminal.relay('stderr', Buffer.from(piece))
   for (const message of ['Completed.', 'Fetched.']) deps.terminal.report(message, {})
   expect(printed()).toBe('3.93\nCompleted.\nFetched.\n')
-})
-
-test("a sweep's files are named by their pattern, and one that stands out by its name", async () => {
-  const { write, upload, merge, printed } = createLaptop()
-  const paths = [...'abcdefghij'].flatMap((name, at) => [`job-7/${name}/fit.json`, `run${at}.json`, `out/${name}.txt`])
-  write(Object.fromEntries([...paths, 'odd.json', 'out/job.sh'].map((path) => [`job/${path}`, ''])))
-  await merge(await upload())
-  expect(printed()).toContain(
-    'out/job.sh, job-7/*/fit.json (10 files), run*.json (10 files), out/*.txt (10 files), odd.json',
-  )
 })
 
 test("a result's link changes no permissions of its target, and is not taken for her link to another file", async () => {

@@ -35,6 +35,7 @@ describe('in her own folders', () => {
     'src/12_submission.sh',
     'metrics.yaml',
     'table.csv.gz',
+    ...['table.tex', 'table.yaml', 'run_config.json', 'sorted', 'map.shp', 'weights.model', 'model.pth', 'sim.o'],
     '.snakemake/log/a',
     '.nextflow.log',
   ])('%s arrives unasked', async (path) => {
@@ -44,8 +45,13 @@ describe('in her own folders', () => {
   test.each([
     ...['numpy.py', 'src/conftest.py', 'GNUmakefile', 'BUILD', 'requirements.txt', 'CMakeLists.txt', 'package.json'],
     ...[
-      'lab.yaml',
-      'LAB.YAML.',
+      'pyproject.toml',
+      'FIT.PY.',
+      'environment.yml',
+      'fit.R',
+      'numpy.cpython-315-x86_64-linux-gnu.so',
+      'uv.lock',
+      'bashrc',
       '.musterignore',
       '.hidden.csv',
       '--checkpoint=1.csv',
@@ -66,6 +72,37 @@ describe('in her own folders', () => {
     expect((await fetch(['run.1'])).pending).toEqual(['a.out', 'run.1'])
   })
 
+  test('a script waits without an extension, whether it has a #! line or is executable', async () => {
+    const { write, fetch } = createProject()
+    write({ 'job/tool': 'echo', 'job/from-fat.csv': '' }, 0o755)
+    expect((await fetch(['run'], {}, '#!/bin/sh')).pending).toEqual(['run', 'tool'])
+  })
+
+  test('one yes covers her hidden folder, and --accept may name a part of it', async () => {
+    const { root, write, fetch } = createProject()
+    write({ 'local/.cache/old': '' })
+    expect((await fetch(['.cache/a.csv'])).pending).toEqual(['.cache'])
+    expect((await fetch(['.cache/a.csv'], { accept: [join(root, 'local/.cache/a.csv')] })).pending).toEqual([])
+    await fetch(['.cache/b.csv'], { reply: 'y' })
+    expect((await fetch(['.cache/c.csv'])).fetched).toEqual(['.cache/c.csv'])
+  })
+
+  test("what her shell's files and git's hooks link to waits under any name", async () => {
+    const { link, fetch } = createProject()
+    link('.bashrc', 'local/shell')
+    link('local/.git/hooks/pre-commit', '../../check.txt')
+    expect((await fetch(['shell', 'check.txt'])).pending).toEqual(['check.txt', 'shell'])
+  })
+
+  test('data that the job was not given is replaced only with --accept', async () => {
+    const { root, write, read, fetch } = createProject()
+    write({ 'local/a.csv': 'mine', 'local/.musterignore': 'a.csv' })
+    const listedAt = Number.POSITIVE_INFINITY
+    expect((await fetch(['a.csv'], { listedAt })).conflicts).toHaveLength(1)
+    await fetch(['a.csv'], { listedAt, accept: [join(root, 'local')] })
+    expect([read('local/a.csv'), read('replaced/a.csv')]).toEqual(['job', 'mine'])
+  })
+
   test('making her file executable needs a yes', async () => {
     const { write, fetch } = createProject()
     write({ 'job/src/main.py': 'mine' }, 0o755)
@@ -74,12 +111,12 @@ describe('in her own folders', () => {
 
   test('a yes is remembered for that path only, and not for another folder at the same place', async () => {
     const { root, fetch, read } = createProject()
-    await fetch(['sim', '.cache/a'], { reply: 'y' })
-    expect((await fetch(['sim', '.cache/b', 'other'], {}, 'again')).pending).toEqual(['other'])
-    expect(read('local/sim')).toBe('again')
+    await fetch(['sim.sh', '.cache/a'], { reply: 'y' })
+    expect((await fetch(['sim.sh', '.cache/b', 'other.sh'], {}, 'again')).pending).toEqual(['other.sh'])
+    expect(read('local/sim.sh')).toBe('again')
     renameSync(join(root, 'local'), join(root, 'moved'))
     mkdirSync(join(root, 'local'))
-    expect((await fetch(['sim'])).pending).toEqual(['sim'])
+    expect((await fetch(['sim.sh'])).pending).toEqual(['sim.sh'])
   })
 
   test('--accept covers what is below its path', async () => {
@@ -137,7 +174,7 @@ describe('a folder that a job has created', () => {
     const { write, fetch } = createProject()
     write({ 'local/.github/a': '', 'local/private/a': '', 'local/.musterignore': 'private/' })
     const { pending } = await fetch(['.github/workflows/a.yml', 'private/a.py'])
-    expect(pending).toEqual(['.github/workflows', 'private/a.py'])
+    expect(pending).toEqual(['.github', 'private/a.py'])
   })
 
   test('is still hers if an earlier job has deleted her folder or her module of that name', async () => {
@@ -157,6 +194,7 @@ describe('a folder that a job has created', () => {
     ['Makefile', 'out/b.csv'],
     ['numpy', 'out/pkg'],
     ['disk', 'out'],
+    ['tool', 'out/pkg/__init__.py'],
   ])('cannot make %s a link to %s unasked', async (path, target) => {
     const { link, fetch } = createProject()
     link('local/disk', '..')
@@ -195,12 +233,12 @@ describe('every time', () => {
   })
 
   test.each([
-    [Number.POSITIVE_INFINITY, 'job'],
+    [Number.POSITIVE_INFINITY, '#!/job'],
     [0, 'mine'],
   ])('her yes replaces an ignored program only if it is older than the job (%d)', async (listedAt, text) => {
     const { write, read, fetch } = createProject()
     write({ 'local/sim': 'mine', 'local/.musterignore': 'sim' })
-    await fetch(['sim'], { reply: 'y', listedAt })
+    await fetch(['sim'], { reply: 'y', listedAt }, '#!/job')
     expect(read('local/sim')).toBe(text)
   })
 })

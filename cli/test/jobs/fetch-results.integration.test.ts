@@ -84,8 +84,11 @@ describe('results', { tags: ['rsync', 'python3'] }, () => {
   test('a replaced file can be had back, and a repository that the job has made is kept', async () => {
     const { root, read, write, run } = createCluster()
     write({ 'local/raw.csv': 'precious' })
-    const { stderr } = await run(': >raw.csv; mkdir -p out/.git; echo annexed >out/.git/key; ln -s .git/key out/a.csv')
-    expect(readFileSync(`${/versions are in '?([^'\n]+)/.exec(stderr)?.[1]}/raw.csv`, 'utf8')).toBe('precious')
+    const { stderr } = await run(
+      ': >raw.csv; mkdir -p out/.git; echo annexed >out/.git/key; ln -s .git/key out/a.csv',
+      '--json',
+    )
+    expect(readFileSync(`${/"backup":"([^"]+)/.exec(stderr)?.[1]}/raw.csv`, 'utf8')).toBe('precious')
     expect(readdirSync(join(root, 'local/out'))).toEqual(['a.csv'])
     expect(read('local/out/a.csv')).toBe('annexed\n')
     expect((await run('cat out/.git/key')).stdout).toBe('annexed\n')

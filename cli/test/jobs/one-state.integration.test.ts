@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs'
@@ -60,7 +61,7 @@ describe("a project's next job", TAGS, () => {
   test('builds again after she has deleted the program', async () => {
     const { write, remove, run } = createProject({ 'sim.c': 'old' })
     const build = '[ -e sim ] || cp sim.c sim; cat sim'
-    await run(build, '--accept', 'sim')
+    await run(build)
     write({ 'local/sim.c': 'new' })
     expect((await run(build)).stdout).toBe('old')
     remove('sim')
@@ -68,16 +69,17 @@ describe("a project's next job", TAGS, () => {
   })
 
   test('sees an edit that was made while the last one waited as newer than its results', async () => {
-    const { write, run, muster, start } = createProject({ 'sim.c': 'old' })
+    const { root, write, run, muster, start } = createProject({ 'sim.c': 'old' })
     await run('cp sim.c sim.o', '--accept', '.', ...QUEUED)
     write({ 'local/sim.c': 'new' })
     start(1)
-    expect((await muster(['logs'])).stderr).toMatch(/look newer.*touch sim\.c\n/)
+    await muster(['logs'])
+    execFileSync('sh', ['-c', '[ sim.c -nt sim.o ]'], { cwd: join(root, 'local') })
     expect((await run('cat sim.o; [ sim.o -nt sim.c ] || cp sim.c sim.o; cat sim.o')).stdout).toBe('oldnew')
     await run('[ sim.o -nt sim.c ]')
   })
 
-  test('sees such an edit after a fetch from a running job too, and she is told only of those that look older', async () => {
+  test('sees such an edit after a fetch from a running job too, and only those that look older are touched', async () => {
     const { root, write, run, muster, onCluster } = createProject({ 'sim.c': 'old', 'later.c': 'old' })
     await run('true', ...QUEUED)
     write({ 'local/sim.c': 'new', 'local/later.c': 'new' })
@@ -85,7 +87,10 @@ describe("a project's next job", TAGS, () => {
     const result = `${onCluster('*/files')[0]}/sim.out`
     writeFileSync(result, 'old')
     utimesSync(result, 1e9 + 1, 1e9 + 1)
-    expect((await muster(['logs', '--fetch'])).stderr).toMatch(/touch sim\.c\n/)
+    const timeOf = (path: string) => statSync(join(root, 'local', path)).mtimeMs
+    const later = timeOf('later.c')
+    await muster(['logs', '--fetch'])
+    expect(timeOf('later.c')).toBe(later)
     await run('[ sim.c -nt sim.out ]')
   })
 
@@ -108,10 +113,7 @@ describe("a project's next job", TAGS, () => {
     await run('cat state.txt >seen.txt; ln -s "$PWD/seen.txt" seen.csv', ...QUEUED)
     expect((await run('echo changed >state.txt; pwd')).stdout).not.toBe(usual)
     start(2)
-    expect(await run('pwd')).toMatchObject({
-      stdout: usual,
-      stderr: expect.stringContaining('not get the results of job 2'),
-    })
+    expect((await run('pwd')).stdout).toBe(usual)
     await muster(['logs', '2'])
     expect(read('local/seen.csv')).toBe('built\n')
   })
@@ -132,22 +134,6 @@ describe("a project's next job", TAGS, () => {
     })
   })
 
-  test('first says what she has not accepted, and a later yes brings only that', async () => {
-    const { list, remove, run, muster, onCluster } = createProject()
-    expect((await run('touch gen.py a.csv')).stderr).toContain('muster logs 1 --cluster lab --accept gen.py')
-    remove('a.csv')
-    expect(await run('ls')).toMatchObject({
-      stdout: '',
-      stderr: expect.stringMatching(/^warning: .* of job 1, .*: gen\.py/),
-    })
-    await muster(['logs', '1', '--accept', 'gen.py'])
-    expect([list(), onCluster('*/files')]).toEqual([['gen.py'], []])
-    expect((await run('touch other.py')).stderr).not.toContain('job 1')
-    await muster(['logs', '--discard'])
-    expect([list(), onCluster('*/files')]).toEqual([['gen.py'], []])
-    expect((await run('true')).stderr).not.toContain('warning')
-  })
-
   test('follows one question on a terminal', async () => {
     const { list, muster } = createProject()
     const { stderr } = await muster(['run', '--', 'touch', 'a.py', 'b.sh', 'clouds.yaml'], 'local', ['y'])
@@ -162,7 +148,7 @@ describe('what she does while a job runs', TAGS, () => {
     await run('printf job >a.csv', ...QUEUED)
     for (const path of list()) remove(path)
     start(1)
-    expect((await muster(['logs'])).stderr).toMatch(/You have deleted a\.csv.*a\.job-1\.csv/)
+    expect(await muster(['logs'])).toMatchObject({ code: 3, stderr: expect.stringMatching(/a\.csv.*a\.job-1\.csv/) })
     expect([list(), read('local/a.job-1.csv')]).toEqual([['a.job-1.csv'], 'job'])
   })
 
@@ -243,14 +229,14 @@ describe("a job's deletions", TAGS, () => {
       ['a.csv'],
       'new\n',
     ])
-    expect(readFileSync(`${/30 days in '?([^'\n]+)/.exec(stderr)?.[1]}/frames/1.csv`, 'utf8')).toBe('old')
+    expect(readFileSync(`${/30 days in '?([^')\n]+)/.exec(stderr)?.[1]}/frames/1.csv`, 'utf8')).toBe('old')
     expect((await run('cat frames/*')).stdout).toBe('new\n')
   })
 
   test('wait for --yes if there are many', async () => {
     const { list, run, muster } = createProject()
     await run('mkdir out; touch $(seq -f out/%g.csv 101)')
-    expect((await run('rm -r out')).stderr).toContain('muster logs 2 --cluster lab --yes')
+    await expect(run('rm -r out')).rejects.toThrow('muster logs 2 --cluster lab --yes')
     expect(list('out')).toHaveLength(101)
     await muster(['logs', '--yes'])
     expect(list()).toEqual([])
@@ -281,6 +267,7 @@ describe("a job's deletions", TAGS, () => {
     const { list, run, muster, purge } = createProject(FILES)
     await run('touch new.csv', '--detach')
     purge('.projects/*/tree')
+    expect((await muster(['logs', '1'])).code).not.toBe(0)
     await run('touch new.csv later.csv', '--detach')
     expect((await muster(['logs', '1'])).stderr).toContain('results of job 1 are lost')
     expect(list()).toEqual(['a.csv', 'b.csv'])
@@ -344,17 +331,28 @@ describe("a job's deletions", TAGS, () => {
 describe("a sweep's tasks", TAGS, () => {
   const APPEND = 'echo {} >>all.csv; rm -f old.csv'
 
-  test('that change one path cause a warning, and delete nothing', async () => {
+  test('that each write a new file succeed, every time, and that delete hers fail', async () => {
     const { root, read, run } = createProject({ 'old.csv': '' })
-    expect((await run(APPEND, '--array', '1-3')).stderr).toMatch(/Several tasks changed all\.csv.*--shared-folder/)
+    expect((await run('echo {} >all.csv', '--array', '1-2')).stderr).toMatch(/tasks wrote all\.csv.*--shared-folder/)
+    await run('echo {} >all.csv', '--array', '1-2')
+    await expect(run(APPEND, '--array', '1-2')).rejects.toThrow(/results-incomplete.*Tasks deleted old\.csv/)
     expect([read('local/job-1/2/all.csv'), existsSync(join(root, 'local/old.csv'))]).toEqual(['2\n', true])
+  })
+
+  test('that change the same file of hers fail, unless its content stays', async () => {
+    const { read, run, muster } = createProject({ 'all.csv': '0\n' })
+    await run('echo 0 >all.csv', '--array', '1-2')
+    await expect(run(APPEND, '--array', '1-2')).rejects.toThrow(
+      /with 3:.*Several tasks changed all\.csv.*--shared-folder/s,
+    )
+    expect([read('local/all.csv'), (await muster(['logs'])).code]).toEqual(['0\n', 3])
   })
 
   test('can compress their input, which stays, and the output says so', async () => {
     const { list, muster } = createProject({ 'a.csv': 'a', 'b.csv': 'b'.repeat(2e6) })
     const { code, stderr } = await muster(['run', '--each', '*.csv', '--', 'gzip', '{}'])
-    expect([code, list()], stderr).toEqual([0, ['a.csv', 'a.csv.gz', 'b.csv', 'b.csv.gz']])
-    expect(stderr).toMatch(/Tasks deleted a\.csv, b\.csv\..*--shared-folder/)
+    expect([code, list()], stderr).toEqual([3, ['a.csv', 'a.csv.gz', 'b.csv', 'b.csv.gz']])
+    expect(stderr).toMatch(/Tasks deleted a\.csv, b\.csv, .*--shared-folder/s)
   })
 
   test('share a large input with the upload, unless it is the value of a task', async () => {
@@ -365,8 +363,8 @@ describe("a sweep's tasks", TAGS, () => {
 
   test.each([':', ': srun true'])('that empty a folder are reported too, after "%s"', async (start) => {
     const { run } = createProject({ 'out/old.csv': '', 'out/1.csv': '' })
-    const { stderr } = await run(`${start}; rm -r out; mkdir out; echo >out/1.csv`, '--array', '1')
-    expect(stderr).toContain('Tasks deleted out/old.csv. ')
+    const ended = run(`${start}; rm -r out; mkdir out; echo >out/1.csv`, '--array', '1')
+    await expect(ended).rejects.toThrow('Tasks deleted out/old.csv, each')
   })
 
   test("can share one folder, which is not the cluster's copy of hers", async () => {

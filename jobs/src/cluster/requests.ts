@@ -66,6 +66,7 @@ export interface Requests {
     kept: Strings
     isComplete: boolean
   }
+  list_ended: { names: Strings }
   list_runs: { job?: string | undefined }
   list_queue: { limit: number }
 }
@@ -155,17 +156,24 @@ export const RESULTS = {
       folder: PlainPath,
       /** The result that has what belongs nowhere else. */
       ownFolder: Type.String({ pattern: '^job-\\d{1,10}$' }),
+      /** The paths that several tasks have written, and those of them that the user had. */
       collisions: Texts,
+      contested: Texts,
+      /** Her repositories whose references the job has changed. */
+      commits: Texts,
       lost: Texts,
       /** Whether a result that is missing now is one that the job has deleted. */
       isAsAtExit: Type.Boolean(),
       deletedByTasks: Texts,
       unfinished: Texts,
       renamed: Texts,
+      /** No result is later, not even one that stays on the cluster. In epoch seconds. */
       latestTime: Type.Number(),
     }),
   ]),
   release: Type.Object({ isReleased: Type.Boolean(), repositories: Texts }),
+  /** The status is null if a run's folder is gone. */
+  list_ended: Type.Array(Type.Object({ name: Text, status: orNull(JobStatus) })),
   /** Each is checked by itself, so that one damaged run does not hide the others. */
   list_runs: Type.Array(Type.Unknown()),
   list_queue: Type.Object({ jobs: Type.Array(Texts), counts: Type.Record(Text, Count) }),

@@ -21,6 +21,12 @@ const Unfetched = Type.Object({
   isLost: Type.Optional(Type.Boolean()),
   /** Once all else has been fetched: the results that wait for her yes, and the options of `logs` that give it. */
   pending: Type.Optional(Type.Object({ paths: Type.Array(Type.String()), options: Type.Array(Type.String()) })),
+  /** Whether the download itself waits for her yes. */
+  isTooLarge: Type.Optional(Type.Boolean()),
+  /** Whether she has said no to what waits. */
+  isDeclined: Type.Optional(Type.Boolean()),
+  /** When a run on another target last failed to reach this one, in epoch milliseconds. */
+  unreachableAt: Type.Optional(Type.Number()),
 })
 
 /** A submitted run whose results have not all arrived. */

@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
-import { dirname, join, parse, relative } from 'node:path'
+import { basename, dirname, join, parse, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
@@ -7,11 +7,11 @@ import { formatCount, formatFirst } from '@muster/protocol/format/count.ts'
 import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 import { withFolderLock } from '../laptop/local-state.ts'
-import { matchIgnored, stampOf } from '../laptop/project-files.ts'
+import { CACHE_NAMES, matchIgnored, stampOf } from '../laptop/project-files.ts'
 import { identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import { applyDeletions, type Deletions, type Given, planDeletions } from './delete-files.ts'
 import { gainsExecution, isSame, type Merge, type MergeInput, mergeResults } from './merge-results.ts'
-import { abbreviate, reportDeletions, reportMerge } from './report-results.ts'
+import { countByFolder } from './report-results.ts'
 import { isData, isWorkflowState } from './result-names.ts'
 import { isProgram, openResultPolicy, type PolicyInput, type ResultPolicy } from './result-policy.ts'
 
@@ -38,6 +38,11 @@ export interface Approvals {
 /** What has become of a delivery. Paths are relative to its folder. */
 export interface Accepted extends Merge {
   readonly deleted: readonly string[]
+  /** The files that stay, because she has changed them. */
+  readonly undeleted: readonly string[]
+  /** The results that never arrive. See `Verdict`. */
+  readonly forbidden: readonly string[]
+  readonly placeholders: readonly string[]
   /** The changes that wait for her yes, and the options that give it. */
   readonly pending: readonly string[]
   readonly options: readonly string[]
@@ -58,15 +63,18 @@ interface Review {
   readonly paths: readonly string[]
   readonly deletions: Deletions
   readonly prompts: readonly Prompt[]
+  readonly dropped: Pick<Accepted, 'forbidden' | 'placeholders'>
 }
 
 /** Deleting more than either needs a confirmation. */
 const MANY_DELETIONS = { fileCount: 100, bytes: 100e6 } as const
 const MAX_NAMED = 8
+/** Beyond this many, a question counts the results in each top folder. */
+const MAX_ASKED = 20
 
 /**
- * Applies a job's changes to the user's folders, as far as the policy or she herself allows, and reports them. After an
- * interruption at any point, it can be repeated with a new download.
+ * Applies a job's changes to the user's folders, as far as the policy or she herself allows. After an interruption at any
+ * point, it can be repeated with a new download.
  */
 export async function acceptResults(
   deps: JobsDeps,
@@ -74,7 +82,7 @@ export async function acceptResults(
   approvals: Approvals,
 ): Promise<readonly Accepted[]> {
   const reviews: Review[] = []
-  for (const delivery of deliveries) reviews.push(await review(deps, delivery))
+  for (const delivery of deliveries) reviews.push(await review(deps, delivery, approvals))
   const isAccepted = await promptForAcceptance(deps, reviews, approvals)
   const mayDelete = approvals.yes || (await confirmDeletions(deps, reviews))
   const results: Accepted[] = []
@@ -92,7 +100,7 @@ export async function acceptResults(
 }
 
 /** Removes from a download what may never arrive, and finds what needs a yes. */
-async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
+async function review(deps: JobsDeps, delivery: Delivery, { accept }: Approvals): Promise<Review> {
   const { download, folder } = delivery
   const all = listAndSanitize(download)
   const policy = await openResultPolicy(deps, delivery)
@@ -101,6 +109,12 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
   const forbidden = new Set<string>()
   const placeholders = new Set<string>()
   const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
+  function askOnce(path: string, covering: string): void {
+    if (prompts.has(covering)) return
+    // --accept may name only a part of the folder that she would be asked about.
+    const asked = accept.some((named) => pathBelow(named, join(folder, path)) !== undefined) ? path : covering
+    prompts.set(asked, { path: asked })
+  }
   for (const path of all) {
     if (isForbidden(path)) continue
     const verdict = policy.judge(path)
@@ -108,29 +122,20 @@ async function review(deps: JobsDeps, delivery: Delivery): Promise<Review> {
     else if (verdict.kind === 'placeholder') placeholders.add(path)
     else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
     else if (verdict.kind === 'ask-always') prompts.set(path, { path, reason: verdict.reason })
-    else if (!withParents(path).some((one) => remembered.has(one)) && !prompts.has(verdict.path))
-      prompts.set(verdict.path, { path: verdict.path })
+    else if (!withParents(path).some((one) => remembered.has(one))) askOnce(path, verdict.path)
   }
-  drop(deps, download, forbidden, 'Results are never written to a repository, an environment or --data')
-  drop(
-    deps,
-    download,
-    placeholders,
-    "These results are not fetched, because they have git's placeholder for a version that was not sent",
-  )
+  for (const path of forbidden.union(placeholders)) rmSync(join(download, path), { recursive: true })
+  const dropped = {
+    forbidden: [...forbidden].filter((path) => !CACHE_NAMES.includes(basename(path))),
+    placeholders: [...placeholders],
+  }
   const deletions = planDeletions(delivery, delivery.deleted)
   for (const path of deletions.files) {
     const reason = policy.explainDeletion(path)
     if (reason !== undefined) prompts.set(path, { path, reason: `deleted, and ${reason}` })
   }
   const paths = all.filter((path) => !isForbidden(path) && !placeholders.has(path))
-  return { delivery, policy, paths, deletions, prompts: [...prompts.values()] }
-}
-
-/** Removes paths from a download, and says why. */
-function drop({ terminal }: JobsDeps, download: string, paths: ReadonlySet<string>, reason: string): void {
-  for (const path of paths) rmSync(join(download, path), { recursive: true })
-  if (paths.size > 0) terminal.warn(`${reason}: ${printable(formatFirst([...paths], MAX_NAMED))}`)
+  return { delivery, policy, paths, deletions, prompts: [...prompts.values()], dropped }
 }
 
 /** Lists a download. Its files are then never setuid, setgid or writable by others, and data is not executable. */
@@ -179,15 +184,16 @@ async function promptForAcceptance(deps: JobsDeps, reviews: readonly Review[], {
       }),
   )
   if (open.length === 0) return isNamed
+  const names = open.flatMap(({ name, reason }) => (reason === undefined ? name : []))
   const lines = [
     ...open.flatMap(({ name, reason }) => (reason === undefined ? [] : `${name} (${reason})`)),
-    ...abbreviate(open.flatMap(({ name, reason }) => (reason === undefined ? name : []))),
+    ...(names.length > MAX_ASKED ? countByFolder(names) : names),
   ].map((line) => printable(line))
   deps.terminal.report(['These results could configure or run something on this computer:', ...lines].join('\n  '), {
     needsAcceptance: open.map(({ name }) => name),
   })
   const isRemembered = open.some(({ reason }) => reason === undefined)
-  const prompt = isRemembered ? 'Accept them, and later changes to the same code and settings?' : 'Accept them?'
+  const prompt = isRemembered ? 'Accept them, and later changes to the same files?' : 'Accept them?'
   return (await confirm(deps, prompt)) ? () => true : isNamed
 }
 
@@ -195,7 +201,7 @@ async function confirmDeletions(deps: JobsDeps, reviews: readonly Review[]): Pro
   const files = reviews.flatMap(({ delivery, deletions }) => deletions.files.map((path) => join(delivery.folder, path)))
   const bytes = files.reduce((sum, path) => sum + Number(statsOf(path)?.size ?? 0), 0)
   if (files.length <= MANY_DELETIONS.fileCount && bytes <= MANY_DELETIONS.bytes) return true
-  const names = formatFirst(abbreviate(files.map((path) => displayPath(deps, path, ''))), MAX_NAMED)
+  const names = formatFirst(countByFolder(files.map((path) => displayPath(deps, path, ''))), MAX_NAMED)
   const message = printable(`The job deleted ${formatCount(files.length, 'file')} (${formatBytes(bytes)}): ${names}`)
   deps.terminal.report(message, { warning: message })
   return await confirm(deps, 'Delete them here too?')
@@ -228,26 +234,26 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   await remember(deps, review, { ...decision, paths, deleted, replaceable })
   // Deletions come first, because a result may take the place of a deleted file or folder.
   const applied = applyDeletions(delivery, deleted, trash)
-  reportDeletions(deps, applied, trash)
   const given = new Set(delivery.versions.keys().filter((path) => !delivery.interim?.has(path)))
   const merged = await mergeResults({ ...delivery, given, stamps: new Map([...delivery.stamps, ...replaceable]) })
-  reportMerge(deps, delivery, merged)
 
   const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
   const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]
   const options = named.map(({ path }) => `--accept ${quoteForDisplay(displayPath(deps, folder, path))}`)
   if (!decision.mayDelete && waiting.size > 0) options.push('--yes')
-  return { ...merged, deleted: applied.files, pending: [...refused.union(waiting)], options }
+  const pending = [...refused.union(waiting)]
+  return { ...merged, ...review.dropped, deleted: applied.files, undeleted: applied.changed, pending, options }
 }
 
 /** The job may have renamed her code to a path that she has not accepted, so that stays as long as any such path waits. */
 function findWaitingDeletions(
-  { deletions, policy }: Review,
+  { delivery, deletions, policy }: Review,
   { refused, mayDelete }: Decision,
   isRefused: (path: string) => boolean,
 ): ReadonlySet<string> {
   const isResult = (path: string) =>
-    isData(path) || withParents(path).some((one) => one !== '.' && (policy.isJobFolder(one) || isWorkflowState(one)))
+    (isData(path) && !isProgram(join(delivery.folder, path))) ||
+    withParents(path).some((one) => one !== '.' && (policy.isJobFolder(one) || isWorkflowState(one)))
   const files = deletions.files.filter(
     (path) => !mayDelete || isRefused(path) || (refused.length > 0 && !isResult(path)),
   )
@@ -259,9 +265,13 @@ function findWaitingDeletions(
  * Returns the stamps of the files that the job was not given, such as an ignored program, and that she has just agreed to
  * replace. She must not have changed them since the job started.
  */
-function findReplaceable({ delivery }: Review, { accepted, listedAt }: Decision): ReadonlyMap<string, string> {
+function findReplaceable(
+  { delivery, paths }: Review,
+  { accept, accepted, listedAt }: Decision,
+): ReadonlyMap<string, string> {
+  const named = paths.filter((path) => accept.some((one) => pathBelow(one, join(delivery.folder, path)) !== undefined))
   return new Map(
-    accepted.flatMap(({ path }) => {
+    [...named, ...accepted.map(({ path }) => path)].flatMap((path) => {
       const stats = statsOf(join(delivery.folder, path))
       const isOld = stats?.isFile() === true && stats.ctimeMs < listedAt
       return isOld && !delivery.stamps.has(path) ? [[path, stampOf(stats)] as const] : []

@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { ifAccessible, pathBelow, pathsIn, withParents } from '@muster/runtime/workstation/inspect-file.ts'
@@ -25,6 +25,8 @@ export interface Download {
 /** What has become of the results for one folder. */
 export interface Delivered extends Accepted {
   readonly destination: Destination
+  /** The results that have what the job wrote above the project. */
+  readonly above: readonly string[]
   /** Returns the name that the cluster has for a path in that folder. */
   nameOf(path: string): string
 }
@@ -43,6 +45,9 @@ const NOTHING: Accepted = {
   replaced: [],
   conflicts: [],
   deleted: [],
+  undeleted: [],
+  forbidden: [],
+  placeholders: [],
   pending: [],
   options: [],
   arrived: new Map(),
@@ -50,6 +55,9 @@ const NOTHING: Accepted = {
 
 /** Returns the folder in which a run's results wait, on the same disk as their destination. */
 export const downloadFolderOf = (folder: string, run: string) => join(folder, `.muster-results-${run}`)
+
+/** Returns the folder that has, for each of a project's last runs, the files that it replaced. */
+export const backupsOf = (deps: JobsDeps, folder: string) => statePath(deps, `replaced/${projectOf(deps, folder)}`)
 
 /** Applies a download to the project, and to the folders outside it that the user lets jobs write to. The project comes first. */
 export async function deliverResults(
@@ -62,7 +70,7 @@ export async function deliverResults(
   const source = downloadFolderOf(upload.project.folder, run)
   const [project, ...outside] = findRoutes(upload, download, source)
   const { allowed = [], refused = [] } = await promptForWriting(deps, upload, download, outside)
-  const backups = statePath(deps, `replaced/${projectOf(deps, upload.project.folder)}`)
+  const backups = backupsOf(deps, upload.project.folder)
 
   const deliveries = [project, ...allowed].map(({ destination, deleted }, at): Delivery => {
     // Each folder outside gets its own, so that equal paths do not collide.
@@ -86,12 +94,9 @@ export async function deliverResults(
     const target = deliveries[allowed.indexOf(route) + 1]
     takeOut(source, route, allowed.includes(route) ? target?.download : undefined)
   }
-  const above = pathsIn(join(source, download.ownFolder)).filter((path) => /\/outside(-\d+)?$/.test(path))
-  if (above.length > 0) {
-    deps.terminal.warn(
-      `What the job wrote above its folder comes back in ${above.map((path) => pathBelow(source, path)).join(', ')}. To include the folder above, add --project ..`,
-    )
-  }
+  const above = pathsIn(join(source, download.ownFolder))
+    .filter((path) => /\/outside(-\d+)?$/.test(path))
+    .map((path) => relative(source, path))
 
   if (download.deleted.length > 0) startRetention(deps, run)
   const accepted = await acceptResults(deps, deliveries, approvals)
@@ -103,7 +108,8 @@ export async function deliverResults(
     rmSync(path, { recursive: true, force: true })
   expireDeleted(deps)
   return [
-    ...[project, ...allowed].map((route, at) => describe(route, accepted[at] ?? NOTHING)),
+    { ...describe(project, accepted[0] ?? NOTHING), above },
+    ...allowed.map((route, at) => describe(route, accepted[at + 1] ?? NOTHING)),
     ...refused.map((route) => {
       const options = [`--allow-write ${quoteForDisplay(realOf(route))}`]
       return describe(route, { ...NOTHING, pending: [route.destination.file], options })
@@ -114,7 +120,12 @@ export async function deliverResults(
 const realOf = ({ destination }: Route) => join(destination.folder, destination.file)
 
 function describe({ destination, prefix }: Route, accepted: Accepted): Delivered {
-  return { ...accepted, destination, nameOf: (path) => (destination.file === '' ? join(prefix, path) : prefix) }
+  return {
+    ...accepted,
+    destination,
+    above: [],
+    nameOf: (path) => (destination.file === '' ? join(prefix, path) : prefix),
+  }
 }
 
 /** Returns the project's route, and then those of the paths outside that the job has changed, innermost first. */

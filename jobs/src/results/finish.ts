@@ -1,6 +1,7 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import type { Connection } from '../cluster/connection-types.ts'
 import { endOf, type JobEnd, type JobStatus } from '../cluster/job-status.ts'
 import { listLoginScripts } from '../cluster/local-connection.ts'
@@ -11,7 +12,8 @@ import { readUpload } from '../laptop/local-state.ts'
 import { explainSoftwareFailure } from '../software/explain-failure.ts'
 import { type RunRecord, readRecord } from '../submit/run-record.ts'
 import { explainFileFailure } from './explain-files.ts'
-import { type FetchOptions, fetchResults, NO_RESULTS } from './fetch-results.ts'
+import { type FetchOptions, fetchResults, NOTHING_FETCHED } from './fetch-results.ts'
+import { errorOf, formatWarning, readProblems } from './problems.ts'
 import { formatUsage, memoryHint, readSummary, type Summary } from './summary.ts'
 
 /** Options of {@link finishJob}. */
@@ -37,6 +39,7 @@ const KILLED = 137
  * If a job has ended, explains its end and fetches its results. Prints the JSON result.
  *
  * @returns the job's exit code, or 0 if it has not ended
+ * @throws {CliError} the job has not failed, but the user's folder is not as its command would have left it
  */
 export async function finishJob(
   deps: JobsDeps,
@@ -52,20 +55,22 @@ export async function finishJob(
   const end = endOf(status)
   const record = await readRecord(deps, run.name)
   const summary = end && (await readSummary(deps, connection, run))
+  const usage = summary?.usage && formatUsage(summary.usage, tasks !== undefined, record?.options.time)
   if (end?.exitCode === 0)
-    terminal.note(`Job ${job} completed.${tasks ? ` It had ${formatCount(tasks.total, 'task')}.` : ''}`)
+    terminal.note(
+      [`Job ${job} completed.`, tasks && `It had ${formatCount(tasks.total, 'task')}.`, usage]
+        .filter(Boolean)
+        .join(' '),
+    )
   else if (end && summary) await reportFailure(deps, { host, job, status, end, summary, record })
   if (summary) warnAboutChildren(deps, summary)
-  // If the site has purged the job's files, only this computer knows that it had any.
-  const hasFiles = run.hasFiles || (await readUpload(deps, run.name)) !== undefined
-  const isFetching = hasFiles && (end !== undefined || options.fetch === true)
-  const results = isFetching ? await fetchResults(deps, connection, run, status, options) : NO_RESULTS
+  if (usage !== undefined && end?.exitCode !== 0) terminal.note(usage)
+  const { results, error } = await bringResults(deps, connection, run, status, options)
   if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
   if (summary?.recordedPath && record?.options.container === undefined) {
     const name = printable(summary.recordedPath.slice(0, 200))
     terminal.note(`${name} has the job's path on ${host} in it. To run jobs at this computer's path, add --same-path.`)
   }
-  if (summary?.usage) terminal.note(formatUsage(summary.usage, tasks !== undefined, record?.options.time))
   if (summary?.hasUnusedGpu) {
     terminal.warn(
       `Job ${job} requested a GPU, but was never seen to use it. Check that your code selects the GPU, or request none.`,
@@ -77,8 +82,40 @@ export async function finishJob(
     failedChildren: summary?.failedChildren,
     record: record && { ...record, sweep: undefined },
   })
+  if (error !== undefined && !end?.exitCode) throw error
+  if (error !== undefined) terminal.warn(formatWarning(error))
   // The only exit codes that are not Muster's own.
   return (end?.exitCode ?? EXIT.done) as ExitCode
+}
+
+/** Fetches what is due. The error says how the user's folder then differs from what the command would have left. */
+async function bringResults(
+  deps: JobsDeps,
+  connection: Connection,
+  run: Run,
+  status: JobStatus,
+  options: FinishOptions,
+) {
+  // If the site has purged the job's files, only this computer knows that it had any.
+  const hasFiles = run.hasFiles || (await readUpload(deps, run.name)) !== undefined
+  const isFetching = hasFiles && (endOf(status) !== undefined || options.fetch === true)
+  try {
+    if (!hasFiles && options.to !== undefined) {
+      throw new CliError('results-incomplete', `Job ${run.job} has no files on the cluster that --out could fetch`, {
+        hint: 'Look in the folder that it came from: each run first fetches the results of the jobs that have ended.',
+      })
+    }
+    const fetched = isFetching ? await fetchResults(deps, connection, run, status, options) : NOTHING_FETCHED
+    const { results, waiting } = fetched
+    if (waiting?.isDeclined) deps.terminal.note(formatWarning(waiting))
+    // Another command may have fetched them.
+    const earlier = options.to === undefined ? await readProblems(deps, run.name) : []
+    const problems = [...earlier, ...fetched.problems, ...(waiting?.isDeclined === false ? [waiting] : [])]
+    return { results, error: problems.length === 0 ? undefined : errorOf(problems) }
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error
+    return { results: NOTHING_FETCHED.results, error }
+  }
 }
 
 function warnAboutChildren({ terminal }: JobsDeps, { failedChildren }: Summary): void {

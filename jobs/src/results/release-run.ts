@@ -29,8 +29,6 @@ interface Context {
   readonly deps: JobsDeps
   readonly connection: Connection
   readonly run: Run
-  /** The command that repeats the fetch. */
-  readonly command: string
 }
 
 const MAX_NAMED = 5
@@ -43,7 +41,7 @@ const REPOSITORIES = ['.git', '.hg', '.svn']
  * @returns false if the results have changed meanwhile
  */
 export function releaseRun(context: Context, release: Release): Promise<boolean> {
-  const { deps, connection, run, command } = context
+  const { deps, connection, run } = context
   const { origin, delivered, isComplete } = release
   return withFolderLock(deps, origin?.project.folder ?? '', async () => {
     const kept = origin ? await updateState(context, release, origin) : []
@@ -52,10 +50,7 @@ export function releaseRun(context: Context, release: Release): Promise<boolean>
     )
     const cached = caches.map(({ target, names }) => ({ target, names }))
     const response = await request(deps, connection, 'release', { name: run.name, cached, kept, isComplete })
-    if (!response.isReleased) {
-      deps.terminal.warn(`Something is still writing to this job's folder. To fetch the rest later, run: ${command}`)
-      return false
-    }
+    if (!response.isReleased) return false
     // Only now, because the cluster may have had an older version with the same size and time.
     for (const { id, versions } of caches)
       if (versions.size > 0) await saveSynced(deps, id, new Map([...(await readSynced(deps, id)), ...versions]))
@@ -64,7 +59,7 @@ export function releaseRun(context: Context, release: Release): Promise<boolean>
       deps.terminal.note(`Environments and repositories stay on the cluster, for this project's next jobs: ${names}`)
     }
     if (response.repositories.length > 0) {
-      deps.terminal.warn(
+      deps.terminal.note(
         `Repositories are not fetched, because they can run code. These stay in ${release.folder}/kept on the cluster until you delete them: ${printable(formatFirst(response.repositories, MAX_NAMED))}`,
       )
     }

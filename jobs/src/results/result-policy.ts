@@ -1,5 +1,5 @@
 import { closeSync, openSync, readlinkSync, readSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, extname, join, resolve } from 'node:path'
 import { parseClientYaml } from '@muster/clouds/drivers/settings/client-files.ts'
 import { hasCredentialName } from '@muster/runtime/workstation/credential-patterns.ts'
 import {
@@ -19,8 +19,8 @@ import { PLACEHOLDER } from '../laptop/repository.ts'
 import { isData, isVisible, isWorkflowState } from './result-names.ts'
 
 /*
- * A job's results are untrusted. What runs without being asked does so because of where it is, so the place decides: a
- * visible folder that a job has created takes anything, and the user's own folders take only data.
+ * A job's results are untrusted, so in the user's own folders, what could run needs her yes: code, programs and hidden
+ * files. No tool looks into a visible folder that a job has created, so that takes anything.
  */
 
 /** What may happen to one result. */
@@ -29,7 +29,7 @@ export type Verdict =
   | { readonly kind: 'never' }
   /** It has the text that the job's git shows for a version that was not sent, and never arrives either. */
   | { readonly kind: 'placeholder' }
-  /** Her yes covers `path`, which is the result or a new folder above it, now and later. */
+  /** Her yes covers `path`, which is the result or a folder above it, now and later. */
   | { readonly kind: 'ask-once'; readonly path: string }
   | { readonly kind: 'ask-always'; readonly reason: string }
 
@@ -127,20 +127,26 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
     return texts.some((text) => parseDefinition(nameOf(path), text)) ? "a cluster's definition" : undefined
   }
 
+  function isInert(path: string): boolean {
+    return isData(path) && stepsTo(path).every(isVisible) && !sides(path).some(isProgram)
+  }
+
   /** A link redirects whatever the user writes to it later, so it may only lead to what the job could write itself. */
   function isHarmlessLink(path: string): boolean {
     const linked = join(dirname(path), readlinkSync(join(download, path)))
     const target = pathBelow(folder, followLinks(join(folder, linked)))
     if (!target || stepsTo(target).some(isForbidden) || explainSensitive(target) !== undefined) return false
     if (isLinked(join(folder, target)) || isReadOnly(join(folder, target))) return false
-    const isToData = isData(target) && stepsTo(target).every(isVisible) && !sides(target).some(isProgram)
+    const isToData = isInert(target)
     const isToFolder = sides(target).some((one) => statsOf(one)?.isDirectory())
     if (!isUnrestricted(target) && (isToFolder || !isToData)) return false
     if (isUnrestricted(path)) return true
     // Such as `latest`, unless it is in the place of one of her own.
     const former = pathBelow(folder, followLinks(join(folder, path)))
     const isReplaceable = isNew(path) || (former !== undefined && former !== '' && isUnrestricted(former))
-    return isToFolder ? /^[\w][\w-]*$/.test(nameOf(path)) && isReplaceable && !isPackage(target) : isData(path)
+    return isToFolder
+      ? /^[\w][\w-]*$/.test(nameOf(path)) && isData(path) && isReplaceable && !isPackage(target)
+      : isToData && isInert(path)
   }
 
   function judge(path: string): Verdict {
@@ -156,16 +162,17 @@ export async function openResultPolicy(deps: JobsDeps, input: PolicyInput): Prom
   }
 
   function judgeByLocation(path: string): Verdict {
-    const [source, local] = [join(download, path), join(folder, path)]
-    const stats = statsOf(source)
+    const local = join(folder, path)
+    const stats = statsOf(join(download, path))
     const once: Verdict = { kind: 'ask-once', path }
     // With this file, any folder would be a repository to git, which then runs what its `config` names.
     if (!stats?.isDirectory() && (isLinked(local) || nameOf(path) === 'head')) return once
     if (stats?.isSymbolicLink()) return isHarmlessLink(path) ? ARRIVES : { ...once, path: findNewFolder(path) ?? path }
     if (isUnrestricted(path)) return ARRIVES
     const newFolder = findNewFolder(path)
-    if (newFolder !== undefined) return { ...once, path: newFolder }
-    return stats?.isDirectory() || (isData(path) && ![source, local].some(isProgram)) ? ARRIVES : once
+    if (newFolder === undefined && (stats?.isDirectory() || isInert(path))) return ARRIVES
+    // A tool's hidden cache gets new names with every run, and one yes must cover those.
+    return { ...once, path: stepsTo(path).find((step) => step === newFolder || !isVisible(step)) ?? path }
   }
 
   /** Returns the new package or hidden folder that a path is a part of. */
@@ -193,10 +200,12 @@ function memoize(test: (path: string) => boolean): (path: string) => boolean {
   }
 }
 
-/** On a FAT or Windows drive, data is executable too, so the mode alone does not tell. */
+/** On a FAT or Windows drive, data is executable too, so the mode alone tells only without an extension. */
 export function isProgram(path: string): boolean {
-  const isExecutable = (Number(statsOf(path)?.mode ?? 0) & 0o111) !== 0
-  return isExecutable && (readPlatform(path) !== undefined || readHeader(path).toString('latin1').startsWith('#!'))
+  const stats = statsOf(path)
+  if (!stats?.isFile()) return false
+  if (/^#! ?\//.test(readHeader(path).toString('latin1'))) return true
+  return (stats.mode & 0o111n) !== 0n && (extname(path) === '' || readPlatform(path) !== undefined)
 }
 
 /** Identifies the system and the processor that a compiled program or library is for. */
@@ -222,7 +231,7 @@ function readHeader(path: string, length = 20): Buffer {
 
 /** Returns a test for whether writing a file would change what one of these paths, if it is a link, configures or runs. */
 function matchLinkTargets(folder: string, paths: readonly string[]): (real: string) => boolean {
-  const links = paths.filter((path) => !isData(path) && statsOf(path)?.isSymbolicLink())
+  const links = paths.filter((path) => (!isData(path) || extname(path) === '') && statsOf(path)?.isSymbolicLink())
   const inFolder = links.filter((path) => pathBelow(folder, followLinks(path)))
   const targets = new Set(inFolder.map((path) => foldPath(followLinks(path))))
   // A file or another link in the place of a folder would redirect the link.

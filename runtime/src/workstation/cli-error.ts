@@ -23,6 +23,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `job-rejected`: a cluster cannot run a job
  * - `job-failed`: a job's files or status cannot be transferred
  * - `setup-failed`: a job's software or data cannot be set up
+ * - `results-incomplete`: a job has ended, but the user's folder is not as its command would have left it
  * - `vm-failed`: a local VM failed to start or to pair
  * - `no-credentials`: this computer has no usable credentials for a cloud
  * - `plan-refused`: the plan of `muster up` cannot work
@@ -51,6 +52,7 @@ export type CliErrorCode =
   | 'job-rejected'
   | 'job-failed'
   | 'setup-failed'
+  | 'results-incomplete'
   | 'vm-failed'
   | 'no-credentials'
   | 'plan-refused'

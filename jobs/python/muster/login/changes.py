@@ -1,5 +1,6 @@
 """Finds what a run has written, and the path in the project at which each file belongs."""
 
+import filecmp
 import os
 import re
 import stat
@@ -14,6 +15,7 @@ from muster.run import Run
 from muster.sweep import claimed_tasks
 
 REPOSITORIES = (".git", ".hg", ".svn")
+GIT_REFERENCE = re.compile(r"(.*/[.]git)/refs/(heads/.*|tags/.*)")
 # Entries that identify a Python or conda environment, under any name.
 ENVIRONMENT_FILES = ("pyvenv.cfg", "conda-meta")
 
@@ -31,6 +33,10 @@ class Changes:
         self.withheld: Dict[str, Path] = {}
         # The paths that several tasks have written.
         self.collisions: Set[str] = set()
+        # Those of them that the user had, with other content.
+        self.contested: Set[str] = set()
+        # Her repositories in which the job has committed, or has changed a branch or a tag.
+        self.commits: Set[str] = set()
         # The files of failed or canceled tasks that arrive among those of the completed ones.
         self.unfinished: List[str] = []
         # The new names of the results whose own are not valid UTF-8.
@@ -51,13 +57,16 @@ class Changes:
                 continue
             if stamp != FOLDER or path.startswith(f"{self._project}/"):
                 self._add(self._name_of(path), tree / path)
+            reference = GIT_REFERENCE.fullmatch(path)
+            if reference and stamp != FOLDER and f"{reference.group(1)}/HEAD" in manifest:
+                self.commits.add(escape_path(self._name_of(reference.group(1))))
         at_exit = read_json(run.folder / "at-exit") if has_ended else None
         if at_exit is not None:
             self._compare_with_exit(at_exit, list_gone(manifest, current), current)
         if not run.has("manifest"):
             self.lost.append("the list of its files")
         if run.is_sweep:
-            self._add_tasks(has_ended)
+            self._add_tasks(manifest, has_ended)
             self._find_deletions_of_tasks()
         self._escape_names(self.sources)
         self._escape_names(self.withheld)
@@ -129,7 +138,7 @@ class Changes:
                 return folder
         return None
 
-    def _add_tasks(self, has_ended: bool) -> None:
+    def _add_tasks(self, manifest: Stamps, has_ended: bool) -> None:
         """A path that only one task has written is kept. The others, and the logs, go to job-ID/TASK."""
         run = self._run
         entries = list_folder(run.folder / "tasks")
@@ -145,7 +154,8 @@ class Changes:
             return
         listed = [(task, name, stat.S_ISDIR(stats.st_mode)) for task in folders for name, stats in walk(task)]
         self._withheld_by_content.update(_find_withheld({name for _, name, _ in listed}))
-        taken = set(read_json(run.folder / "inherited", []))
+        inherited = set(read_json(run.folder / "inherited", []))
+        taken = set(inherited)
         # Paths are compared in lower case, as a Mac does.
         writers = Counter(name.lower() for name in [*taken, *self.sources, *(name for _, name, _ in listed)])
         codes = run.task_codes()
@@ -155,11 +165,18 @@ class Changes:
         for task, name, is_subfolder in listed:
             if is_subfolder or _is_git_cache(name):
                 continue
+            # What an earlier attempt has brought is not hers. A leading slash tells the next attempt what was.
+            is_hers = name.lower() not in inherited or f"/{name.lower()}" in inherited
+            is_hers = is_hers and f"{self._project}/{name}" in manifest and self._find_withheld_folder(name) is None
+            if is_hers:
+                taken.add(f"/{name.lower()}")
             collides = writers[(self._find_withheld_folder(name) or name).lower()] > 1
             if not collides:
                 self._add(name, task / name)
             else:
                 self.collisions.add(escape_path(self._find_withheld_folder(name) or name))
+                if is_hers and not _is_same(task / name, run.files / name):
+                    self.contested.add(escape_path(name))
             if collides or (may_collide and task.name in completed):
                 self._add(f"{self.own_folder}/{task.name}/{name}", task / name)
             if collides or task.name in completed:
@@ -200,6 +217,13 @@ def _find_withheld(paths: Collection[str]) -> Set[str]:
         if name in ENVIRONMENT_FILES or (name == "HEAD" and f"{folder}/objects" in paths and f"{folder}/refs" in paths):
             found.add(folder)
     return found
+
+
+def _is_same(left: Path, right: Path) -> bool:
+    try:
+        return filecmp.cmp(left, right, shallow=False)
+    except OSError:
+        return False
 
 
 def _is_git_cache(path: str) -> bool:

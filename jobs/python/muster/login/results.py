@@ -8,13 +8,15 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Dict, List, Optional, Tuple, Union
 
+from muster.batch.detect import batch_of
 from muster.encoding import Json, escape_path
+from muster.errors import ProgramFailure, UnreadableData
 from muster.files import copy_entry, copy_tree, is_below, read_cached_json, read_json, real_path, remove, write_json
 from muster.locks import locked
 from muster.login.changes import REPOSITORIES, Changes
 from muster.login.kept import cache_results, keep_folders, project_of
 from muster.login.site import Request
-from muster.login.status import has_ended
+from muster.login.status import has_ended, is_final, read_status
 from muster.login.uploads import mark_used, read_listing
 from muster.login.workspace import delete_workspace, has_own_tree
 from muster.manifest import scan, without_ctime
@@ -88,6 +90,27 @@ class Download:
         return {"kind": "link", "target": escape_path(target)}
 
 
+def list_ended(request: Request, names: List[str]) -> List[Json]:
+    """Returns the status of those runs that have ended. One query covers all that are still queued."""
+    site = request.site
+    runs = {run.name: run for run in site.runs() if run.name in names}
+    unfinished = [run for run in runs.values() if not (run.has("exit") or run.has("end"))]
+    queued = set()
+    if len(unfinished) > 1:
+        with suppress(ProgramFailure):
+            queued = {job.id for job in batch_of(unfinished[0]).own_jobs(unfinished[0])}
+    ended: List[Json] = [{"name": name, "status": None} for name in names if name not in runs]
+    for run in runs.values():
+        # A sweep's spare runners may be queued after its last task.
+        is_queued = run in unfinished and run.job in queued and not run.has("all-claimed")
+        # "muster jobs" explains a damaged run.
+        with suppress(UnreadableData):
+            status = None if is_queued or not site.is_ours(run) else read_status(run)
+            if status and is_final(status):
+                ended.append({"name": run.name, "status": status})
+    return ended
+
+
 def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Union[Json, str]:
     """Emits the list of a run's results, or of those below the paths in `only`. Large ones are gathered in results/."""
     run = request.site.run(name)
@@ -98,18 +121,18 @@ def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Un
     def is_selected(path: str) -> bool:
         return only is None or path in selected or any(str(parent) in selected for parent in Path(path).parents)
 
-    is_final = has_ended(run)
+    is_over = has_ended(run)
     current = scan(run)
-    changes = Changes(run, current, is_final)
+    changes = Changes(run, current, is_over)
     download = Download(run)
     # A running job may delete a file at any time.
-    tolerated = () if is_final else (FileNotFoundError,)
+    tolerated = () if is_over else (FileNotFoundError,)
     # Links come last, so that they can refer to the files.
     for path, source in sorted(changes.sources.items(), key=lambda item: item[1].is_symlink()):
         with suppress(*tolerated):
             if is_selected(path):
                 download.add(path, source)
-    is_inline = is_final and sum(entry.get("size", 0) for entry in download.entries) <= INLINE_BYTES
+    is_inline = is_over and sum(entry.get("size", 0) for entry in download.entries) <= INLINE_BYTES
     remove(run.folder / "results")
     for entry in download.entries:
         if entry["kind"] == "file" and is_inline:
@@ -130,6 +153,8 @@ def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Un
         "folder": f"{request.site.rsync_path(run.store)}/{run.name}",
         "ownFolder": changes.own_folder,
         "collisions": sorted(changes.collisions)[:MAX_NAMED],
+        "contested": sorted(changes.contested)[:MAX_NAMED],
+        "commits": sorted(changes.commits)[:MAX_NAMED],
         "lost": changes.lost[:MAX_NAMED],
         "isAsAtExit": changes.is_as_at_exit,
         "deletedByTasks": sorted(changes.deleted_by_tasks)[:MAX_NAMED],

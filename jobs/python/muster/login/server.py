@@ -33,6 +33,7 @@ METHODS: List[Callable[..., object]] = [
     control.signal_run,
     control.cancel_run,
     summary.summarize,
+    results.list_ended,
     results.collect,
     results.release,
     queue.list_runs,
